@@ -27,7 +27,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use fastrand::Rng;
-use pgwake::text::counted;
+use pgwake::text::count;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinSet;
 
@@ -193,7 +193,7 @@ async fn last_look(scene: &Scene, dashboard: &Dashboard) -> Result<String, Strin
     let failed = scene.number("select count(*) from pgwake.jobs where status = 'failed'").await;
     let tidy = keys::tidy(dashboard).await;
     dashboard.resize(watch::SIZES[0]);
-    let failed = format!("Why jobs failed · {}", counted(failed.unsigned_abs(), "job"));
+    let failed = format!("Why jobs failed · {} failed for good", count(failed.unsigned_abs()));
     let true_now = |text: &str| {
         let (first, second) = heads(text);
         let is_calm = ["healthy", "none waits or runs"].iter().all(|words| second.contains(words));
@@ -204,5 +204,5 @@ async fn last_look(scene: &Scene, dashboard: &Dashboard) -> Result<String, Strin
     };
     let seen = dashboard.until(SETTLED_WITHIN, true_now).await;
     seen.map(|text| format!("{} / {}", heads(&text).0.trim(), heads(&text).1.trim()))
-        .map_err(|text| format!("after {tidy}, with {failed} failed:\n{text}"))
+        .map_err(|text| format!("after {tidy}, with {failed}:\n{text}"))
 }
