@@ -70,7 +70,10 @@ async def worker_until(probe):
     try:
         return await until("the jobs have ended", probe)
     finally:
-        absurd.stop_worker()
+        # A worker that hasn't started yet misses the request.
+        while not working.done():
+            absurd.stop_worker()
+            await asyncio.sleep(0.05)
         await working
         await absurd.close()
 
