@@ -98,7 +98,7 @@ async def others(jobs):
         "the library has no such operation, so its copy of the job stays scheduled",
     )
     return [
-        case("give-up", None, "not offered", await jobs.queued(), 1, code=1, says="deleted"),
+        case("give-up", None, "not offered", await jobs.queued(), 1, code=1, says="Queries.mark_job_as_cancelled"),
         case("run-now", None, "scheduled", await jobs.queued(key="urgent", delay=HOUR), 1, differs=differs),
     ]
 
