@@ -96,11 +96,12 @@ impl Facts<'_> {
             return self.health().too_early().is_some()
                 || matches!(self.why_wait_is_unknown(), Some(Trouble::NotApplicable(_)));
         }
+        if level == Level::Warn {
+            return self.may_show_successes();
+        }
         let mut causes =
             FINDINGS.iter().filter(|finding| finding.level == Level::Critical && !finding.is_harm());
-        level == Level::Critical
-            && self.may_show_work()
-            && causes.all(|cause| cause.judge(self).verdict != Verdict::Bad)
+        self.may_show_work() && causes.all(|cause| cause.judge(self).verdict != Verdict::Bad)
     }
 
     pub(crate) fn health(self) -> Health {

@@ -262,6 +262,17 @@ impl<'a> Facts<'a> {
         each.any(|(name, of)| of.surge.is_some_and(|surge| self.is_outweighed(name, surge).is_none()))
     }
 
+    /// Whether failures count only because too few successes were seen. At a job a second, 5 s may show none by chance.
+    pub(in crate::diagnosis) fn may_show_successes(&self) -> bool {
+        if self.sample.activity.seen_ends.is_none_or(|seen| seen.failing.is_some()) {
+            return false;
+        }
+        self.failures().iter().any(|of| {
+            let surge = self.failed_jobs(of.job_type).and_then(|failed| failed.surge);
+            surge.is_some_and(|surge| !surge.stands_out)
+        })
+    }
+
     /// Goes by what changed between the samples, where the table lacks the successes or the times of the failures.
     fn by_watching(&self) -> Option<Failures<'a>> {
         let attempts = self.sample.activity.attempts.current();
@@ -362,4 +373,33 @@ impl<'a> Facts<'a> {
 
 fn kind(job_type: Option<&str>) -> String {
     job_type.filter(|name| !name.is_empty()).map_or_else(String::new, |name| format!("{name} "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::config::Thresholds;
+    use crate::diagnosis::findings::calm;
+    use crate::diagnosis::{Level, Tracker};
+    use crate::model::{LastJobs, Reading, SeenEnds};
+
+    #[test]
+    fn a_look_goes_on_while_successes_may_yet_outweigh_the_failures() {
+        let looks_on = |stands_out: bool, seen: SeenEnds| {
+            let mut sample = calm("laravel");
+            let surge = Some(Surge { jobs: 12, since_s: 500.0, stands_out, ..Surge::default() });
+            let all = FailedJobs { surge, last_failure_s: 40.0, ..FailedJobs::default() };
+            sample.activity.last_jobs =
+                Reading::exact(LastJobs { all, ..LastJobs::default() }, sample.taken_at);
+            sample.activity.seen_ends = Some(seen);
+            let tracker = Tracker::new(Thresholds::default(), 30.0);
+            let verdict = tracker.diagnose(&sample);
+            assert_eq!((verdict.name, verdict.level), ("failing", Level::Warn));
+            tracker.facts(&sample).needs_longer_look(verdict.level)
+        };
+        let seen = SeenEnds { watched_s: 5.0, ..SeenEnds::default() };
+        assert!(looks_on(false, seen));
+        assert!(!looks_on(true, seen));
+        assert!(!looks_on(false, SeenEnds { failing: Some(FailingSpell::default()), ..seen }));
+    }
 }
