@@ -23,7 +23,7 @@ const LABELS: [&str; 14] = [
     "╭ Jobs",
     "╭ Lease holders",
     "│    type ",
-    " longest ",
+    "longest",
     "╭",
     "╮",
     "╰",

@@ -179,6 +179,7 @@ impl<R: Row> Grid<'_, R> {
     fn draw_heads(&self, ui: Ui<'_>, buf: &mut Buffer, inner: Rect, widths: &[usize], gap: u16) {
         let Table { sort: by, reverse, .. } = *ui.app.table(self.list);
         let mut x = inner.x + 2;
+        let mut last_end = None;
         for (i, (c, w)) in self.columns.iter().zip(widths).enumerate().filter(|(_, (_, w))| **w > 0) {
             let (mark, role) = match (by == Some(i), reverse) {
                 (false, _) => ("", Role::Dim),
@@ -189,6 +190,11 @@ impl<R: Row> Grid<'_, R> {
             let text = if c.right { pad_left(&text, *w) } else { text };
             let cells = (*w as u16).min(inner.right().saturating_sub(x));
             paint::draw_text(buf, x, inner.y, cells, &text, ui.style(role));
+            // With only one space between them, two heads would read as one.
+            if cells > 0 && last_end == Some(x - 1) && !text.starts_with(' ') {
+                paint::draw_text(buf, x - 1, inner.y, 1, "│", ui.style(Role::Border));
+            }
+            last_end = Some(x + width(&text) as u16);
             if c.value.is_some() {
                 ui.zones.borrow_mut().add(Rect::new(x, inner.y, cells, 1), Msg::Head(self.list, i));
             }
