@@ -18,6 +18,10 @@ pub(super) fn late_result(queue: &Queue, action: JobAction, jobs: &[ShownJob]) -
         return None;
     }
     let profile = queue.profile();
+    if action == JobAction::GiveUp {
+        let may_count = !profile.fencing.ignores_late_results();
+        return may_count.then(|| "A result that its worker records later may still count.".to_owned());
+    }
     let own = profile.late_result().map(clean);
     own.or_else(|| (!profile.fencing.ignores_late_results()).then(|| profile.fencing.verdict().to_owned()))
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use chrono::{DateTime, Local, NaiveDateTime, NaiveTime, SecondsFormat, Utc};
+use chrono::{DateTime, Local, NaiveDateTime, NaiveTime, SecondsFormat, TimeDelta, Utc};
 
 use crate::model::{JobAction, JobMatch, Moment, Preview, Which};
 use crate::text::{clean, parse_long_time, quote_shell, time_text};
@@ -32,37 +32,39 @@ pub(crate) fn parse_moment(text: &str) -> Result<Moment, String> {
     }
 }
 
-/// The command, without the options that choose the queue. `until` keeps it from taking jobs that are added later.
-pub(super) fn of(
-    action: JobAction,
-    which: &Which,
-    preview: &Preview,
-    until: Option<DateTime<Utc>>,
-) -> String {
+/// What the previewed jobs have in common. It keeps the command from taking other jobs later.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Bounds {
+    pub last_added: Option<DateTime<Utc>>,
+    pub are_all_expired: bool,
+}
+
+/// The command, without the options that choose the queue.
+pub(super) fn of(action: JobAction, which: &Which, preview: &Preview, bounds: Bounds) -> String {
     let mut words = Vec::new();
     match which {
         Which::Job(id) => words.push(id.clone()),
         Which::All(only)
             if only.ids.is_none() && only.workers.as_ref().is_none_or(|all| all.len() == 1) =>
         {
-            words = filter_words(action, only, until);
+            words = filter_words(action, only, bounds.last_added);
         }
         // No options say this.
         _ => words.extend(preview.jobs.iter().map(|job| job.id.clone())),
     }
-    if preview.takes_live_jobs {
+    if preview.takes_live_jobs && !bounds.are_all_expired {
         words.push("--live".to_owned());
     }
     let words: Vec<String> = words.iter().map(|word| quote_shell(&clean(word))).collect();
     format!("pgwake job {} {}", action.command(), words.join(" "))
 }
 
-fn filter_words(action: JobAction, only: &JobMatch, until: Option<DateTime<Utc>>) -> Vec<String> {
+fn filter_words(action: JobAction, only: &JobMatch, last_added: Option<DateTime<Utc>>) -> Vec<String> {
     let time = |moment: Moment| moment.at(Utc::now()).to_rfc3339_opts(SecondsFormat::AutoSi, true);
     // A title may be cut or cleaned. Then only the hash finds the type.
     let is_plain = |title: &&String| !title.is_empty() && title.len() < 200 && title.is_ascii();
     let job_type = only.job_type.as_ref().map(|key| Some(&only.type_title).filter(is_plain).unwrap_or(key));
-    let next_second = until.and_then(|now| DateTime::from_timestamp(now.timestamp() + 1, 0));
+    let just_after = last_added.map(|at| Moment::At(at + TimeDelta::microseconds(1)));
     let options = [
         ("--type", job_type.cloned()),
         ("--worker", only.workers.as_ref().and_then(|all| all.first()).cloned()),
@@ -71,7 +73,7 @@ fn filter_words(action: JobAction, only: &JobMatch, until: Option<DateTime<Utc>>
         ("--search", only.search.clone()),
         ("--older-than", only.older_than_s.map(|seconds| time_text(Duration::from_secs_f64(seconds)))),
         ("--added-since", only.added_since.map(time)),
-        ("--added-before", only.added_before.or(next_second.map(Moment::At)).map(time)),
+        ("--added-before", just_after.or(only.added_before).map(time)),
     ];
     let mut words = Vec::new();
     for (name, value) in options {

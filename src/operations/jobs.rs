@@ -52,11 +52,12 @@ impl Operator {
         let which = with_fixed_times(queue, asked, now)?;
         let scene = one_job::Scene { session, queue, action, doubt: &doubt, now };
         let first_own_warning = preview.warnings.len();
+        let mut bounds = command::Bounds::default();
         match &which {
             Which::Job(id) => one_job::preview(scene, &mut preview, id).await?,
             Which::Listed(only) => listed::preview(scene, &mut preview, only).await?,
             Which::All(only) => {
-                matching::preview(scene, &mut preview, &surely_expired(only, &doubt)?).await?
+                bounds = matching::preview(scene, &mut preview, &surely_expired(only, &doubt)?).await?;
             }
         }
         if let Some(warning) = caveats::late_result(queue, action, &preview.jobs) {
@@ -90,8 +91,7 @@ impl Operator {
                 preview.typed_confirmation = Some(("the number of jobs".to_owned(), count));
             }
         }
-        let until = (action == JobAction::GiveUp && queue.knows_time_added()).then_some(now);
-        preview.command = command::of(action, &which, &preview, until) + &options;
+        preview.command = command::of(action, &which, &preview, bounds) + &options;
         Ok(preview)
     }
 

@@ -3,21 +3,27 @@
 use chrono::{DateTime, Utc};
 
 use super::batches::NAMED;
+use super::command::Bounds;
 use super::one_job::Scene;
 use super::{careful_retry, caveats, examples};
 use crate::model::{JobAction, JobMatch, JobState, Preview, ShownJob};
 use crate::postgres::{Error, Session};
-use crate::queue::Queue;
 use crate::queue::profile::ActionCase;
+use crate::queue::{Matched, Queue};
 use crate::text::{age, clean, count, counted, did_you_mean};
 
 const MAX_JOBS: i64 = 100_000;
 
-pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobMatch) -> Result<(), Error> {
+pub(super) async fn preview(
+    scene: Scene<'_>,
+    preview: &mut Preview,
+    only: &JobMatch,
+) -> Result<Bounds, Error> {
     let Scene { session, queue, action, now, .. } = scene;
     let found = queue.matching_jobs(session, action, only, MAX_JOBS).await?;
     preview.facts.extend(examples::facts(&found.jobs, only, now));
     let more = found.more;
+    let bounds = bounds(scene, only, &found.jobs).await?;
     let jobs: Vec<ShownJob> = found.jobs.into_iter().map(|matched| matched.job).collect();
     let what = match action {
         JobAction::Release if only.ids.is_some() => "stuck job",
@@ -74,7 +80,20 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
     preview.warnings.extend(left_out.iter().map(|others| format!("{others}.")));
     preview.left_out = left_out;
     preview.jobs = jobs;
-    Ok(())
+    Ok(bounds)
+}
+
+async fn bounds(scene: Scene<'_>, only: &JobMatch, jobs: &[Matched]) -> Result<Bounds, Error> {
+    let mut bounds = Bounds::default();
+    if scene.action == JobAction::GiveUp && jobs.iter().all(|job| job.added.is_some()) {
+        bounds.last_added = jobs.iter().filter_map(|job| job.added).max();
+    }
+    if scene.action == JobAction::Release && only.live {
+        let only = JobMatch { live: false, ..only.clone() };
+        let expired = scene.queue.matching_jobs(scene.session, scene.action, &only, MAX_JOBS).await?;
+        bounds.are_all_expired = expired.jobs.len() >= jobs.len();
+    }
+    Ok(bounds)
 }
 
 /// Suggests a similar type, if none of the jobs that the action is for has the chosen one.

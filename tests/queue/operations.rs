@@ -128,6 +128,29 @@ async fn releasing_by_worker_releases_all_its_leases_and_no_others() {
     assert_eq!(ask(&client, left).await.as_deref(), Some("alive"));
 }
 
+#[tokio::test]
+async fn the_command_of_a_release_says_live_only_if_a_lease_is() {
+    let (db, session, queue) = with_queue("jobs").await;
+    fill(&session, &queue, 3).await;
+    let (mut operator, _) = operator(&db);
+    let only = JobMatch { workers: Some(vec!["dead".into()]), live: true, ..JobMatch::default() };
+    for (lease, is_live) in [(OVER, false), (LONG, true)] {
+        claim(&session, &queue, "dead", 1, lease).await;
+        let preview = look(&mut operator, JobAction::Release, Which::All(only.clone())).await;
+        assert_eq!(preview.command.contains("--live"), is_live, "{}", preview.command);
+    }
+}
+
+#[tokio::test]
+async fn the_command_of_a_give_up_ends_with_the_newest_job_of_the_preview() {
+    let db = migrated().await;
+    let jobs = "insert into pgwake.jobs (job_type, created_at)
+                values ('mail', '2020-03-01 03:14:20.25Z'), ('mail', '2020-03-01 03:14:19Z')";
+    run(&db.connect().await, jobs).await;
+    let preview = look(&mut operator(&db).0, JobAction::GiveUp, all()).await;
+    assert!(preview.command.contains("--added-before 2020-03-01T03:14:20.250001Z"), "{}", preview.command);
+}
+
 /// Fails the first commit with the error of a full notification queue. Filling the real one takes 8 GB.
 const FULL: &str = "create sequence commits;
     create function full_queue() returns trigger language plpgsql as $$ begin
