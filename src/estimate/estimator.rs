@@ -98,6 +98,9 @@ impl Estimator {
         sample.ways = take(&mut read.ways);
         sample.library_workers = take(&mut read.library_workers);
         sample.activity = Activity { turnover: sample.activity.turnover, ..take(&mut read.activity) };
+        if let Some(failed) = sample.activity.turnover.as_mut().and_then(|it| it.failed.as_mut()) {
+            *failed -= read.given_up;
+        }
         if read.may_keep_rows {
             self.settle_doubt(sample);
         }

@@ -36,6 +36,8 @@ pub(crate) struct Followed {
     pub first_jobs: Option<FirstJobs>,
     /// If they were read in this pass.
     pub ended_jobs: Option<Reading<EndedJobs>>,
+    /// How much of the growth of the failed jobs since the last pass is due to people who gave jobs up.
+    pub given_up: i64,
     /// Whether other queues take their ids from the same sequence.
     pub shares_ids: bool,
     pub extra_leases: Vec<ExtraLeases>,

@@ -120,7 +120,11 @@ pub struct Cause {
 impl Cause {
     /// Whether its jobs have the note that pgwake leaves when a person gives a job up.
     pub(crate) fn is_given_up(&self) -> bool {
-        self.cause.strip_prefix("GivenUp: ").unwrap_or(&self.cause).starts_with("given up by ")
+        // Some libraries need the name of an exception before it.
+        let names = ["", "GivenUp: ", "GoodJob::Job::DiscardJobError: "];
+        names
+            .iter()
+            .any(|name| self.cause.strip_prefix(name).is_some_and(|it| it.starts_with("given up by ")))
     }
 
     pub(crate) fn all_jobs(&self) -> u64 {

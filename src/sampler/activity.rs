@@ -168,6 +168,7 @@ impl Watch {
             let ids = context.histories.get(queue.name())?.estimator.followed_ids();
             reader.read(context.session, queue, sample, &ids).await
         };
+        let usual_failures = self.last.attempts.current().map_or(0, |all| all.all.just_now.failed);
         let read = async {
             if is_due {
                 self.last = self.read(context, queue, sample).await;
@@ -178,9 +179,10 @@ impl Watch {
                 self.ended_jobs = Some(Reading::default());
             }
         };
-        let (first_jobs, (), workers, elsewhere) = join!(
+        let (first_jobs, (), given_up, workers, elsewhere) = join!(
             Box::pin(first_jobs),
             read,
+            Box::pin(count_given_up(context.session, queue, sample, usual_failures)),
             queue.library_workers(context.session),
             Box::pin(queue.why_elsewhere(context.session))
         );
@@ -188,6 +190,7 @@ impl Watch {
         Followed {
             ways,
             first_jobs,
+            given_up,
             shares_ids: queue.profile().only_queue.is_some(),
             activity: Activity {
                 are_leases_cut: are_leases_cut(sample, context.sampling),
@@ -305,6 +308,16 @@ impl Watch {
         self.plan = Some((plan.clone(), Instant::now()));
         Ok(plan)
     }
+}
+
+/// How many of the jobs that this pass has newly counted as failed were given up. A growth that the last attempts
+/// explain isn't worth a read. Without an answer, they count as failures.
+async fn count_given_up(session: &Session, queue: &Queue, sample: &Sample, usual_failures: u64) -> i64 {
+    let growth = sample.activity.turnover.and_then(|turnover| turnover.failed).unwrap_or(0);
+    if !queue.ways().is_foreign || growth <= usual_failures as i64 {
+        return 0;
+    }
+    queue.newest_given_up(session, growth).await.unwrap_or(0)
 }
 
 fn are_leases_cut(sample: &Sample, sampling: &Sampling) -> bool {

@@ -1,9 +1,11 @@
 //! Giving up jobs of libraries, and the way back.
 
+use pgwake::sampler::Sampler;
+
 use super::library_actions::{Fixture, SOLID_JOBS};
 use crate::program::undo;
 use crate::support::one_sample::figures;
-use crate::support::queue::ask;
+use crate::support::queue::{ask, patient};
 
 async fn list(f: &Fixture, column: &str, table: &str) -> String {
     let sql = format!("select string_agg(({column})::text, ' ' order by {column}) from {table}");
@@ -28,6 +30,34 @@ async fn given_up_jobs_come_back_by_the_printed_command_and_not_by_retrying_all(
         let undone = undo(&said);
         assert_eq!((undone.code, waiting(&f)), (0, before), "{library}: {undone:?}");
     }
+}
+
+#[tokio::test]
+async fn a_watcher_takes_no_job_that_somebody_else_gave_up_for_a_failure() {
+    for library in ["solid-queue", "laravel", "delayed-job", "good-job", "que"] {
+        let f = Fixture::of(library, "").await;
+        let mut sampler = Box::pin(Sampler::connect(patient(f.db.conninfo()))).await.unwrap();
+        let before = Box::pin(sampler.sample()).await.unwrap().remove(0);
+        f.act("give-up --all");
+        let after = Box::pin(sampler.sample()).await.unwrap().remove(0);
+        assert!(after.counts.failed.value() > before.counts.failed.value(), "{library}");
+        assert_eq!(after.activity.seen_ends.map_or(0, |seen| seen.lately.failed), 0, "{library}");
+    }
+}
+
+#[tokio::test]
+async fn a_flood_that_good_job_has_discarded_raises_no_warning() {
+    let f = Fixture::of("good-job", "good_jobs").await;
+    f.run(
+        "truncate good_jobs, good_job_processes;
+         insert into good_jobs (id, active_job_id, queue_name, job_class, serialized_params, scheduled_at, created_at, updated_at)
+         select gen_random_uuid(), gen_random_uuid(), 'default', 'Flood', '{}', now() + '1 day', now(), now()
+         from generate_series(1, 200)",
+    )
+    .await;
+    f.act("give-up --type Flood");
+    let checked = f.pgwake("check");
+    assert_eq!(checked.code, 0, "{checked:?}");
 }
 
 #[tokio::test]

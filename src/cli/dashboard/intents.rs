@@ -175,13 +175,17 @@ impl IntentRunner {
 
 /// What the sampler has to read again once this intent was carried out.
 fn recount_after(intent: &Intent) -> Option<Intent> {
-    const MANY_JOBS: usize = 100;
     let Intent::Run(preview) = intent else { return None };
-    let outdated = match &preview.operation {
-        Operation::Jobs { queue, .. } if preview.jobs.len() >= MANY_JOBS => Some(queue.clone()),
-        _ => None,
-    };
-    Some(Intent::Recount { outdated })
+    Some(match &preview.operation {
+        Operation::Jobs { queue, .. } => recount(queue, preview.jobs.len() as u64),
+        _ => Intent::Recount { outdated: None },
+    })
+}
+
+/// The same once an action has changed this many jobs of a queue.
+pub(super) fn recount(queue: &str, jobs: u64) -> Intent {
+    const MANY_JOBS: u64 = 100;
+    Intent::Recount { outdated: (jobs >= MANY_JOBS).then(|| queue.to_owned()) }
 }
 
 impl EmbeddedWorker {

@@ -4,11 +4,12 @@ use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use chrono::Utc;
 use futures_util::FutureExt;
 use tokio::runtime::Runtime;
 use tokio::sync::{mpsc, watch};
 
-use super::intents::{EmbeddedWorker, IntentRunner, WorkerParts};
+use super::intents::{EmbeddedWorker, IntentRunner, WorkerParts, recount};
 use super::last_action::LastAction;
 use super::table_guide::TableGuide;
 use crate::cli::handler::{HandlerSource, JobHandler};
@@ -19,7 +20,7 @@ use crate::cli::watch::{Start, Started, Waits};
 use crate::cli::{Failure, Options, first_contact, runtime};
 use crate::config;
 use crate::demo::Demo;
-use crate::model::{Audited, Event, Sink};
+use crate::model::{Audited, Event, Intent, Sink};
 use crate::operations::{LocalAudit, Operator, audit_path};
 use crate::queue::Draft;
 use crate::queue::profile::Profile;
@@ -162,8 +163,8 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     let (interval, intervals) = watch::channel(setup.sampling.interval);
     let (watching, is_watching) = watch::channel(network.watch);
     let steps = sampler::watch(setup.conninfo.clone(), sink.clone(), is_watching);
-    let local_audit = follow_local_audit(setup.conninfo.address(), sink.clone());
     let (reads, to_read) = mpsc::channel(16);
+    let local_audit = follow_local_audit(setup.conninfo.address(), sink.clone(), reads.clone());
     let runner = IntentRunner {
         operator,
         last_action,
@@ -192,12 +193,18 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     }
 }
 
-/// Reports what commands on this machine did, where the database has no record of it.
-async fn follow_local_audit(server: String, sink: Arc<dyn Sink>) {
+/// Reports what commands on this machine did, where the database has no record of it, and has those jobs counted anew.
+async fn follow_local_audit(server: String, sink: Arc<dyn Sink>, reads: mpsc::Sender<Intent>) {
     const EVERY: Duration = Duration::from_secs(2);
     let mut audit = LocalAudit::new(server);
+    let began = Utc::now();
     loop {
         let entries = audit.read_new();
+        for entry in &entries {
+            if entry.at >= began && entry.reason != Audited::FROM_DASHBOARD {
+                let _ = reads.try_send(recount(&entry.queue, entry.jobs));
+            }
+        }
         if !entries.is_empty() {
             sink.emit(Event::Audited(entries));
         }

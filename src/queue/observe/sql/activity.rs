@@ -28,6 +28,7 @@ pub(in crate::queue) struct ActivityStatements {
     /// The last jobs where no attempts can be read.
     pub last_failed_jobs: String,
     pub lists_failed_jobs: bool,
+    pub newest_given_up: String,
     pub has_done_jobs: bool,
     pub first_jobs: String,
     pub followed_jobs: String,
@@ -60,6 +61,7 @@ impl ActivityStatements {
             ("first_jobs", &self.first_jobs),
             ("followed_jobs", &self.followed_jobs),
             ("last_jobs", self.history.first().map_or(&self.last_failed_jobs, |best| &best.last_jobs)),
+            ("newest_given_up", &self.newest_given_up),
             ("repeats", &self.repeats),
             ("overdue", &self.overdue),
             ("became_due", &self.became_due),
@@ -88,6 +90,7 @@ impl LibraryBuilder<'_> {
             other_states: if self.l.shows_other_states() { self.other_states() } else { Vec::new() },
             last_failed_jobs: lists.last_jobs(None, missing),
             lists_failed_jobs: lists.lists_failed_jobs(missing),
+            newest_given_up: lists.newest_given_up(missing),
             has_done_jobs: !self.l.sources(JobState::Done).is_empty(),
             first_jobs: self.first_in_line(missing),
             followed_jobs: self.followed_jobs(),

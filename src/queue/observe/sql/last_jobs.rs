@@ -38,6 +38,27 @@ impl LibraryBuilder<'_> {
         format!("{start}{}{end}", if listed.is_empty() { NOTHING_LISTED } else { &listed })
     }
 
+    /// Counts the $1 jobs that were last marked as failed, and those of them that a person gave up. Empty if the
+    /// table doesn't tell them apart.
+    pub(super) fn newest_given_up(&self, missing: &MissingFigures) -> String {
+        let Some(given_up) = &self.l.job.given_up else { return String::new() };
+        if !self.lists_failed_jobs(missing) {
+            return String::new();
+        }
+        let mut selects = Vec::new();
+        for source in self.l.sources(JobState::Failed) {
+            // The newest rows were written by the youngest transactions.
+            let order =
+                source.order.as_ref().map_or("age(t.xmin)".to_owned(), |order| format!("{order} desc"));
+            selects
+                .push(format!("(select {given_up} from {} order by {order} limit $1)", self.rows(source)));
+        }
+        format!(
+            "select count(*) as jobs, count(*) filter (where is_given_up) as given_up\nfrom ({}) f(is_given_up)",
+            selects.join("\n  union all\n  ")
+        )
+    }
+
     /// Seconds since the first of these times that the row has.
     fn ago_of_first(&self, times: &[Option<&String>]) -> String {
         let mut known: Vec<String> = times.iter().flatten().map(|time| self.ago(time)).collect();
