@@ -101,11 +101,19 @@ async fn check_grants(session: &Session, p: &Profile, more: MoreGrants) -> Resul
     };
     let (watch, act) = (statements(&to_watch), statements(&to_act));
     let helpful = statements(&[more.helpful]);
+    let to_read = statements(&Vec::from_iter(more.to_read.into_iter().map(Some)));
     let role = clean(&role);
     Ok(if !watch.is_empty() {
         Check::fail("grants", format!("{role} can't read everything it needs to watch this queue"))
             .advice("ask the owner of the table to run")
             .sql_all(watch)
+    } else if !to_read.is_empty() {
+        Check::warn(
+            "grants",
+            format!("{role} can watch, but can't see what the library's other tables say"),
+        )
+        .advice("ask the owner of the tables to run")
+        .sql_all([to_read, helpful].concat())
     } else if !helpful.is_empty() {
         Check::warn(
             "grants",
@@ -122,7 +130,7 @@ async fn check_grants(session: &Session, p: &Profile, more: MoreGrants) -> Resul
     })
 }
 
-/// $1 a library's table, $2 the sequence of its ids, $3 the statements of its actions.
+/// $1 a library's table, $2 the sequence of its ids, $3 the statements of its actions, $4 the SQL that reads it.
 const LIBRARY_PRIVILEGES: &str = r#"
     select not coalesce(has_sequence_privilege($2::text, 'select, usage'), true) as lacks_sequence,
            array(select distinct format('%s on %I.%I', v.privilege, n.nspname, c.relname)
@@ -133,23 +141,31 @@ const LIBRARY_PRIVILEGES: &str = r#"
                         or strpos(translate($3, E'\n("', '  '), format('%s %s.%s ', v.words, n.nspname, c.relname)) > 0)
                    and not case when v.privilege = 'delete' then has_table_privilege(c.oid, 'delete')
                                 else has_any_column_privilege(c.oid, v.privilege) end
-                 order by 1 limit 50) as to_act"#;
+                 order by 1 limit 50) as to_act,
+           array(select format('select on %I.%I', n.nspname, c.relname)
+                 from pg_class c join pg_namespace n on n.oid = c.relnamespace
+                 where c.relnamespace = (select relnamespace from pg_class where oid = to_regclass($1)) and c.relkind in ('r', 'p', 'v')
+                   and strpos(translate($4, E'\n()'',"', '     '), format('%s.%s ', n.nspname, c.relname)) > 0
+                   and not has_any_column_privilege(c.oid, 'select')
+                 order by 1 limit 50) as to_read"#;
 
-/// Like [`queue_grants`], and also knows a library's sequence and the tables that its actions change.
+/// Like [`queue_grants`], and also knows a library's sequence, its other tables, and those that its actions change.
 pub(super) async fn of_open_queue(session: &Session, queue: &Queue) -> Result<Check, Error> {
     let profile = queue.profile();
     let mut more = MoreGrants::default();
-    if profile.library.is_some() {
+    if let Some(library) = &profile.library {
         let sequence = queue.id_sequence();
-        let params: [Param<'_>; 3] = [
+        let params: [Param<'_>; 4] = [
             (&profile.relation(), Type::TEXT),
             (&sequence, Type::TEXT),
             (&queue.action_statements(), Type::TEXT),
+            (&library.reading_sql(), Type::TEXT),
         ];
         let row = session.query_one(LIBRARY_PRIVILEGES, &params).await?;
         if column(&row, "lacks_sequence")? {
             more.helpful = sequence.map(|name| format!("select on sequence {name}"));
         }
+        more.to_read = column(&row, "to_read")?;
         more.to_act = column(&row, "to_act")?;
     }
     check_grants(session, profile, more).await
@@ -158,6 +174,7 @@ pub(super) async fn of_open_queue(session: &Session, queue: &Queue) -> Result<Ch
 #[derive(Default)]
 struct MoreGrants {
     helpful: Option<String>,
+    to_read: Vec<String>,
     to_act: Vec<String>,
 }
 

@@ -23,7 +23,7 @@ use tokio::time::timeout;
 
 use crate::config;
 use crate::model::Check;
-use crate::postgres::{Conninfo, Error, Purpose, Session};
+use crate::postgres::{Conninfo, Error, Purpose, Session, sqlstate};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Queue, QueueError};
 use crate::sampler::server_figures;
@@ -137,7 +137,7 @@ impl Checks<'_> {
     async fn open_queues(&mut self, profiles: Vec<Profile>) -> Vec<Queue> {
         let was_named = profiles.iter().any(|p| !p.optional);
         let mut queues = Vec::new();
-        let (libraries, own): (Vec<Profile>, Vec<Profile>) =
+        let (mut searched, own): (Vec<Profile>, Vec<Profile>) =
             profiles.into_iter().partition(|p| p.library.is_some());
         for profile in own {
             if self.lost.is_some() {
@@ -150,9 +150,10 @@ impl Checks<'_> {
                     queues.push(queue);
                     continue;
                 }
-                Err(QueueError::Problem { problem, .. })
-                    if !was_named && (problem.is_absent() || !is_ours) =>
-                {
+                Err(QueueError::Problem { problem, .. }) if !was_named && problem.is_absent() => continue,
+                // The search that watchers make decides whether it's a queue that can't be read.
+                Err(QueueError::Problem { .. }) if !is_ours => {
+                    searched.push(profile);
                     continue;
                 }
                 Err(error) => error,
@@ -166,8 +167,8 @@ impl Checks<'_> {
             }
             self.found[from..].iter_mut().for_each(|f| f.queue = Some(profile.name.clone()));
         }
-        if self.lost.is_none() && !libraries.is_empty() {
-            match queue::find_queues(self.session, &libraries, &[]).await {
+        if self.lost.is_none() && !searched.is_empty() {
+            match queue::find_queues(self.session, &searched, &[]).await {
                 Ok(found) => {
                     let cut = crate::model::describe_unlisted(found.unlisted);
                     let unread = queue::Skipped::warnings(&found.skipped, Vec::new());
@@ -178,14 +179,20 @@ impl Checks<'_> {
                 Err(error) => self.report_queue_error(error).await,
             }
         }
-        if self.lost.is_none() && queues.is_empty() && !self.found.iter().any(|f| f.queue.is_some()) {
+        let is_explained = self.found.iter().any(|f| f.queue.is_some() || f.check == "grants");
+        if self.lost.is_none() && queues.is_empty() && !is_explained {
             self.found.push(no_queue(self.session).await);
         }
         queues
     }
 
     async fn report_queue_error(&mut self, error: QueueError) {
-        if let QueueError::Pg(e) = error {
+        if let QueueError::Pg(e) = &error
+            && e.sqlstate() == Some(sqlstate::INSUFFICIENT_PRIVILEGE)
+        {
+            let advice = "grant this role select on all tables of the queue's library";
+            self.found.push(Check::fail("grants", e.to_string()).advice(advice));
+        } else if let QueueError::Pg(e) = error {
             self.found.push(Check::unknown("queue", not_checked(&e)));
             self.notice_loss(&e).await;
         } else {

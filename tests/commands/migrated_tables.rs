@@ -163,6 +163,7 @@ async fn every_output_names_a_queue_whose_table_has_lost_a_column() {
         check.code == 3 && check.out.contains("last_error") && check.out.contains("locked_at"),
         "{check:?}"
     );
+    assert!(shop.run(&["doctor"]).out.contains("queue mail_queue isn't read"));
     assert!(shop.run(&["status", "--markdown"]).out.contains("queue mail_queue isn't read"));
     assert_eq!(program::run(&["check", "--fleet", "--config", &shop.config()], &[], "").code, 3);
     for (queue, code) in [("laravel", 0), ("mail_queue", 3), ("delayed-job", 3)] {

@@ -1,5 +1,6 @@
 //! The sections of a library's profile that describe actions on jobs.
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
@@ -173,6 +174,19 @@ impl Library {
         let sections = [&mut self.release, &mut self.retry, &mut self.give_up, &mut self.run_now];
         let optional = [&mut self.retry_cancelled, &mut self.give_up_blocked, &mut self.give_up_running];
         sections.into_iter().chain(optional.into_iter().flatten())
+    }
+
+    /// All texts but those of the actions. Of the named pieces, only those that ask for a privilege count.
+    pub(crate) fn reading_sql(&self) -> String {
+        let mut library = self.clone();
+        library.actions_mut().for_each(|action| *action = ActionSql::default());
+        library.sql.retain(|_, piece| piece.contains("has_table_privilege"));
+        let all = RefCell::new(String::new());
+        library.with_texts(&|text| {
+            *all.borrow_mut() += &format!("{}\n", text.replace('\0', " "));
+            None
+        });
+        all.into_inner()
     }
 
     /// The sources of the rows that a case applies to.
