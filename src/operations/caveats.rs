@@ -19,7 +19,8 @@ pub(super) fn late_result(queue: &Queue, action: JobAction, jobs: &[ShownJob]) -
     }
     let profile = queue.profile();
     if action == JobAction::GiveUp {
-        let may_count = !profile.fencing.ignores_late_results();
+        // A library's profile says in the effect what becomes of that result.
+        let may_count = profile.library.is_none() && !profile.fencing.ignores_late_results();
         return may_count.then(|| "A result that its worker records later may still count.".to_owned());
     }
     let own = profile.late_result().map(clean);

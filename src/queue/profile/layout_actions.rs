@@ -224,7 +224,9 @@ impl<'a> LayoutSql<'a> {
         }
         let mut action = update.into_action(&effect, "no column can be written");
         if !self.shows_stops() {
-            let says = "marked failed like any other, which a retry of all failed jobs includes".to_owned();
+            let says = "marked failed like any other, which a retry of all failed jobs includes, and which may raise the \
+                        alert that jobs fail"
+                .to_owned();
             action.outcomes.push(OutcomeRule { when: "true".to_owned(), says, only_if: None });
         }
         if let Some(when) = self.ignores_markers().filter(|_| by_word.is_none()) {
