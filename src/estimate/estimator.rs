@@ -47,6 +47,10 @@ impl Estimator {
         self.pace.followed_ids()
     }
 
+    pub(crate) fn is_first_job_overtaken(&self) -> bool {
+        self.pace.is_first_job_overtaken()
+    }
+
     /// Makes a sample of the first round. A figure that wasn't read keeps its value of the `last` one.
     pub(crate) fn count(&mut self, read: Counted<'_>, last: &Sample) -> Sample {
         let mut sample = read.figures;
@@ -99,7 +103,7 @@ impl Estimator {
         sample.library_workers = take(&mut read.library_workers);
         sample.activity = Activity { turnover: sample.activity.turnover, ..take(&mut read.activity) };
         if let Some(failed) = sample.activity.turnover.as_mut().and_then(|it| it.failed.as_mut()) {
-            *failed -= read.given_up;
+            *failed -= read.given_up.just_now;
         }
         if read.may_keep_rows {
             self.settle_doubt(sample);

@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 
-use super::observation::FirstJobs;
+use super::observation::{FirstJobs, Followed};
 use crate::diagnosis::constants::{
     FORGOTTEN_AFTER, FRESH_ATTEMPTS, MISSING_IDS, MOST_LEFTOVERS, OVERTAKING_IDS, SAME_AGE_S, WAITS_S,
 };
@@ -38,6 +38,7 @@ pub(super) struct LineWatch {
     /// The longest wait comes first.
     waiting: Vec<Waiting>,
     skips_forgotten: bool,
+    knows_of_give_up: bool,
 }
 
 impl LineWatch {
@@ -136,13 +137,24 @@ impl LineWatch {
         sample: &Sample,
         pace: &Pace,
         last_id: Option<i64>,
-        shares_ids: bool,
+        read: &Followed,
     ) {
+        let has_given_up = read.given_up.are_newest_failed;
+        if has_given_up && !self.knows_of_give_up {
+            // Their ids may have been taken for a gap.
+            self.waiting.iter_mut().for_each(|known| known.is_overtaken = false);
+        }
+        self.knows_of_give_up = has_given_up;
         let newest_run =
             sample.leases.current().into_iter().flatten().filter_map(|lease| lease.id.parse::<i64>().ok());
         let newest = self.numbers().chain(last_id).chain(newest_run).max();
         let gap = (OVERTAKING_IDS * self.waiting.len() as i64).min(MISSING_IDS);
-        let before_gap = newest.zip(sample.counts.open()).map(|(id, open)| id.saturating_sub(open + gap));
+        let mut not_run = sample.counts.open();
+        if has_given_up {
+            not_run =
+                not_run.zip(sample.counts.failed.exact_value()).map(|(open, failed)| open + *failed as i64);
+        }
+        let before_gap = newest.zip(not_run).map(|(id, jobs)| id.saturating_sub(jobs + gap));
         let served_s = youngest_served_s(sample);
         for known in &mut self.waiting {
             let due = known.job.due;
@@ -150,7 +162,7 @@ impl LineWatch {
             // A job that was scheduled has an old id, although nothing may have run since it became due.
             let may_have_worked = pace.last_progress > Some(due) || pace.known_since.is_some();
             let is_before_gap =
-                !shares_ids && known.job.id.parse::<i64>().is_ok_and(|id| Some(id) <= before_gap);
+                !read.shares_ids && known.job.id.parse::<i64>().is_ok_and(|id| Some(id) <= before_gap);
             known.is_overtaken |=
                 is_before_gap && may_have_worked || served_s.is_some_and(|s| s + WAITS_S < waited_s);
             known.is_overtaken &= !known.is_replaced;

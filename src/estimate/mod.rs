@@ -24,4 +24,4 @@ mod tests;
 
 pub(crate) use estimator::Estimator;
 pub(crate) use last_jobs::may_show_more;
-pub(crate) use observation::{Counted, ExtraLeases, FirstJobs, Followed};
+pub(crate) use observation::{Counted, ExtraLeases, FirstJobs, Followed, GivenUp};

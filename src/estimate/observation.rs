@@ -36,8 +36,7 @@ pub(crate) struct Followed {
     pub first_jobs: Option<FirstJobs>,
     /// If they were read in this pass.
     pub ended_jobs: Option<Reading<EndedJobs>>,
-    /// How much of the growth of the failed jobs since the last pass is due to people who gave jobs up.
-    pub given_up: i64,
+    pub given_up: GivenUp,
     /// Whether other queues take their ids from the same sequence.
     pub shares_ids: bool,
     pub extra_leases: Vec<ExtraLeases>,
@@ -47,6 +46,15 @@ pub(crate) struct Followed {
     pub elsewhere: Option<Trouble>,
     /// Whether the table is in doubt until a row is known to have been deleted.
     pub may_keep_rows: bool,
+}
+
+/// The failed jobs that a person gave up. They're neither failures nor work.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct GivenUp {
+    /// Their part in the growth of the failed jobs since the last pass.
+    pub just_now: i64,
+    /// Whether they're among the newest failed jobs.
+    pub are_newest_failed: bool,
 }
 
 /// Leases that were read between two passes.

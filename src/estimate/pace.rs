@@ -73,6 +73,10 @@ impl PaceWatch {
         self.before = None;
     }
 
+    pub(super) fn is_first_job_overtaken(&self) -> bool {
+        self.line.is_first_overtaken()
+    }
+
     /// Adds the pace and the line to the sample.
     pub(super) fn update(
         &mut self,
@@ -81,6 +85,10 @@ impl PaceWatch {
         tallies: Tallies,
         limits: &Thresholds,
     ) {
+        // A job that was given up has left the line, or has more attempts, as if it had run.
+        if read.given_up.just_now > 0 {
+            self.line = LineWatch::default();
+        }
         let worked_before = self.last_work;
         let limit_s = sample.ways.limit(None, |own| own.oldest_ready_s).unwrap_or(limits.oldest_ready_s);
         let left = self.watch(sample, read, limit_s);
@@ -96,7 +104,7 @@ impl PaceWatch {
             if self.last_work > worked_before.map(|at| at + TimeDelta::milliseconds(500)) {
                 self.line.accept_due_times(first_jobs);
             }
-            self.line.mark_overtaken(sample, &pace, tallies.last_id, read.shares_ids);
+            self.line.mark_overtaken(sample, &pace, tallies.last_id, read);
             sample.activity.line = self.line.describe(sample.taken_at);
         }
         let leases = sample.leases.current().into_iter().flatten();

@@ -10,6 +10,7 @@ use tokio::join;
 
 use super::fast::Histories;
 use super::first_jobs::FirstJobsReader;
+use super::given_up::{self, GivenUpReader};
 use super::glimpses::{self, Glimpses};
 use super::last_jobs::{Known, LastJobsReader};
 use super::{server_figures, standby};
@@ -47,6 +48,7 @@ struct Watch {
     glimpses: Glimpses,
     first_jobs: FirstJobsReader,
     last_jobs: LastJobsReader,
+    given_up: GivenUpReader,
     /// These three are for the next sample.
     ended_jobs: Option<Reading<EndedJobs>>,
     extra_leases: Vec<ExtraLeases>,
@@ -160,15 +162,20 @@ impl Watch {
     ) -> Followed {
         let mut ways = queue.ways();
         ways.limits = context.limits.iter().filter(|l| l.is_for_queue(queue.name())).cloned().collect();
+        let history = context.histories.get(queue.name());
         let mut reader = std::mem::take(&mut self.first_jobs);
         let first_jobs = async {
             if why_not_now(sample).is_some() || context.skips(sample) {
                 return None;
             }
-            let ids = context.histories.get(queue.name())?.estimator.followed_ids();
+            let ids = history?.estimator.followed_ids();
             reader.read(context.session, queue, sample, &ids).await
         };
-        let usual_failures = self.last.attempts.current().map_or(0, |all| all.all.just_now.failed);
+        let mut given_up_reader = std::mem::take(&mut self.given_up);
+        let before = given_up::Before {
+            failures: self.last.attempts.current().map_or(0, |attempts| attempts.all.just_now.failed),
+            has_leftovers: history.is_some_and(|history| history.estimator.is_first_job_overtaken()),
+        };
         let read = async {
             if is_due {
                 self.last = self.read(context, queue, sample).await;
@@ -182,11 +189,12 @@ impl Watch {
         let (first_jobs, (), given_up, workers, elsewhere) = join!(
             Box::pin(first_jobs),
             read,
-            Box::pin(count_given_up(context.session, queue, sample, usual_failures)),
+            Box::pin(given_up_reader.read(context.session, queue, sample, before)),
             queue.library_workers(context.session),
             Box::pin(queue.why_elsewhere(context.session))
         );
         self.first_jobs = reader;
+        self.given_up = given_up_reader;
         Followed {
             ways,
             first_jobs,
@@ -308,16 +316,6 @@ impl Watch {
         self.plan = Some((plan.clone(), Instant::now()));
         Ok(plan)
     }
-}
-
-/// How many of the jobs that this pass has newly counted as failed were given up. A growth that the last attempts
-/// explain isn't worth a read. Without an answer, they count as failures.
-async fn count_given_up(session: &Session, queue: &Queue, sample: &Sample, usual_failures: u64) -> i64 {
-    let growth = sample.activity.turnover.and_then(|turnover| turnover.failed).unwrap_or(0);
-    if !queue.ways().is_foreign || growth <= usual_failures as i64 {
-        return 0;
-    }
-    queue.newest_given_up(session, growth).await.unwrap_or(0)
 }
 
 fn are_leases_cut(sample: &Sample, sampling: &Sampling) -> bool {

@@ -10,6 +10,7 @@ mod event_buffer;
 mod fast;
 mod first_jobs;
 mod fleet;
+mod given_up;
 mod glimpses;
 mod job_figures;
 mod known;

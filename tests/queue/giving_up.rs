@@ -60,6 +60,43 @@ async fn a_flood_that_good_job_has_discarded_raises_no_warning() {
     assert_eq!(checked.code, 0, "{checked:?}");
 }
 
+/// Graphile Worker's tables without a worker. `add_ready` adds jobs.
+async fn graphile() -> Fixture {
+    Fixture::with(include_str!("../sizes/tables/graphile-worker.sql"), "graphile_worker._private_jobs")
+        .await
+}
+
+#[tokio::test]
+async fn a_dead_queue_stays_critical_when_the_flood_behind_its_first_jobs_is_given_up() {
+    let f = graphile().await;
+    f.run("select add_ready(4, 'mail', '30 min'); select add_ready(300, 'flood', '20 min')").await;
+    let mut sampler = Box::pin(Sampler::connect(patient(f.db.conninfo()))).await.unwrap();
+    Box::pin(sampler.sample()).await.unwrap();
+    f.act("give-up --type flood");
+    let seen = Box::pin(sampler.sample()).await.unwrap().remove(0).activity;
+    assert_eq!((seen.line, seen.pace.unwrap().last_progress), (None, None));
+    let checked = f.pgwake("check");
+    assert_eq!(checked.code, 2, "{checked:?}");
+}
+
+#[tokio::test]
+async fn graphile_jobs_come_back_to_their_place_with_their_error_unless_their_key_was_taken() {
+    let f = graphile().await;
+    f.run(
+        "select add_ready(3, 'step', '10 min');
+         update graphile_worker._private_jobs set key = 'key ' || id, last_error = case id when 2 then 'boom' end",
+    )
+    .await;
+    let said = f.act("give-up --all");
+    // This is what add_job does to a failed job when it adds another with that key.
+    f.run("update graphile_worker._private_jobs set key = null where id = 3").await;
+    let undone = undo(&said);
+    assert!(undone.code == 1 && undone.err.contains("job 3: left alone"), "{undone:?}");
+    f.is(1, "is_available and run_at < now() - interval '10 min' and last_error is null").await;
+    f.is(2, "is_available and last_error = 'boom'").await;
+    f.is(3, "not is_available").await;
+}
+
 #[tokio::test]
 async fn pgmq_archives_messages_and_says_that_there_is_no_way_back() {
     let f = Fixture::of("pgmq", "pgmq.q_orders").await;

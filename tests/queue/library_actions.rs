@@ -11,7 +11,7 @@ use crate::program::{self, Ran};
 use crate::support::library::database_of;
 use crate::support::one_sample::figures;
 use crate::support::queue::{ask, run};
-use crate::support::{DEADLINE, Db};
+use crate::support::{DEADLINE, Db, database};
 
 /// A database with a library's fixture.
 pub(super) struct Fixture {
@@ -24,6 +24,14 @@ impl Fixture {
     pub(super) async fn of(library: &str, table: &'static str) -> Self {
         let db = database_of(library).await;
         Self { client: db.connect().await, db, table }
+    }
+
+    /// The same with other SQL in place of a library's fixture.
+    pub(super) async fn with(sql: &str, table: &'static str) -> Self {
+        let db = database().await;
+        let client = db.connect().await;
+        run(&client, sql).await;
+        Self { db, client, table }
     }
 
     pub(super) async fn run(&self, sql: &str) {

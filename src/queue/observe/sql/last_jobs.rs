@@ -12,6 +12,8 @@ const NUMBER: &str =
     "case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end";
 /// Jobs that are read from each state, however far back the record of attempts is read.
 pub(in crate::queue) const LISTED_JOBS: usize = 1_000;
+/// Failed jobs that are searched for the newest, if the table has no order for them.
+const SORTED_JOBS: usize = 10_000;
 /// A job that has failed this often is unlikely to succeed with its next retry. If it fails again, it counts from its
 /// creation. Otherwise, a few jobs that back off for days would always be among the last.
 const LASTING_ATTEMPTS: u32 = 3;
@@ -47,11 +49,15 @@ impl LibraryBuilder<'_> {
         }
         let mut selects = Vec::new();
         for source in self.l.sources(JobState::Failed) {
-            // The newest rows were written by the youngest transactions.
-            let order =
-                source.order.as_ref().map_or("age(t.xmin)".to_owned(), |order| format!("{order} desc"));
-            selects
-                .push(format!("(select {given_up} from {} order by {order} limit $1)", self.rows(source)));
+            let rows = self.rows(source);
+            let order = self.order_by(source, JobState::Failed, missing);
+            if order.is_empty() {
+                // The newest rows were written by the youngest transactions.
+                let some = format!("select {given_up}, age(t.xmin) from {rows} limit {SORTED_JOBS}");
+                selects.push(format!("(select g from ({some}) s(g, age) order by age limit $1)"));
+            } else {
+                selects.push(format!("(select {given_up} from {rows}{order} limit $1)"));
+            }
         }
         format!(
             "select count(*) as jobs, count(*) filter (where is_given_up) as given_up\nfrom ({}) f(is_given_up)",
