@@ -25,6 +25,8 @@ mod meter;
 mod outage;
 #[path = "support/pooler.rs"]
 mod pooler;
+#[path = "support/ports.rs"]
+mod ports;
 #[path = "support/program.rs"]
 mod program;
 #[path = "support/shop.rs"]

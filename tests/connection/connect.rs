@@ -106,8 +106,8 @@ async fn is_encrypted(session: &Session) -> bool {
 
 #[tokio::test]
 async fn an_unreachable_server_is_reported_with_its_address_and_a_hint() {
-    // a port that was free a moment ago
-    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let closed = crate::ports::reserve();
+    let port = closed.number;
     let line = refused(&to("127.0.0.1", port, "")).await;
     assert!(line.contains(&format!("postgres@127.0.0.1:{port}/postgres")), "{line}");
     assert!(line.contains("refused") && line.contains("-h") && line.contains("-p"), "{line}");
@@ -132,7 +132,8 @@ async fn a_host_that_accepts_but_never_answers_times_out() {
 
 #[tokio::test]
 async fn the_second_host_is_tried_when_the_first_is_not_there() {
-    let gone = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let closed = crate::ports::reserve();
+    let gone = closed.number;
     let text =
         to("127.0.0.1,127.0.0.1", 1, "").replace("port=1", &format!("port={gone},{}", plain().port()));
     let session = open(&text).await.unwrap_or_else(|e| panic!("{e}"));

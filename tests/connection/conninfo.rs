@@ -33,11 +33,6 @@ fn read_only() -> &'static Server {
     SERVER.get_or_init(|| start(&[("default_transaction_read_only", "on")]))
 }
 
-/// A port that nothing listens on.
-fn closed() -> u16 {
-    std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
-}
-
 fn resolve(text: &str, env: &[(&str, &str)]) -> Result<Conninfo, postgres::ConninfoError> {
     let given = (!text.is_empty()).then(|| text.to_owned());
     let options = postgres::Options { conninfo: given, ..postgres::Options::default() };
@@ -188,11 +183,12 @@ async fn fails(text: &str) -> String {
 #[tokio::test]
 async fn the_first_host_that_matches_target_session_attrs_is_used() {
     let (rw, ro) = (writable().port(), read_only().port());
+    let closed = crate::ports::reserve();
     for (attrs, expected) in [("any", ro), ("read-write", rw), ("read-only", ro), ("primary", ro)] {
-        let text = list(&[closed(), ro, rw], &format!("target_session_attrs={attrs}"));
+        let text = list(&[closed.number, ro, rw], &format!("target_session_attrs={attrs}"));
         assert_eq!(port_of(&text).await, expected, "{attrs}");
     }
-    let line = fails(&list(&[ro, closed()], "target_session_attrs=read-write")).await;
+    let line = fails(&list(&[ro, closed.number], "target_session_attrs=read-write")).await;
     assert!(line.contains("is read-only") && line.contains("refused"), "each says why: {line}");
     let line = fails(&list(&[rw], "target_session_attrs=standby")).await;
     assert!(line.contains("isn't a standby") && line.contains("add the other hosts"), "{line}");

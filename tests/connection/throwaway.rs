@@ -78,6 +78,8 @@ fn a_port_in_use_is_reported_and_the_server_can_start_later() {
     let line = server.start_again().unwrap_err().to_string();
     assert!(line.contains("could not create any TCP/IP sockets"), "{line}");
     assert!(server.pid().is_none());
+    // Unlike closing, this also ends the copy in a process that another test is starting.
+    socket2::SockRef::from(&thief).shutdown(std::net::Shutdown::Both).unwrap();
     drop(thief);
     server.start_again().unwrap();
 }

@@ -183,5 +183,11 @@ async fn stopping_the_server_closes_its_open_connections() {
     served.stop.send(true).unwrap();
     timeout(DEADLINE, served.task).await.expect("it ends").unwrap();
     assert_eq!(rest(&mut idle).await, "");
-    assert!(TcpStream::connect(served.at).await.is_err());
+    // A process that another test is starting holds a copy of the listener until its program runs.
+    let refused = async {
+        while TcpStream::connect(served.at).await.is_ok() {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    };
+    timeout(DEADLINE, refused).await.expect("the port is closed");
 }

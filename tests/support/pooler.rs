@@ -46,7 +46,8 @@ impl Pooler {
         let target = format!("host={} port={} user={role}", server.socket_dir().display(), server.port());
         let databases =
             names.iter().map(|name| format!("{name} = {target}")).collect::<Vec<_>>().join("\n");
-        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let reserved = crate::ports::reserve();
+        let port = reserved.number;
         let folder = server.folder().join(format!("pooler-{port}"));
         std::fs::create_dir(&folder).unwrap();
         let at = |name: &str| folder.join(name).display().to_string();
