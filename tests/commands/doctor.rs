@@ -249,7 +249,9 @@ async fn row_security_is_reported_and_the_suggested_sql_fixes_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_large_notification_payload_is_reported_by_its_length_only() {
-    let db = support::queue::migrated().await;
+    // These commits keep a lock of the whole server busy, which other tests would report.
+    let server = server(&[]);
+    let db = migrated_on(&server).await;
     let producer = db.connect().await;
     let sending = tokio::spawn(async move {
         while producer.batch_execute("select pg_notify('pgwake_work', repeat('secret', 50))").await.is_ok()

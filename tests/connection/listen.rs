@@ -154,7 +154,8 @@ async fn a_listener_killed_20_times_reports_20_losses_and_leaks_no_session() {
     let downs = listening.told.downs();
     assert_eq!(downs.len(), 20);
     assert!(downs.iter().all(|loss| loss.sqlstate.as_deref() == Some("57P01")), "{downs:?}");
-    assert_eq!(number(&client, LISTENERS).await, 1);
+    wait_until("one is left", DEADLINE, async || (number(&client, LISTENERS).await == 1).then_some(()))
+        .await;
     let mut wakes = listening.listener.wakes();
     notify(&client, "work").await;
     assert_eq!(timeout(DEADLINE, wakes.recv()).await.unwrap().unwrap(), wake("work"));
@@ -291,7 +292,10 @@ async fn the_listener_waits_for_a_server_that_has_not_started_yet() {
 #[tokio::test]
 async fn a_flood_of_unread_notifications_is_counted_but_not_buffered() {
     let db = database().await;
-    let (listening, _) = Listening::up(config(db.conninfo(), &["work", "other"])).await;
+    let mut patient = config(db.conninfo(), &["work", "other"]);
+    // A heartbeat's answer comes behind the flood.
+    patient.deadline = DEADLINE;
+    let (listening, _) = Listening::up(patient).await;
     let mut unread = listening.listener.wakes();
     let client = db.connect().await;
     for _ in 0..4 {

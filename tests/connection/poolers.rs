@@ -120,6 +120,7 @@ async fn read_only_mode_and_timeouts_also_apply_through_a_pooler() {
     let slow = session.query("select pg_sleep(30)", &[]).await.unwrap_err();
     assert_eq!(slow.sqlstate(), Some("57014"));
     // The next statement works again.
+    session.set(&[("statement_timeout", "0")]).await.unwrap();
     assert_eq!(session.query("select 1", &[]).await.unwrap().len(), 1);
     let direct =
         pgwake::postgres::Options { conninfo: Some(db.conninfo().to_owned()), ..Default::default() };

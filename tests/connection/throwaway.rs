@@ -236,7 +236,7 @@ async fn after_sigkill_nothing_is_left() {
     holder.kill().unwrap();
     holder.wait().unwrap();
     wait_until("the reaper cleans up", DEADLINE, async || held.is_gone().then_some(())).await;
-    assert!(client.is_closed());
+    wait_until("the session ends", DEADLINE, async || client.is_closed().then_some(())).await;
 }
 
 #[tokio::test]

@@ -307,10 +307,20 @@ async fn a_recording_of_a_real_session_is_private_replays_and_holds_no_payload()
 fn the_tour_fixes_an_incident_without_a_server() {
     let mut screen = crate::program::Screen::start(&["tour"], &[("PATH", "")], (100, 30));
     screen.wait("the first sentence", |t| t.contains("The queue is healthy."));
-    screen.press("+");
-    screen.wait("the cause", |t| t.contains("ready rows are locked") && t.contains("Watch the top."));
-    screen.press("++");
-    screen.wait("the popup", |t| t.contains("Type the pid to confirm") && t.contains("K ends it."));
+    // Sample by sample, because a busy machine would miss a step of the running tour.
+    let mut step_to = |caption: &str, shown: &str| loop {
+        let before = screen.text();
+        if before.contains(caption) && before.contains(shown) {
+            break;
+        }
+        screen.press("]");
+        screen.wait(shown, |t| t != before);
+    };
+    step_to("Watch the top.", "ready rows are locked");
+    step_to("K ends it.", "Type the pid to confirm");
+    screen.press("\x1b");
+    screen.wait("the popup closes", |t| !t.contains("Type the pid to confirm"));
+    screen.press(" +++");
     screen.wait("the end", |t| t.contains("healthy") && t.contains("Fixed. q quits."));
     screen.press("q");
     assert_eq!(screen.end().0, 0);

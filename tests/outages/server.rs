@@ -49,8 +49,8 @@ async fn a_backend_crashes_and_takes_all_sessions_with_it() {
         let pid = s.pids("stats").await[0].to_string();
         assert!(Command::new("kill").args(["-KILL", &pid]).status().unwrap().success());
     };
-    // The server recovers by itself.
-    let outage = Outage { lasts: false, ..an("server crashed", lost) };
+    // The server recovers by itself, so only the event stays on the screen.
+    let outage = Outage { lasts: false, ..an("server crashed", |t| t.contains("listener lost")) };
     stage.survives(outage, crash, async |_: &mut Stage| ()).await;
 }
 

@@ -50,7 +50,7 @@ pub fn home() -> PathBuf {
         let home = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("home-{}", std::process::id()));
         let config = home.join(".config/pgwake");
         // An earlier test binary may have had the same pid.
-        let _ = std::fs::remove_dir_all(&config);
+        let _ = std::fs::remove_dir_all(&home);
         if is_patient() {
             std::fs::create_dir_all(&config).unwrap();
             std::fs::write(config.join("config.toml"), PATIENT_SETTINGS).unwrap();

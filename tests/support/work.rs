@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use pgwake::config;
 use pgwake::demo::Server;
-use pgwake::model::{Event, WorkerEvent};
+use pgwake::model::{Event, Listen, WorkerEvent};
 use pgwake::postgres::{Conninfo, Options};
 use pgwake::queue::Job;
 use pgwake::queue::profile::{Profile, builtin};
@@ -158,10 +158,19 @@ impl Bench {
         }
     }
 
-    /// Starts a worker on the queue `jobs`, and waits until it has finished its first scan.
+    /// Starts a worker on the queue `jobs`, and waits until it listens and has scanned the table since.
     pub async fn start<H: Handler>(&self, settings: config::WorkerSettings, handler: H) -> Running {
         let running = Running::start(self.setup(settings), handler);
-        running.until("the first drain", |e| matches!(e, WorkerEvent::Drained { .. })).await;
+        wait_until("the first drain", DEADLINE, async || {
+            assert!(!running.task.is_finished(), "the worker has ended before its first drain");
+            let events = running.events.lock().unwrap();
+            let up = events.iter().position(|e| matches!(e, Event::Listen(Listen::Up { .. })))?;
+            events[up..]
+                .iter()
+                .any(|e| matches!(e, Event::Worker(WorkerEvent::Drained { .. })))
+                .then_some(())
+        })
+        .await;
         running
     }
 }
