@@ -139,7 +139,7 @@ impl LineWatch {
         last_id: Option<i64>,
         read: &Followed,
     ) {
-        let has_given_up = read.given_up.are_newest_failed;
+        let has_given_up = read.given_up.are_newest_failed || read.given_up.explain_gaps;
         if has_given_up && !self.knows_of_give_up {
             // Their ids may have been taken for a gap.
             self.waiting.iter_mut().for_each(|known| known.is_overtaken = false);
@@ -150,7 +150,9 @@ impl LineWatch {
         let newest = self.numbers().chain(last_id).chain(newest_run).max();
         let gap = (OVERTAKING_IDS * self.waiting.len() as i64).min(MISSING_IDS);
         let mut not_run = sample.counts.open();
-        if has_given_up {
+        if read.given_up.explain_gaps {
+            not_run = None;
+        } else if has_given_up {
             not_run =
                 not_run.zip(sample.counts.failed.exact_value()).map(|(open, failed)| open + *failed as i64);
         }

@@ -48,13 +48,17 @@ pub(crate) struct Followed {
     pub may_keep_rows: bool,
 }
 
-/// The failed jobs that a person gave up. They're neither failures nor work.
+/// The jobs that a person gave up. They're neither failures nor work.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct GivenUp {
     /// Their part in the growth of the failed jobs since the last pass.
     pub just_now: i64,
     /// Whether they're among the newest failed jobs.
     pub are_newest_failed: bool,
+    /// Whether they explain the jobs that have left the line since the last pass.
+    pub explain_departures: bool,
+    /// Whether some are in no count, and may be behind the first waiting job.
+    pub explain_gaps: bool,
 }
 
 /// Leases that were read between two passes.

@@ -86,7 +86,7 @@ impl PaceWatch {
         limits: &Thresholds,
     ) {
         // A job that was given up has left the line, or has more attempts, as if it had run.
-        if read.given_up.just_now > 0 {
+        if read.given_up.explain_departures {
             self.line = LineWatch::default();
         }
         let worked_before = self.last_work;
@@ -141,7 +141,7 @@ impl PaceWatch {
             return Departures::default();
         };
         let left = by_id.unwrap_or_else(|| before.departures_by_age(&now, sample));
-        let progress = self.progress.between(&before, &now, sample, left, &new_runs);
+        let progress = self.progress.between(&before, &now, sample, left, &new_runs, read.given_up);
         self.follow_head(&before, left.first_left);
         if progress >= Progress::Restart {
             // Jobs that pass the first one by may only have been seen rarely.

@@ -5,8 +5,9 @@ use std::collections::{HashSet, VecDeque};
 use chrono::{DateTime, Utc};
 
 use super::line::Departures;
+use super::observation::GivenUp;
 use crate::diagnosis::constants::{FRESH_ATTEMPTS, SAME_RHYTHM, VANISH_WITHIN_S};
-use crate::model::{Lease, Sample};
+use crate::model::{Lease, Reading, Sample};
 
 /// Tolerance for two measurements of one job's age, in seconds.
 const SAME_S: f64 = 0.2;
@@ -21,6 +22,8 @@ pub(super) struct Moment {
     delay_s: f64,
     /// Jobs in all states but done, if they were all counted.
     pub undone: Option<i64>,
+    /// Failed and cancelled jobs, also if that's an estimate.
+    set_aside: u64,
     /// Id and token of each lease, if they were all read. Leases enter and leave a partial list while their jobs run.
     leases: Option<HashSet<(String, String)>>,
 }
@@ -37,6 +40,7 @@ impl Moment {
             oldest_s: sample.vitals.oldest_ready.current().copied().flatten(),
             delay_s: sample.cost.pass_ms / 1e3,
             undone: sample.counts.open().map(|open| open + failed),
+            set_aside: set_aside(sample),
             leases,
         }
     }
@@ -51,10 +55,18 @@ impl Moment {
     pub(super) fn departures_by_age(&self, now: &Self, sample: &Sample) -> Departures {
         let least_growth = (now.at - self.at).as_seconds_f64() - self.delay_s - SAME_S;
         let is_age_bound = sample.vitals.oldest_ready.is_bound() && sample.survey.is_some();
+        // In a large table, nothing else shows that the first jobs were given up.
+        let may_be_given_up = sample.survey.is_some() && now.set_aside > self.set_aside;
         let has_left = !is_age_bound
+            && !may_be_given_up
             && self.oldest_s.is_some_and(|was| now.oldest_s.is_none_or(|is| is < was + least_growth));
         Departures { vanished: has_left, first_left: has_left, ..Departures::default() }
     }
+}
+
+fn set_aside(sample: &Sample) -> u64 {
+    let failed = sample.counts.failed.current().unwrap_or(&0);
+    failed + sample.counts.cancelled.as_ref().and_then(Reading::current).unwrap_or(&0)
 }
 
 fn key(lease: &Lease) -> (String, String) {
@@ -87,13 +99,17 @@ impl ProgressWatch {
         sample: &Sample,
         left: Departures,
         new_runs: &[&Lease],
+        given_up: GivenUp,
     ) -> Progress {
-        let are_fewer = now.undone.is_some() && now.undone < before.undone;
+        // Otherwise, the missing jobs may have joined the failed ones, as those do that are given up.
+        let are_failed_counted = sample.counts.failed.exact_value() == sample.counts.failed.current();
+        let are_fewer = now.undone.is_some() && now.undone < before.undone && are_failed_counted;
         let has_run_ended =
             before.leases.as_ref().zip(now.leases.as_ref()).is_some_and(|(was, is)| !was.is_subset(is));
         let is_surveyed = sample.survey.as_ref().is_some_and(|survey| survey.last_finish == Some(now.at));
         let are_ends_recorded = sample.table_rates().is_some_and(|rates| rates.is_whole);
-        let have_vanished = (left.vanished || are_fewer || is_surveyed) && !are_ends_recorded;
+        let is_explained = are_ends_recorded || given_up.explain_departures;
+        let have_vanished = (left.vanished || are_fewer || is_surveyed) && !is_explained;
         let keep_vanishing = have_vanished && self.goes_on(now.at);
         let is_fresh = new_runs.iter().any(|lease| self.is_fresh(lease));
         // A table that counts no attempts shows a restart only by the id.
@@ -132,5 +148,30 @@ impl ProgressWatch {
         let gap_before_s = (second - first).as_seconds_f64();
         let gap_s = (now - second).as_seconds_f64();
         gap_s.max(gap_before_s) <= VANISH_WITHIN_S.max(gap_s.min(gap_before_s) * SAME_RHYTHM)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::TimeDelta;
+
+    use super::*;
+    use crate::model::Surveyed;
+
+    fn large_table(second: i64, oldest_s: f64, failed: u64) -> Sample {
+        let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+        let mut sample = Sample { taken_at: at, survey: Some(Surveyed::default()), ..Sample::default() };
+        sample.vitals.oldest_ready = Reading::estimate(Some(oldest_s), at);
+        sample.counts.failed = Reading::estimate(failed, at);
+        sample
+    }
+
+    #[test]
+    fn the_first_jobs_of_a_large_table_have_not_vanished_if_more_have_failed() {
+        let before = Moment::of(&large_table(0, 450.0, 12_000));
+        for (failed, has_vanished) in [(12_000, true), (18_000, false)] {
+            let sample = large_table(1, 420.0, failed);
+            assert_eq!(before.departures_by_age(&Moment::of(&sample), &sample).vanished, has_vanished);
+        }
     }
 }

@@ -79,6 +79,58 @@ async fn a_dead_queue_stays_critical_when_the_flood_behind_its_first_jobs_is_giv
     assert_eq!(checked.code, 2, "{checked:?}");
 }
 
+/// A library's tables without jobs or workers. `add_ready` adds jobs.
+async fn empty(library: &str, table: &'static str) -> Fixture {
+    let f = Fixture::of(library, table).await;
+    let file = format!("{}/tests/sizes/tables/{library}.sql", env!("CARGO_MANIFEST_DIR"));
+    f.run(&std::fs::read_to_string(file).unwrap()).await;
+    f
+}
+
+/// Gives up the oldest jobs of a dead queue in four steps, while a sampler watches.
+async fn a_long_give_up_is_no_work(f: &Fixture) {
+    for hours in [8, 6, 4, 2] {
+        f.run(&format!("select add_ready(30, 'flood', '{hours} h')")).await;
+    }
+    f.run("select add_ready(30, 'mail', '30 min')").await;
+    let mut sampler = Box::pin(Sampler::connect(patient(f.db.conninfo()))).await.unwrap();
+    let began = Box::pin(sampler.sample()).await.unwrap().remove(0).taken_at;
+    for hours in [7, 5, 3, 1] {
+        assert!(f.act(&format!("give-up --added-before {hours}h")).contains("30 jobs given up"));
+        let pace = Box::pin(sampler.sample()).await.unwrap().remove(0).activity.pace.unwrap();
+        assert!(pace.last_progress < Some(began) && !pace.may_move, "before {hours}h: {pace:?}");
+    }
+}
+
+#[tokio::test]
+async fn messages_that_a_long_give_up_archives_are_no_work_of_pgmq() {
+    a_long_give_up_is_no_work(&empty("pgmq", "pgmq.q_orders").await).await;
+}
+
+#[tokio::test]
+async fn a_long_give_up_is_no_work_although_the_failed_jobs_are_too_many_to_count() {
+    for f in [empty("laravel", "jobs").await, graphile().await] {
+        f.run("select add_failed(10100, 'old', 'boom')").await;
+        a_long_give_up_is_no_work(&f).await;
+    }
+}
+
+#[tokio::test]
+async fn only_messages_that_a_reader_has_archived_overtake_the_first_ones_of_pgmq() {
+    for (reads, code) in [(0, 2), (1, 1)] {
+        let f = empty("pgmq", "pgmq.q_orders").await;
+        f.run(&format!(
+            "select add_ready(4, 'mail', '30 min'); select add_ready(300, 'flood', '20 min');
+             update pgmq.q_orders set read_ct = 1, vt = now() + '1 h' where enqueued_at > now() - interval '25 min' and {reads} = 1;
+             with gone as (delete from pgmq.q_orders where enqueued_at > now() - interval '25 min' returning *)
+             insert into pgmq.a_orders (msg_id, read_ct, vt) select msg_id, read_ct, vt from gone"
+        ))
+        .await;
+        let checked = f.pgwake("check");
+        assert_eq!(checked.code, code, "{checked:?}");
+    }
+}
+
 #[tokio::test]
 async fn graphile_jobs_come_back_to_their_place_with_their_error_unless_their_key_was_taken() {
     let f = graphile().await;

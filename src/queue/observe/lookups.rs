@@ -17,6 +17,12 @@ impl Queue {
         let Some(lookup) = &self.inner.library.elsewhere else { return Ok(None) };
         Ok(look_up(session, lookup).await?.as_deref().map(clean))
     }
+
+    /// Seconds since a person last gave up a job. `None` if nothing shows that.
+    pub(crate) async fn last_give_up_s(&self, session: &Session) -> Result<Option<f64>, Error> {
+        let Some(lookup) = &self.inner.library.last_give_up else { return Ok(None) };
+        Ok(look_up(session, lookup).await?.and_then(|seconds| seconds.parse().ok()))
+    }
 }
 
 pub(in crate::queue) async fn look_up(

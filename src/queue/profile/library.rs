@@ -102,6 +102,8 @@ pub struct Library {
     pub(in crate::queue) leader: Option<LookupSql>,
     /// A reason, while the library keeps its jobs in tables that the profile doesn't describe.
     pub(in crate::queue) elsewhere: Option<LookupSql>,
+    /// Seconds since a person last gave up a job, in a library that moves such jobs to another table.
+    pub(in crate::queue) last_give_up: Option<LookupSql>,
     /// The schema in which the functions of the table's indexes expect to find other functions.
     pub(in crate::queue) index_schema: Option<LookupSql>,
     /// Alternatives, as for `history`.

@@ -909,12 +909,13 @@ union all
 -- followed_jobs
 select pgwake_followed.id, f.state, f.attempts
 from unnest($1::text[]) pgwake_followed(id), lateral (
-  select * from ((select case
+  select * from ((select case when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') then 'cancelled'
      when (t."status" = 'running') then 'running'
      when (t."status" = 'ready' and t."run_at" <= now()) then 'ready'
      when (t."status" = 'ready' and t."run_at" > now()) then 'scheduled'
      when (t."status" = 'done') then 'done'
-     when (t."status" = 'failed') then 'failed' end, (t."attempts"::int8)::int8
+     when (t."status" = 'failed') then 'failed' end,
+     case when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') then null else (t."attempts"::int8)::int8 end
    from "pgwake"."jobs" t where (t."id" = pgwake_followed.id::text::bigint) limit 1)) f(state, attempts) limit 1
 ) f;
 

@@ -926,12 +926,13 @@ union all
 -- followed_jobs
 select pgwake_followed.id, f.state, f.attempts
 from unnest($1::text[]) pgwake_followed(id), lateral (
-  select * from ((select case
+  select * from ((select case when ((t."status" = 'FAILED')) and (t."last_error"::text like 'given up by %') then 'cancelled'
      when (t."status" = 'PROCESSING') then 'running'
      when (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) then 'ready'
      when (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) then 'scheduled'
      when (t."status" = 'SENT') then 'done'
-     when (t."status" = 'FAILED') then 'failed' end, (t."attempts"::int8)::int8
+     when (t."status" = 'FAILED') then 'failed' end,
+     case when ((t."status" = 'FAILED')) and (t."last_error"::text like 'given up by %') then null else (t."attempts"::int8)::int8 end
    from "pgwake"."outbox" t where (t."id" = pgwake_followed.id::text::bigint) limit 1)) f(state, attempts) limit 1
 ) f;
 

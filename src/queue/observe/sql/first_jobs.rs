@@ -67,9 +67,18 @@ impl LibraryBuilder<'_> {
             // With the states in the condition, the planner might prefer their index to the key.
             let table = self.p.relation();
             let by_id = self.by_id(ID);
-            lookups.push(format!(
-                "(select case{cases} end, {attempts}\n   from {table} t where {by_id} limit 1)"
-            ));
+            let mut columns = format!("case{cases} end, {attempts}");
+            if let Some(given_up) = &self.l.job.given_up
+                && self.has_state_in_table(JobState::Failed)
+            {
+                // Giving up may use up the attempts, without a run.
+                let when = format!("when {} and ({given_up})", self.is_in_state(JobState::Failed));
+                let cancelled = JobState::Cancelled.word();
+                columns = format!(
+                    "case {when} then '{cancelled}'{cases} end,\n     case {when} then null else {attempts} end"
+                );
+            }
+            lookups.push(format!("(select {columns}\n   from {table} t where {by_id} limit 1)"));
         }
         format!(
             "select {ID}, f.state, f.attempts\nfrom unnest($1::text[]) pgwake_followed(id), lateral (\n  \

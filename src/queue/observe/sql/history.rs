@@ -131,11 +131,11 @@ impl LibraryBuilder<'_> {
         self.l.job.failed_at.as_ref().or(self.l.job.started_at.as_ref())
     }
 
-    fn has_state_in_table(&self, state: JobState) -> bool {
+    pub(super) fn has_state_in_table(&self, state: JobState) -> bool {
         self.l.sources(state).iter().any(|source| source.from.is_none())
     }
 
-    fn is_in_state(&self, state: JobState) -> String {
+    pub(super) fn is_in_state(&self, state: JobState) -> String {
         let sources = self.l.sources(state).iter().filter(|source| source.from.is_none());
         let conditions: Vec<String> = sources.map(|source| format!("({})", source.condition)).collect();
         if conditions.is_empty() { "false".to_owned() } else { format!("({})", conditions.join(" or ")) }
