@@ -65,7 +65,12 @@ async fn past_the_limit_the_list_says_it_is_cut_and_a_named_queue_is_found() {
     let db = database().await;
     add_pgmq(&db, "pgmq", 1002).await;
     let cut = "the list of queues is cut at 1000 of each kind, so 2 more queues aren't read";
-    let check = pgwake(&db, &["check", "-t", "200s"]);
+    // A superuser would check the owner of each table, which takes as long again.
+    let grants = "create role many_reader login; grant usage on schema pgmq to many_reader;
+                  grant select on all tables in schema pgmq to many_reader";
+    sql(&db.connect().await, grants).await;
+    let reader = format!("{} user=many_reader", db.conninfo());
+    let check = crate::program::run(&["check", "-d", &reader], &[], "");
     assert_eq!(check.code, 3, "{}", check.err);
     assert!(check.out.starts_with(&format!("PGWAKE UNKNOWN - {cut}")), "{:.300}", check.out);
     for name in every_third(["n1002", "pgmq:n1002"]) {

@@ -204,7 +204,11 @@ fn every_runbook_is_found_in_the_palette_and_can_be_read_to_its_end() {
         let last = alert.runbook.split_whitespace().next_back().unwrap().trim_end_matches(['`', '.']);
         let mut all = String::new();
         for _ in 0..40 {
-            all += &text(&app, END as f64, 60, 18);
+            let page = text(&app, END as f64, 60, 18);
+            if all.ends_with(&page) {
+                break;
+            }
+            all += &page;
             press(&mut app, Key::Down);
         }
         assert!(all.contains(last), "{}: {last}", alert.name);

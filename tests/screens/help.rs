@@ -6,6 +6,7 @@ use pgwake::tui::{Theme, draw};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
+use crate::effort::effort;
 use crate::fixtures::*;
 
 /// The screen, one string per row.
@@ -38,7 +39,7 @@ fn all_rows(app: &mut App, key: Key, width: u16, height: u16) -> Vec<String> {
 
 #[test]
 fn the_help_lists_exactly_the_keys_of_its_screen_in_full() {
-    for (width, height) in [(80, 24), (120, 36), (200, 60)] {
+    for (width, height) in effort(vec![(80, 24), (200, 60)], vec![(80, 24), (120, 36), (200, 60)]) {
         for screen in '1'..='7' {
             let mut app = busy();
             update(&mut app, Msg::Resize(width, height), end());
