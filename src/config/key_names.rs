@@ -23,6 +23,10 @@ pub enum Key {
     End,
     Backspace,
     F(u8),
+    /// A character with Alt. It can't be bound: over a slow link, Esc and the next key arrive as this.
+    Alt(char),
+    /// Any other key. It can't be bound.
+    Other,
 }
 
 /// Names of special keys. If a key has several names, all are accepted and the first is displayed.
@@ -53,6 +57,8 @@ impl fmt::Display for Key {
             (Some((_, name)), _) => f.write_str(name),
             (None, Self::Char(c)) => write!(f, "{c}"),
             (None, Self::Ctrl(c)) => write!(f, "Ctrl-{}", c.to_ascii_uppercase()),
+            (None, Self::Alt(c)) => write!(f, "Alt-{c}"),
+            (None, Self::Other) => f.write_str("that key"),
             (None, Self::F(n)) => write!(f, "F{n}"),
             (None, other) => write!(f, "{other:?}"),
         }

@@ -124,9 +124,8 @@ fn parts(ui: Ui<'_>, room: usize) -> Vec<Part> {
     }
     out.push(part(4, true, listener(ui)));
     if let Some(pieces) = worker(ui) {
-        // The queues of a running worker must stay visible on a narrow screen.
-        let names_queues = pieces.len() > 1;
-        out.push(part(if names_queues { 2 } else { 5 }, true, pieces));
+        // What `w` does depends on it, so it must stay visible on a narrow screen.
+        out.push(part(2, true, pieces));
     }
     out.extend(sample_age(ui).map(|piece| part(6, true, vec![piece])));
     if let Some(label) = &app.setup().label {
@@ -222,6 +221,9 @@ fn replay(playing: &Playing) -> String {
 
 fn worker(ui: Ui<'_>) -> Option<Vec<Piece>> {
     let (text, role) = match &ui.app.world().worker {
+        Embedded::Off { trouble: None } if ui.app.has_worker_just_stopped => {
+            ("○ worker stopped", Role::Dim)
+        }
         Embedded::Off { trouble: None } => return None,
         Embedded::Off { trouble: Some(_) } => ("✖ worker failed", Role::Critical),
         Embedded::Starting => ("○ worker starting", Role::Dim),

@@ -75,6 +75,10 @@ fn draw_all(frame: &mut Frame<'_>, ui: Ui<'_>) {
     screen(ui, buf, area);
     if let Some(dialog) = app.dialog() {
         widgets::dialog::draw(ui, buf, area, dialog);
+        // A tall dialog covers the footer, which says why a key did nothing.
+        if app.notice(ui.now).is_some() {
+            hints::draw_footer(ui, buf, Rect { y: area.bottom() - 1, height: 1, ..area });
+        }
     }
     theme.fill_background(buf);
     if theme.is_ascii() {

@@ -28,6 +28,7 @@ mod starts;
 mod stillness;
 mod tiles;
 mod tracker;
+mod unused_keys;
 mod update;
 mod view;
 mod wake_chain;

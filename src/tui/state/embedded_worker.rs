@@ -56,10 +56,6 @@ pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
         app.world.worker = Embedded::Stopping;
         return Some(Intent::Worker { on: false });
     }
-    if app.world.worker == Embedded::Stopping {
-        notice(app, "the worker is stopping and giving back its jobs", now);
-        return None;
-    }
     if app.setup.worker_queues.is_empty()
         && app.facts().is_some_and(|facts| facts.is_guessed && !is_final(facts))
     {

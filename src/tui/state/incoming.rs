@@ -23,6 +23,8 @@ pub(super) fn on_wake(world: &mut World, wake: &Wake, now: Now) {
 
 pub(super) fn on_worker(world: &mut World, event: WorkerEvent) {
     match event {
+        // A person has stopped it while it started.
+        WorkerEvent::Started { .. } if world.worker == Embedded::Stopping => {}
         WorkerEvent::Started { name } => {
             world.worker = Embedded::Running { name, queues: world.worker_queues.clone() };
         }

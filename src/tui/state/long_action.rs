@@ -54,8 +54,12 @@ pub(super) fn begin(app: &mut App, preview: &Preview) {
     }
 }
 
-pub(super) fn stop(app: &mut App) -> Option<Intent> {
-    if let Phase::Running { stopping, .. } = &mut app.long_action.as_mut()?.popup.phase {
+pub(super) fn stop(app: &mut App, now: Now) -> Option<Intent> {
+    let Some(running) = &mut app.long_action else {
+        notice(app, "no action is running", now);
+        return None;
+    };
+    if let Phase::Running { stopping, .. } = &mut running.popup.phase {
         *stopping = true;
     }
     Some(Intent::Stop)

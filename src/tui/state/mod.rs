@@ -127,6 +127,8 @@ pub struct App {
     dialog: Option<Dialog>,
     /// The action on many jobs that runs behind the screen.
     long_action: Option<long_action::LongAction>,
+    /// Whether the worker has stopped since the last key.
+    pub(in crate::tui) has_worker_just_stopped: bool,
     /// Message in the footer, and when it appeared (monotonic).
     notice: Option<(String, Duration)>,
     /// Cursor, filter and sort order of each [`List`].

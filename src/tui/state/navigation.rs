@@ -124,6 +124,15 @@ fn show_order(app: &mut App, list: List, now: Now) {
     notice(app, format!("{by}{}", if table.reverse { ", descending" } else { "" }), now);
 }
 
+/// Whether there's no row to open.
+pub(super) fn is_list_empty(app: &App, now: Now) -> bool {
+    match app.list() {
+        List::Problems | List::Tiles => false,
+        _ if app.screen == Screen::WakeUps && app.job_of_path(now).is_some() => false,
+        list => app.table(list).selection.key().is_none(),
+    }
+}
+
 pub(super) fn open_selected(app: &mut App, now: Now) -> Option<Intent> {
     match app.list() {
         List::Queues => return open_row(app),

@@ -14,9 +14,9 @@ use super::listing::lists::{List, arrange};
 use super::listing::{alert_list, board};
 use super::log::on_record::{on_audited, on_last_hour};
 use super::navigation::{
-    FEW, go_back, move_cursor, next_list, next_queue, open_selected, page_height, reverse_list, select_row,
-    show_all_queues, show_leases_of, show_screen, sort_by, sort_list, switch_screen, toggle_freeze,
-    toggle_slow_motion,
+    FEW, go_back, is_list_empty, move_cursor, next_list, next_queue, open_selected, page_height,
+    reverse_list, select_row, show_all_queues, show_leases_of, show_screen, sort_by, sort_list,
+    switch_screen, toggle_freeze, toggle_slow_motion,
 };
 use super::past::time::step_in_time;
 use super::queues::{announce_leases, announce_shown, follow_queues};
@@ -79,6 +79,8 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
             } else if app.typing && app.dialog.is_none() {
                 let text = crate::text::clean(&text);
                 change_filter(app, |filter| filter.push_str(&text));
+            } else {
+                notice(app, "pasted text was ignored; only search fields take it", now);
             }
         }
         Msg::Scroll(rows) => match &mut app.dialog {
@@ -139,8 +141,11 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
             }
         }
         Event::Worker(event) => {
-            if let crate::model::WorkerEvent::Stopped { trouble: Some(why), .. } = &event {
-                on_no_start(app, why);
+            if let crate::model::WorkerEvent::Stopped { trouble, .. } = &event {
+                app.has_worker_just_stopped = app.playing.is_none();
+                if let Some(why) = trouble {
+                    on_no_start(app, why);
+                }
             }
             on_worker(&mut app.world, event);
         }
@@ -154,7 +159,7 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
             return on_answer(app, answer, now).into_iter().collect();
         }
         Event::Guide(guide) => on_guide(app, guide, now),
-        Event::Table(event) => on_table_event(app, event, now),
+        Event::Table(event) => ask = on_table_event(app, event, now),
         Event::Handler(handler) => ask = on_handler(app, handler, now),
         Event::LastHour(hour) => on_last_hour(app, *hour, now),
         Event::Audited(entries) => on_audited(app, &entries, now),
@@ -199,7 +204,7 @@ fn on_operation_event(app: &mut App, event: &ActionEvent, now: Now) {
             app.board.opening = None;
             on_no_start(app, why);
             // the worker couldn't start
-            if app.world.worker == Embedded::Starting {
+            if matches!(app.world.worker, Embedded::Starting | Embedded::Stopping) {
                 app.world.worker = Embedded::Off { trouble: Some(why.clone()) };
             }
             if !is_shown {
@@ -231,6 +236,8 @@ impl App {
 }
 
 fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
+    app.notice = None;
+    app.has_worker_just_stopped = false;
     // Ctrl-C quits even from a dialog
     if key == Key::Ctrl('c') {
         return quit(app);
@@ -239,7 +246,7 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
         && !matches!(key, Key::Char(_))
     {
         // It works from a dialog, too, unless it's a key that could be typed there.
-        return long_action::stop(app);
+        return long_action::stop(app, now);
     }
     if alert_list::on_key(app, key, now) {
         return None;
@@ -247,10 +254,9 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
     if let Some(dialog) = &mut app.dialog {
         match dialog.key(key, &app.setup.keys) {
             Outcome::CloseAndHandle => app.dialog = None,
-            outcome => return on_outcome(app, outcome, now),
+            outcome => return on_outcome(app, key, outcome, now),
         }
     }
-    app.notice = None;
     if app.typing {
         return type_filter(app, key, now);
     }
@@ -259,16 +265,13 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
         action.filter(|action| matches!(action, Action::Job(action) if app.goes_to_top_problem(*action)))
     };
     let Some(action) = app.keys().lookup(key, |scope| app.offers(scope)).or_else(of_top_problem) else {
-        if app.board.is_open {
-            return app
-                .keys()
-                .lookup(key, |scope| scope.place().is_some())
-                .and_then(|_| open_first(app, now));
-        }
         let elsewhere = app.keys().lookup(key, |scope| scope.place().is_some());
         let binding = elsewhere.and_then(|action| app.keys().binding(action));
-        let place = binding.and_then(|b| Some(format!("{key} ({}) works {}", b.short, b.scope.place()?)));
-        place.into_iter().for_each(|text| notice(app, text, now));
+        match binding.and_then(|b| Some(format!("{key} ({}) works {}", b.short, b.scope.place()?))) {
+            Some(_) if app.board.is_open => return open_first(app, now),
+            Some(text) => notice(app, text, now),
+            None => say_unused(app, key, now),
+        }
         return None;
     };
     if !app.allows(action) {
@@ -286,6 +289,10 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
         table.selection.hold();
     }
     on_action_key(app, action, now)
+}
+
+fn say_unused(app: &mut App, key: Key, now: Now) {
+    notice(app, format!("{key} does nothing here"), now);
 }
 
 fn open_first(app: &mut App, now: Now) -> Option<Intent> {
@@ -313,7 +320,7 @@ fn type_filter(app: &mut App, key: Key, now: Now) -> Option<Intent> {
         Key::Down => move_cursor(app, 1),
         Key::PageUp => move_cursor(app, -page_height(app)),
         Key::PageDown => move_cursor(app, page_height(app)),
-        _ => {}
+        _ => say_unused(app, key, now),
     }
     None
 }
@@ -323,9 +330,17 @@ fn quit(app: &mut App) -> Option<Intent> {
     Some(Intent::Quit)
 }
 
-fn on_outcome(app: &mut App, outcome: Outcome, now: Now) -> Option<Intent> {
+fn on_outcome(app: &mut App, key: Key, outcome: Outcome, now: Now) -> Option<Intent> {
     let (close, intent) = match outcome {
         Outcome::Stay => (false, None),
+        Outcome::Unused => {
+            say_unused(app, key, now);
+            return None;
+        }
+        Outcome::TooEarly => {
+            notice(app, format!("{key} was ignored, because the server hasn't answered yet"), now);
+            return None;
+        }
         Outcome::Close | Outcome::CloseAndHandle => (true, None),
         Outcome::Send(intent) => (false, Some(intent)),
         Outcome::CloseAndSend(intent) => (true, Some(intent)),
@@ -404,6 +419,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::Top => move_cursor(app, isize::MIN),
         Action::Bottom => move_cursor(app, isize::MAX),
         Action::NextList => next_list(app),
+        Action::Open | Action::Payload if is_list_empty(app, now) => notice(app, "no row is selected", now),
         Action::Open => return open_selected(app, now),
         Action::Payload => return open_selected_job(app, true, now),
         Action::Job(action) => {
@@ -413,7 +429,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
             let action = action.on_whole_list()?;
             return start_operation::on_jobs(app, action, job_sets::of_list(app, action), now);
         }
-        Action::StopAction => return long_action::stop(app),
+        Action::StopAction => return long_action::stop(app, now),
         Action::Filter => app.typing = true,
         Action::Sort => sort_list(app, now),
         Action::Reverse => reverse_list(app, now),
@@ -444,7 +460,10 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::Help => app.dialog = Some(Dialog::Help { top: 0 }),
         Action::Faults => app.dialog = Some(Dialog::of_faults(&app.setup.faults)),
         Action::Lessons => app.dialog = Some(Dialog::of_lessons()),
-        Action::LessonAgain => return app.world.guide.as_ref()?.0.lesson.map(|l| Intent::Lesson(Some(l))),
+        Action::LessonAgain => match app.world.guide.as_ref().and_then(|(guide, _)| guide.lesson) {
+            Some(lesson) => return Some(Intent::Lesson(Some(lesson))),
+            None => notice(app, "no lesson is shown", now),
+        },
         Action::PauseProducers => return Some(Intent::Fault(Fault::PauseProducers)),
         Action::Alerts => {
             // The status line counts the alerts of all queues, so the firing alert may be on another queue.

@@ -58,6 +58,8 @@ pub enum TerminalError {
 pub struct Guard {
     /// Never dropped: if the terminal is gone, ratatui's drop tries to print an error, and that panics.
     terminal: ManuallyDrop<Terminal<CrosstermBackend<BufWriter<Stdout>>>>,
+    /// Whether the next frame must be drawn in full.
+    is_screen_unknown: bool,
 }
 
 impl Guard {
@@ -87,7 +89,7 @@ impl Guard {
             Terminal::new(CrosstermBackend::new(BufWriter::with_capacity(64 * 1024, io::stdout())))
         })();
         match entered {
-            Ok(terminal) => Ok(Self { terminal: ManuallyDrop::new(terminal) }),
+            Ok(terminal) => Ok(Self { terminal: ManuallyDrop::new(terminal), is_screen_unknown: false }),
             Err(e) => {
                 leave();
                 Err(e.into())
@@ -122,7 +124,7 @@ impl Guard {
         if MOUSE.load(Ordering::SeqCst) {
             execute!(out, EnableMouseCapture)?;
         }
-        self.forget()
+        self.redraw()
     }
 
     /// Runs `output` unless the terminal was restored, and keeps it from being restored meanwhile.
@@ -133,7 +135,8 @@ impl Guard {
 
     /// Draws the next frame in full, whatever the terminal shows now.
     pub fn redraw(&mut self) -> io::Result<()> {
-        self.write(Self::forget)
+        self.is_screen_unknown = true;
+        Ok(())
     }
 
     /// Discards ratatui's copy of the screen. `Terminal::clear` would query the cursor position and read the response
@@ -156,6 +159,10 @@ impl Guard {
     pub fn draw(&mut self, render: impl FnOnce(&mut Frame<'_>)) -> io::Result<()> {
         self.write(|g| {
             queue!(g.terminal.backend_mut(), BeginSynchronizedUpdate)?;
+            // This clears the screen, so it belongs inside the update.
+            if std::mem::take(&mut g.is_screen_unknown) {
+                g.forget()?;
+            }
             g.terminal.draw(render)?;
             execute!(g.terminal.backend_mut(), EndSynchronizedUpdate)
         })

@@ -14,7 +14,7 @@ pub fn message(event: Event) -> Option<Msg> {
     match event {
         Event::Key(KeyEvent {
             code, modifiers, kind: KeyEventKind::Press | KeyEventKind::Repeat, ..
-        }) => key(code, modifiers).map(Msg::Key),
+        }) => Some(Msg::Key(key(code, modifiers))),
         Event::Paste(text) => Some(Msg::Paste(text)),
         // reported only after `Guard::take_mouse`
         Event::Mouse(mouse) => match mouse.kind {
@@ -28,11 +28,13 @@ pub fn message(event: Event) -> Option<Msg> {
     }
 }
 
-fn key(code: KeyCode, modifiers: KeyModifiers) -> Option<Key> {
-    Some(match code {
+fn key(code: KeyCode, modifiers: KeyModifiers) -> Key {
+    let has_alt = modifiers.intersects(KeyModifiers::ALT | KeyModifiers::META);
+    match code {
         KeyCode::Char(c) if modifiers.contains(KeyModifiers::CONTROL) => Key::Ctrl(c.to_ascii_lowercase()),
-        // Alt plus a letter must not act as the plain letter
-        KeyCode::Char(_) if modifiers.intersects(KeyModifiers::ALT | KeyModifiers::META) => return None,
+        // Esc and a quick second key arrive like this, too. They must not confirm what Esc should have closed.
+        KeyCode::Char(c) if has_alt => Key::Alt(c),
+        KeyCode::Enter if has_alt => Key::Other,
         // most terminals send an upper-case letter, some a lower-case one with Shift
         KeyCode::Char(c) if modifiers.contains(KeyModifiers::SHIFT) && c.is_ascii_lowercase() => {
             Key::Char(c.to_ascii_uppercase())
@@ -53,8 +55,8 @@ fn key(code: KeyCode, modifiers: KeyModifiers) -> Option<Key> {
         KeyCode::End => Key::End,
         KeyCode::Backspace => Key::Backspace,
         KeyCode::F(n @ 1..=12) => Key::F(n),
-        _ => return None,
-    })
+        _ => Key::Other,
+    }
 }
 
 #[cfg(test)]
@@ -76,7 +78,8 @@ mod tests {
     #[test]
     fn modifiers_make_another_key() {
         assert_eq!(press(KeyCode::Char('c'), KeyModifiers::CONTROL), Some(Msg::Key(Key::Ctrl('c'))));
-        assert_eq!(press(KeyCode::Char('q'), KeyModifiers::ALT), None);
+        assert_eq!(press(KeyCode::Char('q'), KeyModifiers::ALT), Some(Msg::Key(Key::Alt('q'))));
+        assert_eq!(press(KeyCode::Enter, KeyModifiers::ALT), Some(Msg::Key(Key::Other)));
         assert_eq!(press(KeyCode::Char('r'), KeyModifiers::SHIFT), Some(Msg::Key(Key::Char('R'))));
         assert_eq!(press(KeyCode::Tab, KeyModifiers::SHIFT), Some(Msg::Key(Key::BackTab)));
     }

@@ -47,6 +47,11 @@ pub(super) fn rows(ui: Ui<'_>, view: &TableView, cells: usize, room: usize) -> R
                     and other commands see it, too.";
         push_wrapped(ui, &mut below, text, Role::Warn, cells);
     }
+    if view.saves_next {
+        below.push(vec![ui.piece("saving once the table has been read …", Role::Dim)]);
+    } else if view.is_waiting {
+        below.push(vec![ui.piece("reading the table again …", Role::Dim)]);
+    }
     below.push(keys(ui, view));
     let room = room.saturating_sub(above.len() + below.len()).max(1);
     let end: usize = entries.iter().take(view.at + 1).map(Vec::len).sum();

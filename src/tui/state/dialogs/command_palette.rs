@@ -128,7 +128,7 @@ impl Palette {
             Key::Esc => return Outcome::Close,
             Key::Enter => {
                 let entry = self.found.get(self.at).and_then(|i| self.entries.get(*i));
-                return entry.map_or(Outcome::Stay, |e| Outcome::Run(e.item.clone()));
+                return entry.map_or(Outcome::Unused, |e| Outcome::Run(e.item.clone()));
             }
             Key::Up | Key::BackTab | Key::Ctrl('p') => {
                 self.at = self.at.checked_sub(1).unwrap_or(last);
@@ -155,7 +155,7 @@ impl Palette {
                 self.push(c);
                 self.search();
             }
-            _ => {}
+            _ => return Outcome::Unused,
         }
         Outcome::Stay
     }

@@ -161,7 +161,7 @@ impl Dialog {
             Self::Text { intent: Some(intent), .. } => match key {
                 Key::Enter | Key::Char('y') => Outcome::CloseAndSend(intent.clone()),
                 Key::Esc | Key::Char('n' | 'q') => Outcome::Close,
-                _ => Outcome::Stay,
+                _ => Outcome::Unused,
             },
             Self::Help { .. } | Self::Session(_) | Self::Text { .. } => close_on_any_leave(key),
             Self::Alerts { at } => match key {
@@ -183,7 +183,7 @@ impl Dialog {
                 }
                 Key::Char(c) if MENU_KEYS.contains(c) => {
                     let at = MENU_KEYS.find(c).unwrap_or_default();
-                    list.get(at).map_or(Outcome::Stay, |c| Outcome::CloseAndSend(c.intent.clone()))
+                    list.get(at).map_or(Outcome::Unused, |c| Outcome::CloseAndSend(c.intent.clone()))
                 }
                 _ if is(Action::Faults) || is(Action::Lessons) => Outcome::Close,
                 _ => close_on_any_leave(key),

@@ -42,7 +42,8 @@ impl DrainView {
                 Outcome::Send(Intent::TryOneJob { queues: self.tables.clone() })
             }
             Key::Esc | Key::Char('n' | 'q') => Outcome::Close,
-            _ => Outcome::Stay,
+            _ if !asks => Outcome::TooEarly,
+            _ => Outcome::Unused,
         }
     }
 }

@@ -138,7 +138,10 @@ impl Popup {
             },
             (Key::Backspace, _) => drop(text.pop()),
             (Key::Char(c), _) if text.chars().count() < MOST_TYPED => text.push(c),
-            _ => {}
+            _ => {
+                self.narrowing = Some(text);
+                return Outcome::Unused;
+            }
         }
         self.narrowing = Some(text);
         Outcome::Stay
@@ -187,11 +190,11 @@ impl Popup {
             (Key::Ctrl('y'), _) => {
                 return self
                     .to_copy()
-                    .map_or(Outcome::Stay, |(what, text)| Outcome::Copy(what, text.clone()));
+                    .map_or(Outcome::Unused, |(what, text)| Outcome::Copy(what, text.clone()));
             }
             (_, Phase::Over { .. }) => {
                 return match close_on_any_leave(key) {
-                    Outcome::Stay => Outcome::CloseAndHandle,
+                    Outcome::Unused => Outcome::CloseAndHandle,
                     leave => leave,
                 };
             }
@@ -201,11 +204,12 @@ impl Popup {
             (Key::Enter | Key::Char('y'), Phase::Asking) if key == Key::Enter || !types => {
                 return self.confirm();
             }
-            (Key::Backspace, Phase::Asking) => drop(self.typed.pop()),
+            (Key::Backspace, Phase::Asking) if types => drop(self.typed.pop()),
             (Key::Char(c), Phase::Asking) if types && self.typed.chars().count() < MOST_TYPED => {
                 self.typed.push(c)
             }
-            _ => {}
+            (_, Phase::Loading | Phase::Running { .. }) => return Outcome::TooEarly,
+            _ => return Outcome::Unused,
         }
         Outcome::Stay
     }

@@ -22,6 +22,10 @@ pub enum Item {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Outcome {
     Stay,
+    /// The key means nothing in this dialog. The footer says so.
+    Unused,
+    /// The key needs an answer that the dialog still waits for. The footer says so.
+    TooEarly,
     Close,
     /// Close the dialog and handle the key as if no dialog had been open.
     CloseAndHandle,
@@ -40,6 +44,6 @@ pub enum Outcome {
 pub(super) fn close_on_any_leave(key: Key) -> Outcome {
     match key {
         Key::Esc | Key::Enter | Key::Char('q') => Outcome::Close,
-        _ => Outcome::Stay,
+        _ => Outcome::Unused,
     }
 }

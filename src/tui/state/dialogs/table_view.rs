@@ -19,6 +19,8 @@ pub struct TableView {
     pub trouble: Option<String>,
     /// Whether an answer is on its way. The lines may move when it arrives.
     pub is_waiting: bool,
+    /// Whether a person asked to save while the table was read. That happens once the reading arrives.
+    pub(in crate::tui) saves_next: bool,
 }
 
 /// The answer to the selected line's question, while a person gives it.
@@ -45,6 +47,11 @@ impl TableView {
         self.reading.as_ref().is_some_and(|reading| reading.is_unsaved)
     }
 
+    /// Whether the table is being read, for the first time or after an answer.
+    pub(in crate::tui) fn is_reading(&self) -> bool {
+        self.is_waiting || self.reading.is_none() && self.trouble.is_none()
+    }
+
     /// Shows a reading, and selects the first thing that's unclear.
     pub(super) fn show(&mut self, reading: TableReading) {
         let last = (reading.lines.len() + self.offers.len()).saturating_sub(1);
@@ -62,19 +69,21 @@ impl TableView {
             Key::Up | Key::Char('k') => self.at = self.at.saturating_sub(1),
             Key::Down | Key::Char('j') => self.at = (self.at + 1).min(last),
             // Some terminals keep Ctrl-S for themselves.
-            Key::Ctrl('s') | Key::Char('s') if self.can_save() || self.reading.is_none() => {
+            Key::Ctrl('s') | Key::Char('s') if self.is_reading() => self.saves_next = true,
+            Key::Ctrl('s') | Key::Char('s') if self.can_save() => {
                 return Outcome::Send(Intent::Table(TableIntent::Save { queue }));
             }
-            Key::Enter if self.question().is_some() && !self.is_waiting => {
+            Key::Enter if self.is_reading() => return Outcome::TooEarly,
+            Key::Enter if self.question().is_some() => {
                 self.answer =
                     self.question().map(|question| Answer { choice: question.likely, ..Answer::default() });
             }
             Key::Enter => {
                 let watch = |offer: &Offer| TableIntent::Watch { relation: offer.relation.clone() };
                 let intent = self.offer().map(watch).map(Intent::Table);
-                return intent.map_or(Outcome::Stay, Outcome::CloseAndSend);
+                return intent.map_or(Outcome::Unused, Outcome::CloseAndSend);
             }
-            _ => {}
+            _ => return Outcome::Unused,
         }
         Outcome::Stay
     }
@@ -92,9 +101,11 @@ impl TableView {
             Key::Backspace => drop(answer.typed.pop()),
             Key::Up | Key::Char('k') => answer.choice = answer.choice.saturating_sub(1),
             Key::Down | Key::Char('j') => answer.choice = (answer.choice + 1).min(last),
-            Key::Char(digit @ '1'..='9') if !question.takes_text => {
+            Key::Char(digit @ '1'..='9')
+                if !question.takes_text && digit as usize - '1' as usize <= last =>
+            {
                 let choice = question.choices.get(digit as usize - '1' as usize);
-                return choice.map_or(Outcome::Stay, |choice| self.send(choice.clone()));
+                return choice.map_or(Outcome::Unused, |choice| self.send(choice.clone()));
             }
             Key::Enter if !answer.typed.trim().is_empty() => {
                 return self.send(answer.typed.trim().to_owned());
@@ -102,7 +113,10 @@ impl TableView {
             Key::Enter if answer.choice < question.choices.len() => {
                 return self.send(question.choices[answer.choice].clone());
             }
-            _ => {}
+            _ => {
+                self.answer = Some(answer);
+                return Outcome::Unused;
+            }
         }
         self.answer = Some(answer);
         Outcome::Stay

@@ -20,7 +20,7 @@ pub(in crate::tui::state) fn explain_table(app: &mut App, now: Now) -> Option<In
     Some(Intent::Table(TableIntent::Explain { queue }))
 }
 
-pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, now: Now) {
+pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, now: Now) -> Option<Intent> {
     let view = match &mut app.dialog {
         Some(Dialog::Table(view)) => Some(view),
         _ => None,
@@ -36,7 +36,15 @@ pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, no
             }
             app.world.offers = offers;
         }
-        (TableEvent::Reading(reading), Some(view)) if view.queue == reading.queue => view.show(reading),
+        (TableEvent::Reading(reading), Some(view)) if view.queue == reading.queue => {
+            view.show(reading);
+            if std::mem::take(&mut view.saves_next) {
+                if view.can_save() {
+                    return Some(Intent::Table(TableIntent::Save { queue: view.queue.clone() }));
+                }
+                notice(app, "there's nothing new to save", now);
+            }
+        }
         (TableEvent::Reading(_), _) => {}
         (TableEvent::Drain(event), _) => on_drain(app, event, now),
         (TableEvent::Saved { queue, path }, _) => {
@@ -44,7 +52,14 @@ pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, no
             app.world.log.push(now, Tone::Action, format!("{queue}: saved its profile as {path}"));
             notice(app, format!("saved as {path}"), now);
         }
-        (TableEvent::Failed { why }, Some(view)) => (view.trouble, view.is_waiting) = (Some(why), false),
+        (TableEvent::Failed { why }, Some(view)) => {
+            view.trouble = Some(why);
+            view.is_waiting = false;
+            if std::mem::take(&mut view.saves_next) {
+                notice(app, "nothing was saved", now);
+            }
+        }
         (TableEvent::Failed { why }, None) => notice(app, why, now),
     }
+    None
 }
