@@ -82,8 +82,9 @@ pub struct Listener {
     task: tokio::task::JoinHandle<()>,
 }
 
-/// Time limit for opening the second session, which checks for a pooler. A full pooler would keep it waiting.
-const SECOND_SESSION_LIMIT: Duration = Duration::from_secs(2);
+/// A full pooler would keep the second session waiting, so its login gets only this many steps.
+const SECOND_SESSION_STEPS: u32 = 4;
+const SECOND_SESSION_STEP: Duration = Duration::from_millis(500);
 
 /// After a session shorter than this, back off before reconnecting. Otherwise pgwake would reconnect in a tight loop if
 /// a proxy or a limit ends every session immediately.
@@ -309,8 +310,7 @@ async fn open_session(
     // if a second session can't be opened, the heartbeat will detect the pooler later
     let place = config.conninfo.for_listening();
     if (check_for_pooler || session.is_behind_pooler())
-        && let Ok(Ok(other)) =
-            timeout(SECOND_SESSION_LIMIT, Session::connect(place, Purpose::Command)).await
+        && let Some(other) = open_second_session(&session, place, config.deadline).await?
         && share_a_backend(&session, &other).await?
     {
         return Ok(Opened::Deaf(
@@ -318,8 +318,7 @@ async fn open_session(
         ));
     }
     if config.conninfo.listens_elsewhere()
-        && let Ok(Ok(other)) =
-            timeout(SECOND_SESSION_LIMIT, Session::connect(&config.conninfo, Purpose::Command)).await
+        && let Some(other) = open_second_session(&session, &config.conninfo, config.deadline).await?
         && let Some(why) = describe_difference(&session, &other).await?
     {
         return Ok(Opened::Deaf(format!("--listen connects to {why}")));
@@ -342,6 +341,23 @@ async fn open_session(
         }
         Some(why) => Ok(Opened::Deaf(why)),
     }
+}
+
+/// Opens a session to compare `first` with. `None` if it's refused or kept waiting. `first` must answer between the steps, so a
+/// server or a client that stands still for a while uses up only one of them.
+async fn open_second_session(
+    first: &Session,
+    conninfo: &Conninfo,
+    deadline: Duration,
+) -> Result<Option<Session>, Error> {
+    let mut login = Box::pin(Session::connect(conninfo, Purpose::Command));
+    for _ in 0..SECOND_SESSION_STEPS {
+        if let Ok(second) = timeout(SECOND_SESSION_STEP, &mut login).await {
+            return Ok(second.ok());
+        }
+        first.batch("select 1", deadline).await?;
+    }
+    Ok(None)
 }
 
 /// Checks that the backend is still the same and listens on every channel. Also serves as the heartbeat. Fails if the server has

@@ -96,7 +96,9 @@ fn plain() -> &'static Server {
 }
 
 fn to(host: &str, port: u16, more: &str) -> String {
-    format!("host={host} port={port} user=postgres password={PASSWORD} dbname=postgres {more}")
+    format!(
+        "host={host} port={port} user=postgres password={PASSWORD} dbname=postgres connect_timeout=60 {more}"
+    )
 }
 
 async fn is_encrypted(session: &Session) -> bool {

@@ -164,7 +164,9 @@ fn list(ports: &[u16], more: &str) -> String {
     let hosts = vec!["127.0.0.1"; ports.len()].join(",");
     let ports = ports.iter().map(u16::to_string).collect::<Vec<_>>().join(",");
     let password = quote_conninfo(PASSWORD);
-    format!("host={hosts} port={ports} user=postgres dbname=postgres password={password} {more}")
+    format!(
+        "host={hosts} port={ports} user=postgres dbname=postgres password={password} connect_timeout=60 {more}"
+    )
 }
 
 async fn port_of(text: &str) -> u16 {

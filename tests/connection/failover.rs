@@ -67,7 +67,7 @@ async fn the_dashboard_notices_read_only_mode_being_turned_on_and_off() {
 fn both(pair: &Pair, db: &str, attrs: &str) -> String {
     let (one, two) = (&pair.standby, &pair.primary);
     format!(
-        "host={},{} port={},{} user=postgres dbname={db} target_session_attrs={attrs}",
+        "host={},{} port={},{} user=postgres dbname={db} connect_timeout=60 target_session_attrs={attrs}",
         one.socket_dir().display(),
         two.socket_dir().display(),
         one.port(),

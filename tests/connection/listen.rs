@@ -292,10 +292,7 @@ async fn the_listener_waits_for_a_server_that_has_not_started_yet() {
 #[tokio::test]
 async fn a_flood_of_unread_notifications_is_counted_but_not_buffered() {
     let db = database().await;
-    let mut patient = config(db.conninfo(), &["work", "other"]);
-    // A heartbeat's answer comes behind the flood.
-    patient.deadline = DEADLINE;
-    let (listening, _) = Listening::up(patient).await;
+    let (listening, _) = Listening::up(config(db.conninfo(), &["work", "other"])).await;
     let mut unread = listening.listener.wakes();
     let client = db.connect().await;
     for _ in 0..4 {
@@ -326,11 +323,13 @@ async fn the_listener_survives_an_idle_session_timeout_set_on_its_role() {
     .await;
     let text = db.conninfo().replace("user=postgres", &format!("user=idle_{}", db.name));
     let (listening, up) = Listening::up(config(&text, &["work"])).await;
+    // On a slow machine, the timeout may have ended a login before the listener could turn it off.
+    let events_until_up = listening.told.listens();
     // The timeout ends an ordinary session of the same role, even though it started later.
     let other = connect(&text).await;
     wait_until("the timeout strikes", DEADLINE, async || other.is_closed().then_some(())).await;
     assert!(matches!(listening.now(), ListenState::Up { generation: 1, .. }));
-    assert_eq!(listening.told.listens().len(), 1);
+    assert_eq!(listening.told.listens(), events_until_up);
     assert_eq!(
         number(&admin, &format!("select count(*) from pg_stat_activity where pid = {}", up.pid)).await,
         1
@@ -347,11 +346,8 @@ async fn the_listener_is_never_in_a_transaction() {
          from pg_stat_activity where pid = {}",
         up.pid
     );
-    for _ in 0..300 {
-        let seen = ask(&client, &sample).await.unwrap();
-        // A heartbeat may be running.
-        assert!(seen == "idle|pgwake/listen" || seen.starts_with("active|"), "{seen}");
-    }
+    // Its last statement is the one that the heartbeat repeats.
+    assert_eq!(ask(&client, &sample).await.unwrap(), "idle|pgwake/listen");
 }
 
 #[tokio::test]

@@ -3,12 +3,13 @@
 use crate::checkup::has_woken;
 use crate::program;
 use crate::support;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::pooler::Pooler;
 use crate::program::Screen;
 use crate::support::figures::report_time;
-use crate::support::listening::{Listening, config};
+use crate::support::listening::{Listening, config, patient};
+use crate::support::proxy::Proxy;
 use crate::support::queue::{number, run as sql};
 use crate::support::{copied, database_on};
 use pgwake::demo::Server;
@@ -302,6 +303,33 @@ async fn a_listener_on_the_wrong_database_or_server_is_reported_as_deaf() {
     listening.state("polling only", |s| matches!(s, ListenState::Off)).await;
 }
 
+#[tokio::test]
+async fn a_pause_of_the_server_does_not_hide_a_listener_on_the_wrong_database() {
+    let (db, other) = (support::database().await, support::database().await);
+    let server = support::server();
+    let socket = server.socket_dir().join(format!(".s.PGSQL.{}", server.port()));
+    // The first of these holds up the login to the queue's database, and the second the session that's open already.
+    let to_queue = Proxy::before(socket.clone(), b"pgwake/command", |_| ());
+    let to_listen = Proxy::before(socket, b"select 1\0", |_| ());
+    to_queue.hold(true);
+    to_listen.hold(true);
+    let mut listening =
+        Listening::start(listen_config(&to_queue.conninfo(&db.name), &to_listen.conninfo(&other.name)));
+    // The pause outlasts the time that the login gets.
+    tokio::time::sleep(Duration::from_secs(3)).await;
+    to_queue.hold(false);
+    to_listen.hold(false);
+    let state = listening.state("a result", |s| !matches!(s, ListenState::Starting)).await;
+    assert!(matches!(state, ListenState::Off), "{state:?}");
+}
+
+#[tokio::test]
+async fn a_pooler_with_room_for_only_one_session_lets_the_listener_listen() {
+    let db = support::database().await;
+    let pooler = Pooler::with(support::server(), "session", "default_pool_size = 1\n").await;
+    Listening::up(config(&pooler.conninfo(&db.name), &["work"])).await;
+}
+
 fn listen_config(queue: &str, listen: &str) -> pgwake::postgres::ListenConfig {
     let given = pgwake::postgres::Options {
         conninfo: Some(queue.to_owned()),
@@ -309,5 +337,5 @@ fn listen_config(queue: &str, listen: &str) -> pgwake::postgres::ListenConfig {
         ..Default::default()
     };
     let conninfo = Conninfo::resolve(&given, &|_| None).unwrap();
-    pgwake::postgres::ListenConfig::new(conninfo, vec!["work".to_owned()]).unwrap()
+    patient(pgwake::postgres::ListenConfig::new(conninfo, vec!["work".to_owned()]).unwrap())
 }

@@ -76,7 +76,12 @@ pub struct Up {
 /// A configuration that listens on `channels`. `text` is a key=value connection string.
 pub fn config(text: &str, channels: &[&str]) -> ListenConfig {
     let channels = channels.iter().map(|c| (*c).to_owned()).collect();
-    ListenConfig::new(conninfo(text), channels).expect("channels")
+    patient(ListenConfig::new(conninfo(text), channels).expect("channels"))
+}
+
+/// Turns the heartbeat off, and gives every statement plenty of time.
+pub fn patient(config: ListenConfig) -> ListenConfig {
+    ListenConfig { heartbeat: Duration::from_secs(3600), deadline: DEADLINE, ..config }
 }
 
 impl Listening {
@@ -127,7 +132,7 @@ impl Listening {
     }
 }
 
-/// Shortens the heartbeat's interval and deadline for a test.
+/// Turns on a fast heartbeat. Its deadline still outlasts a stall.
 pub fn quick(mut config: ListenConfig) -> ListenConfig {
     config.heartbeat = Duration::from_millis(100);
     config.deadline = Duration::from_secs(6);
