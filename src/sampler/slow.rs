@@ -302,7 +302,7 @@ impl SlowSampler {
             }
             Ok((jobs, now))
         };
-        let done = with_deadline(run).await;
+        let done = with_deadline(sampling.probe_timeout, run).await;
         self.drop_if_lost(done)
     }
 
@@ -323,6 +323,7 @@ impl SlowSampler {
     }
 
     async fn job(&mut self, name: &str, id: &str, payload: bool) -> Result<JobDetail, Error> {
+        let probe_timeout = self.setup.sampling.probe_timeout;
         let (session, queue) = self.find_queue(name).await?;
         let run = async {
             let (clock, mut found, releases) = join!(
@@ -355,7 +356,7 @@ impl SlowSampler {
                 releases: reading(releases, now),
             })
         };
-        let done = with_deadline(run).await;
+        let done = with_deadline(probe_timeout, run).await;
         self.drop_if_lost(done)
     }
 
@@ -418,8 +419,12 @@ impl SlowSampler {
     }
 }
 
-async fn with_deadline<T>(run: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
-    timeout(DEADLINE, run).await.unwrap_or(Err(Error::Deadline(DEADLINE)))
+async fn with_deadline<T>(
+    probe_timeout: Duration,
+    run: impl Future<Output = Result<T, Error>>,
+) -> Result<T, Error> {
+    let deadline = DEADLINE.max(probe_timeout);
+    timeout(deadline, run).await.unwrap_or(Err(Error::Deadline(deadline)))
 }
 
 async fn wait_for_stop(stop: &mut watch::Receiver<bool>) {
