@@ -150,6 +150,7 @@ impl Demo {
 impl Stage<'_> {
     async fn start_workers(&self, lesson: Lesson) {
         let mut config = self.demo.worker_config.clone();
+        config.is_for_lesson = true;
         if lesson == Lesson::WakeUpsLost {
             config.settings.fallback = SHORT_TIMER;
         }

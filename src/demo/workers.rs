@@ -14,7 +14,7 @@ use super::producers::{Producer, is_topic};
 use super::{DemoError, DemoOptions};
 use crate::config;
 use crate::model::{Event, LOST_LISTEN, Listen, Note, Sink};
-use crate::postgres::{Conninfo, Purpose, Session};
+use crate::postgres::{Conninfo, ListenConfig, ListenState, Listener, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Job, Leased};
 use crate::text::counted;
@@ -23,7 +23,7 @@ use crate::worker::{self, Handler, HandlerError, Setup, Stop};
 /// Before it crashes, a worker waits up to this long for a job, so that it crashes while holding leases.
 const LAST_JOBS_WITHIN: Duration = Duration::from_secs(3);
 /// How long the server may take to notice that a worker has crashed.
-const GONE_WITHIN: Duration = Duration::from_secs(5);
+const GONE_WITHIN: Duration = Duration::from_secs(15);
 /// How long to wait for a new publisher to publish. It has to connect first, which is slow on a busy machine.
 const PUBLISHES_WITHIN: Duration = Duration::from_secs(15);
 const SHORT_LEASE: Duration = Duration::from_secs(18);
@@ -45,6 +45,7 @@ pub(super) struct WorkerConfig {
     /// Backend pid of the LISTEN session of [`SECOND`].
     pub second_listener: Arc<AtomicI32>,
     pub deploy: Deploy,
+    pub is_for_lesson: bool,
 }
 
 impl WorkerConfig {
@@ -75,6 +76,21 @@ impl WorkerConfig {
             }
             _ => {}
         })
+    }
+
+    /// In a lesson, a worker listens before its first scan, and waits for a slow server. Otherwise it could miss the
+    /// wake-up that the lesson is about. `None` outside of lessons, where a worker opens its own listener.
+    async fn lesson_listener(&self, name: &str) -> Option<Arc<Listener>> {
+        if !self.is_for_lesson {
+            return None;
+        }
+        let channels: Vec<String> =
+            self.profiles.iter().filter_map(|profile| profile.channel.clone()).collect();
+        let mut config = ListenConfig::of_valid(self.conninfo.clone(), &channels);
+        config.deadline = config.deadline.max(self.options.lesson_patience);
+        let listener = Listener::start(config, self.worker_sink(name));
+        let _ = listener.state().wait_for(|state| matches!(state, ListenState::Up { .. })).await;
+        Some(Arc::new(listener))
     }
 
     /// Asks the tables what a crashed worker holds, and makes its jobs stay. Its handler doesn't know of claims and results on their way.
@@ -202,12 +218,17 @@ async fn keep_running(
     mut stopped: watch::Receiver<bool>,
 ) -> Option<u64> {
     loop {
-        tokio::select! {
-            () = sleep(pause) => {}
+        let ready = async {
+            sleep(pause).await;
+            config.lesson_listener(name).await
+        };
+        let listener = tokio::select! {
+            listener = ready => listener,
             _ = stopped.wait_for(|stop| *stop) => return None,
-        }
+        };
         let handler = config.deploy.handler(pace);
-        let run = worker::run(config.setup(name), handler, None, config.worker_sink(name), stopped.clone());
+        let run =
+            worker::run(config.setup(name), handler, listener, config.worker_sink(name), stopped.clone());
         match run.await {
             Ok(summary) => return Some(summary.given_back),
             Err(error) => config.warn(format!("{name} could not start: {error}")),

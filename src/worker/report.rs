@@ -15,6 +15,19 @@ use crate::queue::ServerClock;
 /// Heartbeat interval while a dashboard shows the workers' steps.
 const WATCHED_HEARTBEAT: Duration = Duration::from_millis(500);
 
+/// An answer that is this old on arrival says little about when the server read its clock.
+const LATE_CLOCK: Duration = Duration::from_millis(100);
+/// How long an earlier reading of the server's clock is preferred to a late one.
+const KEEP_CLOCK: Duration = Duration::from_secs(60);
+
+/// The reading by which steps are dated. A late one would shift them by half of its delay.
+fn better_clock(known: Option<ServerClock>, new: ServerClock, now: Instant) -> ServerClock {
+    match known {
+        Some(known) if now > new.read_at + LATE_CLOCK && now < known.read_at + KEEP_CLOCK => known,
+        _ => new,
+    }
+}
+
 impl Run {
     pub(super) fn send_heartbeat(&mut self, now: Instant) {
         if self.heartbeat.next_at().is_none_or(|at| now < at) {
@@ -78,7 +91,8 @@ impl Run {
                     // A successful write proves that the session is healthy.
                     self.sessions.backoff = Backoff::default();
                 }
-                self.heartbeat.watched = clock;
+                self.heartbeat.watched =
+                    clock.map(|new| better_clock(self.heartbeat.watched, new, Instant::now()));
                 if clock.is_some() {
                     self.heartbeat.at = self.heartbeat.at.min(Instant::now() + WATCHED_HEARTBEAT);
                 }
@@ -109,5 +123,21 @@ impl Run {
                 );
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_late_reading_of_the_clock_replaces_only_an_old_one() {
+        let start = Instant::now();
+        let at = |ms| start + Duration::from_millis(ms);
+        let clock = |ms| ServerClock { read_at: at(ms), time: chrono::DateTime::UNIX_EPOCH };
+        for (read, now, chosen) in [(500, 501, 500), (3_000, 5_500, 0), (70_000, 72_500, 70_000)] {
+            assert_eq!(better_clock(Some(clock(0)), clock(read), at(now)).read_at, at(chosen));
+        }
+        assert_eq!(better_clock(None, clock(3_000), at(5_500)).read_at, at(3_000));
     }
 }

@@ -62,7 +62,8 @@ pub(super) async fn late_completion(fixture: &Fixture<'_>) -> Result<Report, Dem
     // Use a separate log, because this drill runs the job twice concurrently on purpose.
     let log = HandlerLog::new(fixture.conninfo.clone());
     let hanging = DrillHandler { log: log.clone(), hang: Some(Hang::AtOnce), ..fixture.handler() };
-    let new_worker = fixture.start_worker(doomed(fixture), hanging);
+    let new_worker =
+        fixture.start_worker(config::WorkerSettings { lease: once.lease, ..successor() }, hanging);
     let taken = fixture.poll_until(async || Ok(log.count_running()), |n| *n == 1).await?;
     end.notify_one();
     let effects = async || queue::count_effects(&fixture.session).await;
@@ -71,6 +72,7 @@ pub(super) async fn late_completion(fixture: &Fixture<'_>) -> Result<Report, Dem
     late.stop().await;
     let after = fixture.queue.tally(&fixture.session).await?;
     new_worker.crash().await;
+    queue::expire_leases(&fixture.session).await?;
     let worker = fixture.start_worker(successor(), fixture.handler());
     fixture.wait_for_tally(|t| t.done == 1).await?;
     let mut report = Report::default();

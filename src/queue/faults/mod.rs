@@ -223,7 +223,7 @@ const GATE: i64 = 0x7067_6761_7465;
 /// Blocks every claim that found no job just before it returns, until this session calls `open_gate` or ends.
 pub async fn shut_gate(session: &Session) -> Result<(), Error> {
     let sql = format!(
-        "create function drill.gate() returns trigger language plpgsql as $$
+        "create function drill.gate() returns trigger language plpgsql set lock_timeout = 0 as $$
          begin
              -- Without a row this statement is a claim that came back empty.
              if not exists (select from taken) then
