@@ -501,3 +501,17 @@ impl InFlight {
         !std::mem::replace(&mut job.is_refused, true)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_command_is_killed_before_its_lease_ends() {
+        for lease in [1, 3, 8, 120, 86_400].map(Duration::from_secs) {
+            let stop = Terms::default().stop_after(lease);
+            assert!(Terms::default().renew_after(lease) < stop, "{lease:?}");
+            assert!(stop + cleanup_time(lease) < lease, "{lease:?}");
+        }
+    }
+}

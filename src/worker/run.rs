@@ -23,7 +23,7 @@ use super::inflight::{InFlight, Key, time_asleep};
 use super::listening::Listening;
 use super::results::Deferrals;
 use super::served_queue::ServedQueue;
-use super::sessions::{ANSWER_TIMEOUT, Answer, Outcome, Sessions};
+use super::sessions::{Answer, Outcome, Sessions, stop_patience};
 use super::stats::Pace;
 use super::suspects::Suspects;
 use super::trial::Trial;
@@ -35,11 +35,11 @@ use crate::queue::Queue;
 /// Pause before rescanning a queue whose table or due jobs were locked by other sessions.
 pub(super) const CONTENDED_PAUSE: Duration = Duration::from_secs(1);
 
-/// Returns [`ANSWER_TIMEOUT`] after the worker is asked to stop, which gives PostgreSQL time to respond.
-async fn stop_timeout(mut stop: watch::Receiver<bool>) {
+/// Returns [`stop_patience`] after the worker is asked to stop, which gives PostgreSQL time to respond.
+async fn stop_timeout(mut stop: watch::Receiver<bool>, grace: Duration) {
     // An error means that the sender is gone, which stops the worker, too.
     let _ = stop.wait_for(|stop| *stop).await;
-    sleep(ANSWER_TIMEOUT).await;
+    sleep(stop_patience(grace)).await;
 }
 
 pub(super) struct HandlerResult {
@@ -163,10 +163,11 @@ impl Run {
         while !self.is_stopping() {
             self.stop_overdue();
             let (stop, end) = (self.stop.clone(), self.inflight.first_stop);
+            let grace = self.setup.settings.grace;
             tokio::select! {
                 biased;
                 () = self.step(Instant::now()) => {}
-                () = stop_timeout(stop) => self.sessions.drop_all(),
+                () = stop_timeout(stop, grace) => self.sessions.drop_all(),
                 () = sleep_until(end.unwrap_or_else(Instant::now).into()), if end.is_some() => self.sessions.drop_all(),
             }
             if self.setup.until_empty && (self.served.iter().all(|s| s.claims_refused) || self.is_empty()) {

@@ -16,11 +16,16 @@ use super::handler::HandlerError;
 use super::inflight::Key;
 use super::results::JobResults;
 use crate::model::ScanReason;
-use crate::postgres::{Backoff, Error, Outages, Session};
+use crate::postgres::{Backoff, DEADLINE, Error, Outages, Session};
 use crate::queue::{Claim, ClaimRequest, Finished, HistoryPoint, NextDue, ServerClock};
 
-/// How long to wait for a response after the worker has been asked to stop.
-pub(super) const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+/// The shortest wait for a response after the worker has been asked to stop.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// How long a stopping worker waits for a response. A longer grace time lets it give jobs back to a slower server.
+pub(super) fn stop_patience(grace: Duration) -> Duration {
+    (grace / 5).clamp(ANSWER_TIMEOUT, DEADLINE)
+}
 
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -242,4 +247,16 @@ pub(super) struct NextDueCheck {
     /// The query ignores lease expiries.
     pub only_waiting: bool,
     pub claim_took: Duration,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stopping_worker_waits_a_fifth_of_its_grace_time_for_an_answer_within_limits() {
+        for (grace, patience) in [(0, 2), (10, 2), (30, 6), (3600, 10)] {
+            assert_eq!(stop_patience(Duration::from_secs(grace)), Duration::from_secs(patience));
+        }
+    }
 }

@@ -7,7 +7,7 @@ use tokio::time::{sleep, timeout};
 use super::Summary;
 use super::inflight::{RETRY_PAUSE, Stage};
 use super::run::Run;
-use super::sessions::ANSWER_TIMEOUT;
+use super::sessions::stop_patience;
 use crate::model::WorkerEvent;
 use crate::postgres::Error;
 use crate::queue::{self, Giveback};
@@ -35,7 +35,7 @@ impl Run {
         if let Some((_, session)) = self.sessions.any().filter(|_| self.heartbeat.reports) {
             let (host, pid) = (super::host_name(), super::process_id());
             let deleted = queue::delete_worker(&session, &self.setup.name, &host, pid);
-            let _ = timeout(ANSWER_TIMEOUT, deleted).await;
+            let _ = timeout(stop_patience(self.setup.settings.grace), deleted).await;
         }
         self.emit(WorkerEvent::Stopped { given_back, trouble: None });
         let mut summary = Summary { given_back, unrecorded, ..Summary::default() };
@@ -64,13 +64,15 @@ impl Run {
             self.stop_overdue();
             if timeout(self.answer_timeout(), self.renew_leases(now)).await.is_err() {
                 self.sessions.drop_all();
+                // The wait may have ended at a lease's deadline.
+                self.stop_overdue();
             }
             // Jobs can't be given back without a session. A new one may open within the grace time.
             if self.sessions.any().is_some() {
                 given_back += self.give_back(Stage::is_unstarted).await.0;
             }
-            // Wait only `ANSWER_TIMEOUT` for a claim's response, not the whole grace time.
-            if end.saturating_duration_since(now) + ANSWER_TIMEOUT < grace {
+            // Wait only `stop_patience` for a claim's response, not the whole grace time.
+            if end.saturating_duration_since(now) + stop_patience(grace) < grace {
                 self.undo_claims();
             }
             if self.stop.has_changed().is_ok_and(|again| again) {
@@ -123,11 +125,12 @@ impl Run {
     /// How long to wait for a response. While handlers run, the wait ends by the earliest lease deadline.
     fn answer_timeout(&mut self) -> Duration {
         self.inflight.update_deadlines();
+        let patience = stop_patience(self.setup.settings.grace);
         let left = |end: Instant| end.saturating_duration_since(Instant::now());
         self.inflight
             .first_stop
             .filter(|_| !self.tasks.is_empty())
-            .map_or(ANSWER_TIMEOUT, |end| left(end).min(ANSWER_TIMEOUT))
+            .map_or(patience, |end| left(end).min(patience))
     }
 
     /// Waits up to `pause` for a response to arrive or a handler to finish.
