@@ -47,10 +47,30 @@ pub(crate) enum Depth {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Progress {
     pub passes: u32,
-    /// Time since the end of the first pass.
+    /// Time since the end of the first pass, without the time in which the server or pgwake stood still.
     pub lasted: Duration,
     /// About how long it would take to get another sample.
     pub next_takes: Duration,
+    /// That time if the next pass is as quick as the quickest so far.
+    pub next_takes_at_best: Duration,
+}
+
+/// Measures how long a look has watched. A single long hold-up shows nothing about the queue, so it mustn't use up the time.
+struct LookClock {
+    watched: Duration,
+    quickest_pass: Duration,
+}
+
+impl LookClock {
+    fn new() -> Self {
+        Self { watched: Duration::ZERO, quickest_pass: Duration::MAX }
+    }
+
+    /// `step` is the time since the last call, and `pass` the duration of the newest pass.
+    fn advance(&mut self, step: Duration, pass: Duration) {
+        self.quickest_pass = self.quickest_pass.min(pass);
+        self.watched += step.min((LOOK_INTERVAL + self.quickest_pass) * 2);
+    }
 }
 
 impl Runner {
@@ -62,7 +82,8 @@ impl Runner {
         if let Some(why) = channels.iter().find_map(|channel| channel_problem(channel)) {
             sink.emit(Event::Note(Note { warn: true, text: format!("can't count wake-ups: {why}") }));
         }
-        let config = ListenConfig::of_valid(setup.conninfo.clone(), &channels);
+        let mut config = ListenConfig::of_valid(setup.conninfo.clone(), &channels);
+        config.deadline = config.deadline.max(setup.sampling.probe_timeout);
         let listener =
             Arc::new(Listener::follow(config, sampler.channels(), Some(sampler.slots()), sink.clone()));
         let slow = Box::new(SlowSampler::new(setup).beside(sampler.surveys(), sampler.slots()));
@@ -104,7 +125,7 @@ impl Runner {
         let (samples, has_slow) = join!(pass(&mut self.sampler, self.sink.as_ref()), connect);
         let depth = if has_slow { Depth::All } else { Depth::Findings };
         let mut took = began.elapsed();
-        let first_ended = Instant::now();
+        let (mut clock, mut step_began) = (LookClock::new(), Instant::now());
         self.read_backlogs(depth, &samples?, true).await;
         let mut counted = Instant::now();
         let mut passes = 1;
@@ -113,7 +134,14 @@ impl Runner {
             let has_many = self.sampler.queues().len() > BATCH;
             let waited = if has_many { began.elapsed() } else { began.elapsed().saturating_sub(took) };
             let pause = LOOK_INTERVAL.saturating_sub(waited);
-            if is_enough(Progress { passes, lasted: first_ended.elapsed(), next_takes: pause + took }) {
+            clock.advance(std::mem::replace(&mut step_began, Instant::now()).elapsed(), took);
+            let progress = Progress {
+                passes,
+                lasted: clock.watched,
+                next_takes: pause + took,
+                next_takes_at_best: pause + clock.quickest_pass,
+            };
+            if is_enough(progress) {
                 return Ok(());
             }
             sleep(pause).await;
@@ -164,4 +192,24 @@ async fn reopen(sampler: &mut Sampler, sink: &dyn Sink) -> Result<(), QueueError
     Box::pin(sampler.reopen()).await?;
     sink.emit(Event::Link(Link::Up(Box::new(sampler.server().clone()))));
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn watched_ms(passes_ms: &[u64]) -> u128 {
+        let mut clock = LookClock::new();
+        for pass in passes_ms.iter().map(|ms| Duration::from_millis(*ms)) {
+            clock.advance(LOOK_INTERVAL + pass, pass);
+        }
+        clock.watched.as_millis()
+    }
+
+    #[test]
+    fn a_hold_up_does_not_use_up_a_look_but_a_slow_server_does() {
+        assert_eq!(watched_ms(&[50, 50, 50]), 2_400);
+        assert_eq!(watched_ms(&[50, 5_000, 50]), 3_200);
+        assert_eq!(watched_ms(&[2_000, 3_000, 2_000]), 9_250);
+    }
 }

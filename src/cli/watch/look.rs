@@ -113,7 +113,7 @@ impl Look {
 }
 
 fn knows_enough(watch: &Watch, depth: Depth, progress: Progress) -> bool {
-    if progress.lasted + progress.next_takes <= LONGEST_LOOK && awaits_answers(watch) {
+    if progress.lasted + progress.next_takes_at_best <= LONGEST_LOOK && awaits_answers(watch) {
         return false;
     }
     if depth == Depth::Findings && watch.newest().all(is_at_rest) {

@@ -21,6 +21,8 @@ pub(in crate::queue) use watch::{Choice, WatchedColumn, ZoneWatch, zone_setting}
 pub(crate) const SECOND_LOOK: Duration = Duration::from_secs(4);
 /// Where finished jobs are deleted, a row may be there only for a moment.
 const BETWEEN_LOOKS: Duration = Duration::from_millis(200);
+/// A look counts as at most this long. If the server stood still meanwhile, no row could arrive.
+const LONGEST_STEP: Duration = Duration::from_secs(1);
 
 /// Why a lease that reads as expired may be live.
 #[derive(Debug, Default)]
@@ -62,12 +64,15 @@ impl Queue {
 }
 
 async fn look_until(session: &Session, watch: &ZoneWatch, until: Instant) -> Result<Evidence, Error> {
+    let mut left = until.saturating_duration_since(Instant::now());
     loop {
+        let began = Instant::now();
         let evidence = watch.look(session).await?;
         let Choice::Zone(at) = watch.choice else { return Ok(evidence) };
-        if !evidence.is_worth_waiting(evidence.offsets[at]) || Instant::now() + BETWEEN_LOOKS > until {
+        if !evidence.is_worth_waiting(evidence.offsets[at]) || left < BETWEEN_LOOKS {
             return Ok(evidence);
         }
         sleep(BETWEEN_LOOKS).await;
+        left = left.saturating_sub(began.elapsed().min(LONGEST_STEP));
     }
 }
