@@ -4,7 +4,7 @@ use clap::Args;
 
 use super::{Connect, Failure, Options, Outcome, print};
 
-use crate::doctor::{describe_connection, run_checks};
+use crate::doctor::{describe_connection, run_checks_within};
 use crate::export::doctor;
 use crate::model::{Check, Standing};
 use crate::postgres::{Conninfo, Error, sqlstate};
@@ -42,9 +42,9 @@ pub(super) async fn run(connect: &Connect, args: DoctorArgs) -> Outcome {
     let options = Options { listen: args.listen, ..Options::load(connect, args.conninfo)? };
     let profiles = options.profiles()?;
     let conninfo = options.conninfo()?;
-    let worker = options.settings().worker;
+    let (worker, probe_timeout) = (options.settings().worker, options.settings().sampling.probe_timeout);
     let address = conninfo.address();
-    let (connection, found) = match run_checks(&conninfo, profiles, &worker).await {
+    let (connection, found) = match run_checks_within(&conninfo, profiles, &worker, probe_timeout).await {
         Ok(found) => (Check::pass("connection", format!("to {address}")), found),
         Err(error) => (connection_failure(&conninfo, &error), Vec::new()),
     };

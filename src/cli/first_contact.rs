@@ -1,7 +1,9 @@
 //! Falls back on guessed tables if a database has no known queue, and says what to try if there are none.
 
+use std::time::Duration;
+
 use super::options::{hints, settings};
-use super::{Connect, Failure, print_err, print_warnings};
+use super::{Connect, Failure, Options, print_err, print_warnings};
 use crate::postgres::{Conninfo, Error, Purpose, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Candidates, Draft, Queue};
@@ -11,16 +13,23 @@ use crate::text::{clean, did_you_mean, quote_shell};
 
 /// Number of tables that get a line of their own.
 const NAMED: usize = 5;
+/// Time limit of a statement that looks at tables, unless `probe_timeout` is longer.
+const STATEMENT: Duration = Duration::from_secs(3);
 
 /// A session for looking at tables. A locked table holds it up only briefly.
-pub(super) async fn connect(conninfo: &Conninfo) -> Result<Session, Error> {
-    connect_sharing(conninfo, &Slots::default()).await
+pub(super) async fn connect(conninfo: &Conninfo, probe_timeout: Duration) -> Result<Session, Error> {
+    connect_sharing(conninfo, &Slots::default(), probe_timeout).await
 }
 
 /// A session for looking at tables, on a connection of `slots` if no other is free.
-pub(super) async fn connect_sharing(conninfo: &Conninfo, slots: &Slots) -> Result<Session, Error> {
+pub(super) async fn connect_sharing(
+    conninfo: &Conninfo,
+    slots: &Slots,
+    probe_timeout: Duration,
+) -> Result<Session, Error> {
     let session = slots.connect(conninfo, Purpose::Stats).await?;
-    session.set(&[("lock_timeout", "'100ms'"), ("statement_timeout", "'3s'")]).await?;
+    let limit = STATEMENT.max(probe_timeout).as_millis().to_string();
+    session.set(&[("lock_timeout", "'100ms'"), ("statement_timeout", &limit)]).await?;
     Ok(session)
 }
 
@@ -40,7 +49,7 @@ pub(super) async fn add_guesses(
         return Err(failure);
     }
     let is_misfit = failure.no_queue_in.is_none();
-    let session = self::connect(&setup.conninfo).await?;
+    let session = self::connect(&setup.conninfo, setup.sampling.probe_timeout).await?;
     let found = find_tables(&session, &[], &setup.profiles).await?;
     let is_wanted = |draft: &&Draft| connect.queue.as_ref().is_none_or(|name| name == draft.name());
     let guessed = found.sure().filter(is_wanted).map(|draft| Profile { optional: true, ..draft.profile() });
@@ -85,7 +94,7 @@ pub(super) async fn mention_others(
         ));
         return;
     }
-    let Ok(session) = self::connect(&setup.conninfo).await else { return };
+    let Ok(session) = self::connect(&setup.conninfo, setup.sampling.probe_timeout).await else { return };
     let Ok(found) = find_tables(&session, open, &setup.profiles).await else { return };
     let is_other = |draft: &&Draft| skipped.iter().all(|queue| queue.relation != draft.relation());
     for table in found.sure().filter(is_other).take(NAMED).map(Draft::table) {
@@ -97,7 +106,10 @@ pub(super) async fn mention_others(
 /// Adds what to try to a failure that's for lack of a queue.
 pub(super) async fn explain(connect: &Connect, failure: Failure) -> Failure {
     let Some(conninfo) = &failure.no_queue_in else { return failure };
-    let Ok(session) = self::connect(conninfo).await else { return failure };
+    let settings = Options::load(connect, None).map(|options| options.settings().sampling);
+    let Ok(session) = self::connect(conninfo, settings.unwrap_or_default().probe_timeout).await else {
+        return failure;
+    };
     let Ok(found) = find_tables(&session, &[], &[]).await else { return failure };
     describe_nothing(connect, conninfo, &session, found).await
 }

@@ -308,7 +308,8 @@ fn statement_texts(statements: &[CheckedStatement]) -> String {
 async fn list_candidates(connect: &Connect) -> Outcome {
     let options = Options::load(connect, None)?;
     let conninfo = options.conninfo()?;
-    let (session, profiles) = (first_contact::connect(&conninfo).await?, known_profiles(&options.config)?);
+    let session = first_contact::connect(&conninfo, options.settings().sampling.probe_timeout).await?;
+    let profiles = known_profiles(&options.config)?;
     let known = queue::open_all(&session, &profiles).await.unwrap_or_default();
     let found = crate::sampler::unknown_tables::find_tables(&session, &known, &profiles).await?;
     let options = hints::same_database(connect, &conninfo, &conninfo.dbname);
@@ -333,7 +334,7 @@ async fn list_candidates(connect: &Connect) -> Outcome {
 async fn suggest(connect: &Connect, table: &str) -> Outcome {
     let options = Options::load(connect, None)?;
     let conninfo = options.conninfo()?;
-    let session = first_contact::connect(&conninfo).await?;
+    let session = first_contact::connect(&conninfo, options.settings().sampling.probe_timeout).await?;
     let check =
         format!("pgwake profile check{} FILE", hints::same_database(connect, &conninfo, &conninfo.dbname));
     let shown = clean(table);

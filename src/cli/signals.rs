@@ -7,13 +7,15 @@ use std::time::Duration;
 use rustix::process;
 use tokio::runtime::Handle;
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::{Failure, Outcome};
 use crate::tui::terminal;
 
-/// How long sessions may take to close before the program is suspended.
-const CLOSE_SESSIONS: Duration = Duration::from_secs(1);
+/// Sessions get this many pauses to close before the program is suspended. A session whose server doesn't answer
+/// takes a second. Unlike a deadline, a count isn't used up while the machine stands still.
+const CLOSE_PAUSES: u32 = 300;
+const CLOSE_PAUSE: Duration = Duration::from_millis(5);
 
 pub(super) enum Request {
     /// Shut down gracefully. Holds the signal's name.
@@ -88,12 +90,12 @@ impl Signals {
     /// Suspends the program and everything else in its shell job, and returns when they run again. Dropped sessions get
     /// time to close first: an open listener that doesn't read would block the server's notification queue.
     pub(super) async fn suspend(&mut self) -> io::Result<()> {
-        let closed = async {
-            while Handle::current().metrics().num_alive_tasks() > 0 {
-                sleep(Duration::from_millis(5)).await;
+        for _ in 0..CLOSE_PAUSES {
+            if Handle::current().metrics().num_alive_tasks() == 0 {
+                break;
             }
-        };
-        let _ = timeout(CLOSE_SESSIONS, closed).await;
+            sleep(CLOSE_PAUSE).await;
+        }
         terminal::stop()?;
         // Consume our own copy of the SIGTSTP that we sent to the whole shell job.
         self.suspend.recv().await;

@@ -98,7 +98,7 @@ const SUSPEND_GRACE: Duration = Duration::from_secs(1);
 const SAME_REQUEST: Duration = Duration::from_secs(1);
 /// How often to repeat the second `Stop::stop`, which ends the grace period. Repeating is needed because two calls in
 /// quick succession can count as one.
-const REPEAT_STOP: Duration = Duration::from_millis(250);
+pub(super) const REPEAT_STOP: Duration = Duration::from_millis(250);
 /// Exit code of `--until-empty` when due jobs are left.
 const JOBS_LEFT: u8 = 3;
 

@@ -42,8 +42,18 @@ pub async fn run_checks(
     profiles: Vec<Profile>,
     worker: &config::WorkerSettings,
 ) -> Result<Vec<Check>, Error> {
+    run_checks_within(conninfo, profiles, worker, STATEMENT).await
+}
+
+/// Runs the checks. A statement may take `probe_timeout`, if that's longer than it usually gets.
+pub(crate) async fn run_checks_within(
+    conninfo: &Conninfo,
+    profiles: Vec<Profile>,
+    worker: &config::WorkerSettings,
+    probe_timeout: Duration,
+) -> Result<Vec<Check>, Error> {
     let session = &Session::connect(conninfo, Purpose::Stats).await?;
-    server_figures::set_limits(session, STATEMENT.as_millis(), 100).await?;
+    server_figures::set_limits(session, STATEMENT.max(probe_timeout).as_millis(), 100).await?;
     let mut checks = Checks { session, found: Vec::new(), lost: None };
     checks.run("version", server::server(session)).await;
     checks.run("encryption", server::encryption(session, conninfo)).await;

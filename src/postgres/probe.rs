@@ -14,6 +14,8 @@ use crate::model::Wake;
 use crate::text::{clean, quote_ident};
 
 const WAKE_UP_LIMIT: Duration = Duration::from_secs(3);
+/// How long a late wake-up may still take once the server has answered again.
+const LAST_CHANCE: Duration = Duration::from_millis(250);
 /// How long to listen on the channels of the queues.
 const LISTEN_TIME: Duration = Duration::from_secs(1);
 /// Time limit of each statement.
@@ -89,8 +91,14 @@ pub async fn test_wake_up(
     listener.batch(&format!("listen {}", quote_ident(&own)), DEADLINE).await?;
     let sent = Instant::now();
     sender.query("select pg_notify($1, '')", &[(&own, Type::TEXT)]).await?;
-    let took = timeout(WAKE_UP_LIMIT, listener.inbox.arrived.notified()).await;
-    let took = took.ok().map(|()| sent.elapsed());
+    let arrives_within = async |limit| timeout(limit, listener.inbox.arrived.notified()).await.is_ok();
+    let mut has_arrived = arrives_within(WAKE_UP_LIMIT).await;
+    if !has_arrived {
+        // The server or pgwake may have stood still. The wake-up is then late, and not lost.
+        sender.query("select 1", &[]).await?;
+        has_arrived = arrives_within(LAST_CHANCE).await;
+    }
+    let took = has_arrived.then(|| sent.elapsed());
     let listen: String =
         channels.iter().map(|channel| format!("listen {};", quote_ident(channel))).collect();
     if took.is_some() && !channels.is_empty() {

@@ -1,16 +1,19 @@
 //! Carries out the intents of the screen: actions on queues, the embedded worker and the demo's faults.
 
 use std::panic::AssertUnwindSafe;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::FutureExt;
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinHandle;
+use tokio::time::timeout;
 
 use super::last_action::LastAction;
 use crate::cli::handler::{HandlerSource, JobHandler};
 use crate::cli::screen::event_loop::SuspendRequest;
+use crate::cli::work::REPEAT_STOP;
 use crate::demo::Demo;
 use crate::model::{
     ActionEvent, DrainEvent, Ended, Event, Intent, Operation, Sink, TableEvent, TableIntent, WorkerEvent,
@@ -21,6 +24,9 @@ use crate::queue::QueueError;
 use crate::queue::profile::Profile;
 use crate::sampler::Shown;
 use crate::worker::{self, Exec, Stop};
+
+/// How long running jobs may take when the worker stops. Short, because the user is waiting.
+const GRACE: Duration = Duration::from_secs(1);
 
 pub(super) struct IntentRunner {
     pub operator: Operator,
@@ -55,17 +61,33 @@ pub(super) struct EmbeddedWorker {
 pub(super) struct WorkerParts {
     pub conninfo: crate::postgres::Conninfo,
     pub profiles: watch::Receiver<Vec<Profile>>,
-    /// How long running jobs may take when the worker stops.
-    pub grace: Duration,
     pub source: Option<HandlerSource>,
-    /// Gets the handler's command, so that the screen can wait for it.
-    pub commands: Arc<OnceLock<Exec>>,
+    pub status: Arc<WorkerStatus>,
+}
+
+/// What a dashboard that quits needs to know about its worker.
+#[derive(Default)]
+pub(in crate::cli) struct WorkerStatus {
+    pub is_running: AtomicBool,
+    pub commands: OnceLock<Exec>,
 }
 
 struct RunningWorker {
     stop: Stop,
     task: JoinHandle<()>,
     is_trial: bool,
+}
+
+impl RunningWorker {
+    /// Stops the worker, and ends its configured grace time after [`GRACE`].
+    async fn stop(mut self) {
+        let mut pause = GRACE;
+        self.stop.stop();
+        while timeout(pause, &mut self.task).await.is_err() {
+            self.stop.stop();
+            pause = REPEAT_STOP;
+        }
+    }
 }
 
 impl IntentRunner {
@@ -196,13 +218,13 @@ impl EmbeddedWorker {
 
     pub(super) fn set_handler(&self, handler: JobHandler, settings: crate::config::WorkerSettings) {
         if let Some(exec) = handler.exec() {
-            self.parts.commands.get_or_init(|| exec.clone());
+            self.parts.status.commands.get_or_init(|| exec.clone());
         }
         let setup = worker::Setup {
             name: worker::unique_name(),
             conninfo: self.parts.conninfo.clone(),
             profiles: Vec::new(),
-            settings: crate::config::WorkerSettings { grace: self.parts.grace, ..settings },
+            settings,
             until_empty: false,
         };
         *self.setup.lock() = Some((setup, handler));
@@ -252,8 +274,7 @@ impl EmbeddedWorker {
         let mut running = self.running.lock().await;
         let Some(old) = running.take() else { return false };
         let was_running = !old.task.is_finished() && !old.is_trial;
-        old.stop.stop();
-        let _ = old.task.await;
+        old.stop().await;
         was_running
     }
 
@@ -278,8 +299,7 @@ impl EmbeddedWorker {
         let mut running = self.running.lock().await;
         // A trial reports its job before it has closed its sessions.
         if let Some(trial) = running.take_if(|worker| worker.is_trial) {
-            trial.stop.stop();
-            let _ = trial.task.await;
+            trial.stop().await;
         }
         if running.as_ref().is_some_and(|r| !r.task.is_finished()) {
             return;
@@ -302,9 +322,12 @@ impl EmbeddedWorker {
         setup.profiles = self.parts.profiles.borrow().clone();
         let (stop, stopped) = Stop::new();
         let (listener, sink) = (Some(self.listener.clone()), self.sink.clone());
+        let status = self.parts.status.clone();
+        status.is_running.store(true, Ordering::Relaxed);
         let task = tokio::spawn(async move {
             let scope = worker::Scope { names: &queues, is_trial };
             let ended = worker::run_on(setup, scope, handler, listener, sink.clone(), stopped).await;
+            status.is_running.store(false, Ordering::Relaxed);
             if let Err(error) = ended {
                 let trouble = Some(error.to_string());
                 sink.emit(Event::Worker(WorkerEvent::Stopped { given_back: 0, trouble }));

@@ -8,7 +8,8 @@ mod table_guide;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock, mpsc as std_mpsc};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, mpsc as std_mpsc};
 use std::time::Instant;
 
 use clap::Args;
@@ -16,7 +17,7 @@ use tokio::sync::{mpsc, watch};
 
 use super::handler::{JobHandler, configured_queues, words_of};
 use super::options::settings;
-use super::screen::event_loop::{self, Appearance, COMMANDS_END, Pause, ScreenError, ScreenOptions};
+use super::screen::event_loop::{self, Appearance, Pause, ScreenError, ScreenOptions, WORKER_END};
 use super::screen::source::{Live, Source};
 use super::watch::Waits;
 use super::{Connect, Failure, Options, Outcome, print_err, runtime};
@@ -27,6 +28,7 @@ use crate::operations::operator_name;
 use crate::sampler::{self, EventBuffer};
 use crate::tui::state::{self, App};
 use crate::worker;
+use intents::WorkerStatus;
 use last_action::LastAction;
 use network::{NETWORK_END, Network, Opened, ScreenEnds};
 
@@ -182,9 +184,9 @@ pub(super) fn show(
     let (intents, received) = mpsc::channel(64);
     let (leave, left) = watch::channel(false);
     let (done, ended) = std_mpsc::channel::<()>();
-    let commands: Arc<OnceLock<worker::Exec>> = Arc::default();
+    let worker = Arc::<WorkerStatus>::default();
     let (requests, pauses) = mpsc::unbounded_channel();
-    options.pause = Some(Pause { requests, commands: commands.clone() });
+    options.pause = Some(Pause { requests });
     let events = opened.events.clone();
     // Create the file only after connecting: a trust prompt reruns the command, and the file must not exist then.
     let recorder =
@@ -195,7 +197,7 @@ pub(super) fn show(
         intents: received,
         leave: left,
         pauses,
-        commands: commands.clone(),
+        worker: worker.clone(),
         last_action: last_action.clone(),
     };
     network::thread("network").spawn(move || {
@@ -220,10 +222,12 @@ pub(super) fn show(
             last_action.report();
         }
     }
-    if let Some(commands) = commands.get().filter(|c| c.running() > 0) {
-        // A job is given back only after its command has exited.
-        print_err("pgwake: waiting for commands to end");
-        let _ = ended.recv_timeout(COMMANDS_END);
+    if worker.is_running.load(Ordering::Relaxed) {
+        // A job is given back only after its command has exited, and the server may be slow.
+        print_err("pgwake: waiting for the worker to stop");
+        let _ = ended.recv_timeout(WORKER_END);
+    }
+    if let Some(commands) = worker.commands.get() {
         commands.kill_all();
     }
     result.unwrap_or(Ok(Err(ScreenError::Panicked)))?.map_err(Failure::failed)?;

@@ -1,7 +1,7 @@
 //! The dashboard's network thread: its first connection, and all database I/O until the screen closes.
 
 use std::panic::AssertUnwindSafe;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use chrono::Utc;
@@ -9,7 +9,7 @@ use futures_util::FutureExt;
 use tokio::runtime::Runtime;
 use tokio::sync::{mpsc, watch};
 
-use super::intents::{EmbeddedWorker, IntentRunner, WorkerParts, recount};
+use super::intents::{EmbeddedWorker, IntentRunner, WorkerParts, WorkerStatus, recount};
 use super::last_action::LastAction;
 use super::table_guide::TableGuide;
 use crate::cli::handler::{HandlerSource, JobHandler};
@@ -25,9 +25,8 @@ use crate::operations::{LocalAudit, Operator, audit_path};
 use crate::queue::Draft;
 use crate::queue::profile::Profile;
 use crate::sampler::{self, Controls, EventBuffer, Runner};
-use crate::worker;
 
-/// How long the network thread may take to shut down. Running jobs finish or are given back in this time.
+/// How long the network thread may take to shut down, unless its worker is still stopping.
 pub(in crate::cli) const NETWORK_END: Duration = Duration::from_secs(2);
 
 pub(in crate::cli) struct Network {
@@ -108,13 +107,13 @@ pub(in crate::cli) struct ScreenEnds {
     pub intents: mpsc::Receiver<crate::model::Intent>,
     pub leave: watch::Receiver<bool>,
     pub pauses: mpsc::UnboundedReceiver<SuspendRequest>,
-    pub commands: Arc<OnceLock<worker::Exec>>,
+    pub worker: Arc<WorkerStatus>,
     pub last_action: Arc<LastAction>,
 }
 
 /// Runs all database I/O until the screen closes.
 async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>, screen: ScreenEnds) {
-    let ScreenEnds { intents, leave, pauses, commands, last_action } = screen;
+    let ScreenEnds { intents, leave, pauses, worker: status, last_action } = screen;
     let Connected { mut watcher, profiles, recognized } = connected;
     let attention = watcher.follow_screen();
     let setup = watcher.sampler.setup().clone();
@@ -145,9 +144,8 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     let parts = WorkerParts {
         conninfo: setup.conninfo.clone(),
         profiles: profiles.subscribe(),
-        grace: NETWORK_END.mul_f64(0.6),
         source: options.as_ref().map(|options| HandlerSource(options.connect.clone())),
-        commands,
+        status,
     };
     let worker = EmbeddedWorker::new(parts, watcher.listener.clone(), sink.clone());
     network.handler.into_iter().for_each(|handler| worker.set_handler(handler, network.worker));
@@ -155,8 +153,14 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
         options.as_ref().is_some_and(|options| first_contact::is_search(&options.connect, &setup.profiles));
     let beside = (is_search && recognized.is_none()).then(|| watcher.sampler.queues().to_vec());
     let folder = options.and_then(|options| options.config.folder("profiles"));
-    let mut guide =
-        TableGuide::new(setup.conninfo.clone(), watcher.sampler.slots(), profiles, folder, sink.clone());
+    let mut guide = TableGuide::new(
+        setup.conninfo.clone(),
+        watcher.sampler.slots(),
+        setup.sampling.probe_timeout,
+        profiles,
+        folder,
+        sink.clone(),
+    );
     guide.add_recognized(recognized.unwrap_or_default());
     let (tables, about_tables) = mpsc::channel(16);
     let guide = Box::pin(guide.run(beside, about_tables));

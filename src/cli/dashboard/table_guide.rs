@@ -5,6 +5,7 @@ use std::io::Write;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::{mpsc, watch};
 
@@ -20,6 +21,7 @@ use crate::text::clean;
 pub(super) struct TableGuide {
     conninfo: Conninfo,
     slots: Slots,
+    probe_timeout: Duration,
     /// The profiles that the dashboard uses.
     profiles: watch::Sender<Vec<Profile>>,
     /// Where profiles are saved. `None` without a home folder.
@@ -37,13 +39,24 @@ impl TableGuide {
     pub(super) fn new(
         conninfo: Conninfo,
         slots: Slots,
+        probe_timeout: Duration,
         profiles: watch::Sender<Vec<Profile>>,
         folder: Option<PathBuf>,
         sink: Arc<dyn Sink>,
     ) -> Self {
         let by_table =
             profiles.borrow().iter().filter(|p| p.is_guessed()).map(|p| p.name.clone()).collect();
-        Self { conninfo, slots, profiles, folder, offered: Vec::new(), drafts: Vec::new(), by_table, sink }
+        Self {
+            conninfo,
+            slots,
+            probe_timeout,
+            profiles,
+            folder,
+            offered: Vec::new(),
+            drafts: Vec::new(),
+            by_table,
+            sink,
+        }
     }
 
     /// Takes the tables that were recognized at the start. Those that aren't shown are offered.
@@ -81,7 +94,7 @@ impl TableGuide {
     }
 
     async fn session(&self) -> Result<Session, Failure> {
-        Ok(first_contact::connect_sharing(&self.conninfo, &self.slots).await?)
+        Ok(first_contact::connect_sharing(&self.conninfo, &self.slots, self.probe_timeout).await?)
     }
 
     fn offers(&self) -> TableEvent {

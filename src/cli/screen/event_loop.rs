@@ -4,7 +4,7 @@
 //! them, so a database that hangs never delays a key, and a terminal that blocks never keeps a socket from being read.
 
 use std::io;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use chrono::Local;
@@ -25,7 +25,6 @@ use crate::sampler::EventBuffer;
 use crate::tui::state::{self, App, Msg, Screen};
 use crate::tui::terminal::{self, Colours, Guard, Pace, TerminalError};
 use crate::tui::{self, Theme, ThemeError, Themes};
-use crate::worker::Exec;
 
 #[derive(Clone, Debug, Default, Args)]
 pub struct Appearance {
@@ -40,11 +39,9 @@ pub struct Appearance {
     pub mouse: bool,
 }
 
-/// How long to wait for the network thread to pause before suspending, if no job commands are running.
-const PAUSE_TIMEOUT: Duration = Duration::from_millis(1800);
-
-/// Extra time that job commands get to exit after SIGTERM before they're killed.
-pub(in crate::cli) const COMMANDS_END: Duration = Duration::from_secs(4);
+/// The longest wait for the embedded worker before the program exits or is suspended. The worker's own limits are
+/// shorter, unless its grace time is long and the server doesn't answer.
+pub(in crate::cli) const WORKER_END: Duration = Duration::from_secs(20);
 
 /// `Some` asks the network thread to pause, and to confirm through the sender once paused. `None` resumes it.
 pub(in crate::cli) type SuspendRequest = Option<oneshot::Sender<()>>;
@@ -52,8 +49,6 @@ pub(in crate::cli) type SuspendRequest = Option<oneshot::Sender<()>>;
 /// Pauses the network thread while the program is suspended. Pausing closes sessions that nobody would read from.
 pub struct Pause {
     pub(in crate::cli) requests: mpsc::UnboundedSender<SuspendRequest>,
-    /// The embedded worker's job commands, which must exit before the program is suspended.
-    pub(in crate::cli) commands: Arc<OnceLock<Exec>>,
 }
 
 /// Minimum time between two rings of the bell.
@@ -346,12 +341,10 @@ impl EventLoop<'_> {
             self.add_refusal("suspend", why);
             return Ok(());
         }
-        if let Some(Pause { requests, commands }) = &self.pause {
-            let is_busy = commands.get().is_some_and(|commands| commands.running() > 0);
+        if let Some(Pause { requests }) = &self.pause {
             let (begun, paused) = oneshot::channel();
             let _ = requests.send(Some(begun));
-            let _ =
-                timeout(if is_busy { PAUSE_TIMEOUT + COMMANDS_END } else { PAUSE_TIMEOUT }, paused).await;
+            let _ = timeout(WORKER_END, paused).await;
         }
         guard.give_back();
         signals.suspend().await

@@ -30,7 +30,7 @@ pub(super) enum Standing {
     Silent,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Deadlines {
     pub login: Duration,
     pub read: Duration,
@@ -41,6 +41,8 @@ pub(super) struct Gate {
     slow: Semaphore,
     silent: Semaphore,
     usual_login: Mutex<Duration>,
+    /// A login gets at least as long as a query.
+    probe_timeout: Duration,
     /// Whether each member may keep its session between two looks.
     pub has_room: bool,
     pub figures: FiguresByServer,
@@ -59,6 +61,7 @@ impl Gate {
     pub(super) fn new(
         sessions: usize,
         interval: Duration,
+        probe_timeout: Duration,
         has_room: bool,
         crowding: Arc<Crowding>,
     ) -> Self {
@@ -69,6 +72,7 @@ impl Gate {
             slow: share(2),
             silent: share(4),
             usual_login: Mutex::default(),
+            probe_timeout,
             has_room,
             figures: FiguresByServer::default(),
             logins: Logins::default(),
@@ -85,9 +89,11 @@ impl Gate {
 
     pub(super) fn deadlines(&self, standing: Standing) -> Deadlines {
         if standing != Standing::Quick {
-            return Deadlines { login: SLOW_LOGIN, read: SLOW_READ };
+            let login = SLOW_LOGIN.max(self.probe_timeout);
+            return Deadlines { login, read: SLOW_READ.max(login * READ_FACTOR) };
         }
         let login = (*self.usual_login.lock() * LOGIN_FACTOR).clamp(QUICK_LOGIN.0, QUICK_LOGIN.1);
+        let login = login.max(self.probe_timeout);
         Deadlines { login, read: login * READ_FACTOR }
     }
 
@@ -108,9 +114,29 @@ mod tests {
         std::iter::from_fn(|| gate.enter(standing).now_or_never()).collect()
     }
 
+    fn gate(probe_timeout_ms: u64) -> Gate {
+        Gate::new(
+            4,
+            Duration::from_secs(10),
+            Duration::from_millis(probe_timeout_ms),
+            false,
+            Arc::default(),
+        )
+    }
+
+    #[test]
+    fn no_deadline_is_shorter_than_the_limit_of_a_query() {
+        let seconds = |gate: Gate| {
+            let both = [Standing::Quick, Standing::Slow].map(|standing| gate.deadlines(standing));
+            both.map(|allowed| (allowed.login.as_secs(), allowed.read.as_secs()))
+        };
+        assert_eq!(seconds(gate(500)), [(1, 2), (4, 10)]);
+        assert_eq!(seconds(gate(8_000)), [(8, 16), (8, 16)]);
+    }
+
     #[test]
     fn databases_that_dont_answer_leave_half_of_the_sessions_to_the_others() {
-        let gate = Gate::new(4, Duration::from_secs(10), false, Arc::default());
+        let gate = gate(500);
         let taken = [Standing::Silent, Standing::Slow, Standing::Quick].map(|it| enter_all(&gate, it));
         assert_eq!(taken.each_ref().map(Vec::len), [1, 1, 2]);
     }

@@ -34,7 +34,8 @@ pub(crate) async fn watch_fleet(setup: &FleetSetup, sink: &dyn FleetSink) -> Inf
     let is_list = |origin: &Origin| origin.member.kind == MemberKind::List;
     let gate = |server: &str, origins: &[&Origin]| {
         let has_room = origins.len() <= setup.settings.sessions && !origins.iter().any(|it| is_list(it));
-        Gate::new(setup.settings.sessions, setup.settings.interval, has_room, setup.crowdings.at(server))
+        let (settings, crowding) = (&setup.settings, setup.crowdings.at(server));
+        Gate::new(settings.sessions, settings.interval, setup.sampling.probe_timeout, has_room, crowding)
     };
     let gates: HashMap<&str, Gate> =
         by_server.iter().map(|(server, all)| (*server, gate(server, all))).collect();

@@ -90,8 +90,9 @@ impl<'a> Rounds<'a> {
             if is_lost || !self.may_keep_session() {
                 self.close().await;
             }
+            let was_short = self.gate.deadlines(self.standing) != self.gate.deadlines(Standing::Slow);
             match (error, self.standing) {
-                (Some(Error::Deadline(_)), Standing::Quick) => self.standing = Standing::Slow,
+                (Some(Error::Deadline(_)), Standing::Quick) if was_short => self.standing = Standing::Slow,
                 (Some(Error::Deadline(_)), _) => {
                     self.standing = Standing::Silent;
                     return found;
@@ -133,6 +134,8 @@ impl<'a> Rounds<'a> {
             {
                 return Err(error.into());
             }
+            // Asked before the login, because a slow server may refuse it much later.
+            let lingering = crowding.pause_for_lingering();
             let error = match self.attempt(conninfo, reader).await {
                 Err(Missed::Failed(QueueError::Pg(error))) if error.is_connection_limit() => error,
                 found => return found,
@@ -147,7 +150,7 @@ impl<'a> Rounds<'a> {
                 }
                 self.close().await;
                 self.seat = Some(crowding.seat_alone().await);
-            } else if let Some(pause) = crowding.pause_for_lingering() {
+            } else if let Some(pause) = lingering {
                 sleep(pause).await;
             } else {
                 crowding.note_full(conninfo, &error);
