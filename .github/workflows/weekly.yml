@@ -27,8 +27,16 @@ jobs:
       - uses: actions/checkout@v6
       - run: rustup update stable && ./setup --ci
       - run: PGWAKE_THOROUGH=1 cargo test --locked
-      - run: PGWAKE_THOROUGH=1 cargo test --locked --test live -- --ignored
+      - run: PGWAKE_THOROUGH=1 cargo test --locked --test live -- --ignored --skip ::timed_
       - run: target/debug/pgwake drill all
+
+  stalls:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup update stable && ./setup --ci
+      - run: tests/stalls/run --locked
 
   newest-libraries:
     runs-on: ubuntu-latest

@@ -9,7 +9,7 @@ pub struct Limit {
 
 /// Tests that report figures, and the limits for those figures.
 pub struct Scenario {
-    /// The folder in `tests/`.
+    /// The folder in `tests/`. If it's empty, the tests may be in any folder.
     pub folder: &'static str,
     /// A part of the tests' names. If it's empty, the whole folder runs.
     pub tests: &'static str,
@@ -29,6 +29,8 @@ const fn ms(figure: &'static str, most: f64) -> Limit {
 }
 
 pub const SCENARIOS: &[Scenario] = &[
+    // Real time is their subject, so they only pass on a machine that keeps up.
+    scenario("", "::timed_", &[]),
     scenario("worker", "the_four_scan_reasons", &[ms("job found after the fallback interval", 2_000.0)]),
     scenario("worker", "eager_mode", &[ms("eager scan after a wake-up", 400.0)]),
     scenario("worker", "a_scheduled_job", &[ms("scheduled job done after it's due", 3_000.0)]),
@@ -131,6 +133,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario("demo", "lessons::", &[ms("the lesson", 30_000.0)]),
     scenario("demo", "late_commit_passes_with_network_latency", &[ms("recovery", 3_000.0)]),
     scenario("demo", "wakeups_lost_catches_a_worker", &[ms("recovery", 4_000.0)]),
+    scenario("dashboard", "an_idle_dashboard", &[at_most("idle output", 2_048.0, "bytes a second")]),
     scenario("dashboard", "r_and_enter_release_an", &[ms("exit", 3_000.0)]),
     scenario("dashboard", "w_starts_a_worker_that", &[ms("exit", 4_000.0)]),
     scenario("dashboard", "a_lost_server_is_reported", &[ms("exit", 3_000.0)]),

@@ -32,7 +32,7 @@ fn names_of_tests(scenario: &Scenario) -> Vec<String> {
     let folder = format!("{}::", scenario.folder);
     let mut names = Vec::new();
     for line in String::from_utf8_lossy(&listed.stdout).lines() {
-        if line.starts_with(&folder) {
+        if scenario.folder.is_empty() || line.starts_with(&folder) {
             names.extend(line.strip_suffix(": test").map(str::to_owned));
         }
     }
@@ -75,17 +75,18 @@ fn judge(limit: &Limit, worst: Option<f64>) -> bool {
 fn main() -> ExitCode {
     // cargo adds flags of its own
     let words: Vec<String> = std::env::args().skip(1).filter(|word| !word.starts_with('-')).collect();
-    let (mut limits, mut missed, mut failed, mut skipped) = (0, 0, 0, 0);
+    let (mut limits, mut missed, mut failed) = (0, 0, 0);
+    let mut has_match = false;
     for scenario in SCENARIOS {
         let name = format!("{} {}", scenario.folder, scenario.tests);
         if !words.is_empty() && !words.iter().any(|word| name.contains(word)) {
             continue;
         }
-        println!("{name}");
+        has_match = true;
+        println!("{}", name.trim());
         let run = Run::start(scenario);
         if run.passed && run.worst("skipped").is_some() {
             println!("  skipped: it needs a newer PostgreSQL");
-            skipped += 1;
             continue;
         }
         for limit in scenario.limits {
@@ -97,7 +98,7 @@ fn main() -> ExitCode {
             println!("  FAILED  {}", run.output.trim());
         }
     }
-    if limits + skipped == 0 {
+    if !has_match {
         eprintln!("worker_limits: no test matches {words:?}; benches/worker_limits/limits.rs lists them");
         return ExitCode::from(2);
     }

@@ -56,7 +56,8 @@ async fn a_time_from_the_configuration_is_not_called_assumed() {
     let scene = laravel(900, r#""maxTries":3,"timeout":null"#).await;
     let file = program::home().join(format!("{}.toml", scene.db.name));
     for (time, expiry) in [("5m", "EXPIRED"), ("2h", "in 1h")] {
-        std::fs::write(&file, format!("[limits.laravel]\nrescue_after = \"{time}\"\n")).unwrap();
+        let limits = format!("[limits.laravel]\nrescue_after = \"{time}\"");
+        std::fs::write(&file, program::patient_config(&limits)).unwrap();
         for choice in [&[][..], &["--table", "jobs"]] {
             let ran = scene.run(&[&["job", "leases", "--config", file.to_str().unwrap()], choice].concat());
             assert!(ran.out.contains(expiry) && !said(&ran).contains("assumed"), "{choice:?}: {ran:?}");

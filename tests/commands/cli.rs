@@ -1,5 +1,7 @@
 //! The commands as a person or a cron job runs them: what they print, their exit codes, and bad input.
 
+use std::time::{Duration, Instant};
+
 use crate::program;
 use crate::program::{Ran, Screen, run};
 use crate::support::queue::{ask, by_hand, number, run as sql};
@@ -100,15 +102,32 @@ async fn keep_deletes_and_counts_old_jobs_and_keep_0_leaves_no_new_ones() {
     let old = "insert into pgwake.jobs (job_type, status, created_at, finished_at)
                select 't', 'done', t, t from (select now() - interval '8 d' as t from generate_series(1, 5)) x";
     client.batch_execute(old).await.unwrap();
-    run(&["enqueue", "mail", "-", "-d", db.conninfo()], &[], "{\"ms\": 5000}\n");
-    let work = |keep: &str| {
-        run(&["work", db.conninfo(), "--until-empty", "--handler", "simulate", "--keep", keep], &[], "")
+    run(&["enqueue", "mail", "-d", db.conninfo()], &[], "");
+    let gate = tempfile::NamedTempFile::new().unwrap();
+    let work = |keep: &'static str| {
+        let (conninfo, gate) = (db.conninfo().to_owned(), gate.path().display().to_string());
+        let script = "while [ -e $0 ]; do sleep 0.05; done";
+        move || {
+            run(
+                &["work", &conninfo, "--until-empty", "--keep", keep, "--", "sh", "-c", script, &gate],
+                &[],
+                "",
+            )
+        }
     };
-    let worked = work("7d");
+    let (first, second) = (tokio::task::spawn_blocking(work("7d")), work("0"));
+    for is_left in [
+        "select count(*) from pgwake.jobs where job_type = 't'",
+        "select count(*) from pg_stat_activity where datname = current_database() and application_name like 'pgwake/prune%'",
+    ] {
+        wait_until(is_left, DEADLINE, async || (number(&client, is_left).await == 0).then_some(())).await;
+    }
+    drop(gate);
+    let worked = first.await.unwrap();
     assert_eq!(worked.out, "done 1  failed 0  lost 0  given back 0  deleted 5\n", "{worked:?}");
     assert!(worked.err.contains("jobs: deleted 5 old finished jobs"), "{}", worked.err);
     run(&["enqueue", "mail", "-d", db.conninfo()], &[], "");
-    assert_eq!(work("0").out, "done 1  failed 0  lost 0  given back 0\n");
+    assert_eq!(second().out, "done 1  failed 0  lost 0  given back 0\n");
     let left: i64 = client.query_one("select count(*) from pgwake.jobs", &[]).await.unwrap().get(0);
     assert_eq!(left, 1, "that of the first run");
 }
@@ -158,7 +177,9 @@ async fn work_runs_the_configured_command_unless_flags_override_it() {
 async fn status_is_one_json_object_with_an_entry_per_queue_and_no_escape_byte() {
     let db = scratch().await;
     run(&["enqueue", "mail", "-d", db.conninfo()], &[], "");
+    let began = Instant::now();
     let ran = run(&["status", db.conninfo(), "--json"], &[], "");
+    let may_have_lasted = began.elapsed() >= Duration::from_secs(5);
     assert_eq!(ran.code, 0, "{ran:?}");
     assert!(!ran.out.contains('\u{1b}'));
     let v: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
@@ -169,13 +190,17 @@ async fn status_is_one_json_object_with_an_entry_per_queue_and_no_escape_byte() 
     assert_eq!((&jobs["ready"]["value"], &jobs["ready"]["quality"]), (&1.into(), &"exact".into()));
     assert_eq!(jobs["done_per_second"]["value"], 0.0);
     assert_eq!(jobs["diagnosis"]["name"], "no-worker");
-    // An alert that must last for a while can only be pending in a single run.
+    // An alert that must last for a while is still pending after a short look.
     let alert = |name: &str| {
         let all = jobs["alerts"].as_array().unwrap();
         all.iter().find(|a| a["name"] == name).unwrap_or_else(|| panic!("{name}: {all:?}")).clone()
     };
     let no_worker = alert("no-worker");
-    assert_eq!((&no_worker["state"], &no_worker["figure"]), (&"pending".into(), &"1 due".into()));
+    assert!(
+        no_worker["state"] == "pending" || may_have_lasted && no_worker["state"] == "firing",
+        "{no_worker}"
+    );
+    assert_eq!(no_worker["figure"], "1 due");
     assert_eq!(no_worker["must_last_seconds"], 5.0);
     assert!(no_worker["since"].is_string(), "{no_worker}");
     assert_eq!(alert("notify-queue-fills")["state"], "ok");
@@ -378,8 +403,10 @@ async fn bad_input_is_one_line_with_the_right_exit_code() {
     fails(&run(&["status", d], &[], ""), 1, &["found no job queue", "pgwake migrate", "--profile"]);
     let no_table = run(&["status", d, "--profile", "jobs-plain"], &[], "");
     fails(&no_table, 1, &["table \"public\".\"jobs\" does not exist"]);
-    let unreachable = run(&["-h", "127.0.0.1", "status", "-p", "1"], &[], "");
-    fails(&unreachable, 1, &["127.0.0.1:1", "onnection refused", "-h", "-p"]);
+    let closed = crate::ports::reserve();
+    let port = closed.number.to_string();
+    let unreachable = run(&["-h", "127.0.0.1", "status", "-p", &port], &[], "");
+    fails(&unreachable, 1, &[&format!("127.0.0.1:{port}"), "onnection refused", "-h", "-p"]);
     fails(&run(&["status", &format!("{d} dbname=nowhere")], &[], ""), 1, &["3D000", "nowhere", "-d"]);
     fails(
         &run(&["status", "--profile", "jbos", d], &[], ""),
@@ -604,9 +631,9 @@ async fn ctrl_c_stops_a_list_of_jobs_and_reports_the_rest_as_not_tried() {
     let slow = "create function slow() returns trigger language plpgsql as
                   $$ begin perform pg_sleep(1); return new; end $$;
                 create trigger slow before update on pgwake.jobs for each row execute function slow();
-                insert into pgwake.jobs (job_type) select 't' from generate_series(1, 20)";
+                insert into pgwake.jobs (job_type) select 't' from generate_series(1, 200)";
     sql(&client, slow).await;
-    let ids: Vec<String> = (1..=20).map(|id| id.to_string()).collect();
+    let ids: Vec<String> = (1..=200).map(|id| id.to_string()).collect();
     let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
     let args = [&["job", "give-up", "--yes", "--queue", "jobs", "-d", db.conninfo()], &ids[..]].concat();
     let mut screen = Screen::start(&args, &[], (120, 30));
@@ -616,7 +643,7 @@ async fn ctrl_c_stops_a_list_of_jobs_and_reports_the_rest_as_not_tried() {
     screen.press("\u{3}");
     screen.wait_for(" not tried");
     assert_eq!(screen.end().0, 1, "{}", screen.text());
-    assert!(number(&client, "select count(*) from pgwake.jobs where status = 'ready'").await > 10);
+    assert!(number(&client, "select count(*) from pgwake.jobs where status = 'ready'").await > 100);
 }
 
 #[tokio::test]
@@ -653,8 +680,7 @@ async fn a_blocked_migration_names_its_blocker() {
         client.batch_execute(undo).await.unwrap();
         other.batch_execute(&format!("set application_name = 'psql'; begin; {lock}")).await.unwrap();
         let mut screen = Screen::start(&["migrate", db.conninfo()], &[], (120, 30));
-        let line = screen.wait_for("waiting for");
-        assert!(line.contains("(psql)"), "{lock}: {line}");
+        screen.wait(lock, |text| text.contains("waiting for") && text.contains("(psql)"));
         other.batch_execute("commit; select pg_advisory_unlock_all()").await.unwrap();
         assert_eq!(screen.end().0, 0);
     }

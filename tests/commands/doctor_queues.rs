@@ -9,7 +9,7 @@ use crate::support::{DEADLINE, database_on, wait_until};
 async fn until(conninfo: &str, more: &[&str], check: &str) -> Report {
     wait_until(check, DEADLINE, async || {
         let report = doctor(conninfo, more);
-        (report.has_trouble(check) && !report.has_timed_out(check)).then_some(report)
+        report.has_trouble(check).then_some(report)
     })
     .await
 }

@@ -8,10 +8,11 @@ use pgwake::model::Event;
 use pgwake::queue::profile::Profile;
 use pgwake::queue::{ClaimRequest, Job};
 use pgwake::worker::{self, Handler, HandlerError, Setup, Stop};
+use tokio::sync::Notify;
 
 use super::own_table::Own;
 use crate::program::{self, Ran};
-use crate::support::queue::{LONG, conninfo, open_profile, session};
+use crate::support::queue::{LONG, claim_one, conninfo, key, open_profile, session};
 use crate::support::{DEADLINE, wait_until};
 
 const BARE: &str = "create table tasks (id serial primary key, status text not null default 'new');";
@@ -126,37 +127,69 @@ async fn a_result_is_dropped_after_a_release_and_another_claim() {
     assert_eq!(own.text("select string_agg(status, ' ' order by id) from tasks").await, "busy ok");
 }
 
-struct Endless;
+/// Reports that its job has started, and never ends.
+struct Endless(Arc<Notify>);
 
 impl Handler for Endless {
     async fn handle(&self, _: Job) -> Result<(), HandlerError> {
+        self.0.notify_one();
         std::future::pending().await
     }
 }
 
-#[tokio::test]
-async fn the_heartbeat_stays_fresh_and_a_stop_gives_the_job_back() {
+async fn job_with_heartbeat() -> Own {
     let more = "alter table tasks add heartbeat_at timestamptz, add updated_at timestamptz; insert into tasks values (1)";
-    let own = Own::new(&format!("{BARE} {more}")).await;
+    Own::new(&format!("{BARE} {more}")).await
+}
+
+/// Runs an endless job until its row fits `condition`, and then stops the worker, which must give the job back.
+async fn work_until(lease: Duration, condition: &str) {
+    let own = job_with_heartbeat().await;
     let setup = Setup {
         name: "w".to_owned(),
         conninfo: conninfo(own.db.conninfo()),
         profiles: vec![bare_profile()],
-        settings: WorkerSettings {
-            lease: Duration::from_secs(1),
-            grace: Duration::ZERO,
-            ..WorkerSettings::default()
-        },
+        settings: WorkerSettings { lease, grace: Duration::ZERO, ..WorkerSettings::default() },
         until_empty: false,
     };
     let (stop, stopped) = Stop::new();
-    let worker = tokio::spawn(worker::run(setup, Endless, None, Arc::new(|_: Event| {}), stopped));
-    let beaten = "select count(*) from tasks where heartbeat_at > updated_at + interval '1 s'";
-    wait_until("several heartbeats", DEADLINE, async || (own.text(beaten).await == "1").then_some(()))
-        .await;
+    let started = Arc::new(Notify::new());
+    let worker =
+        tokio::spawn(worker::run(setup, Endless(started.clone()), None, Arc::new(|_: Event| {}), stopped));
+    tokio::time::timeout(DEADLINE, started.notified()).await.unwrap();
+    let fits = format!("select count(*) from tasks where {condition}");
+    wait_until(condition, DEADLINE, async || (own.text(&fits).await == "1").then_some(())).await;
     stop.stop();
     assert_eq!(worker.await.unwrap().unwrap().given_back, 1);
     assert_eq!(own.text("select status from tasks").await, "new");
+}
+
+#[tokio::test]
+#[ignore = "timed"]
+async fn timed_the_heartbeat_stays_fresh_while_a_job_runs() {
+    work_until(Duration::from_secs(1), "heartbeat_at > updated_at + interval '1 s'").await;
+}
+
+#[tokio::test]
+async fn a_claim_sets_the_heartbeat_and_a_stop_gives_the_job_back() {
+    work_until(LONG, "heartbeat_at is not null").await;
+}
+
+#[tokio::test]
+async fn each_renewal_moves_only_the_heartbeat() {
+    let own = job_with_heartbeat().await;
+    let session = session(&own.db).await;
+    let queue = open_profile(&session, bare_profile()).await;
+    let mut claim = key(&claim_one(&session, &queue, "w", LONG).await);
+    let updated = own.text("select updated_at from tasks").await;
+    for _ in 0..2 {
+        let before = own.text("select heartbeat_at from tasks").await;
+        let renewed = queue.renew(&session, &[claim.clone()], LONG).await.unwrap();
+        assert_eq!(renewed.recorded, ["1"]);
+        claim = renewed.new_tokens.into_iter().next().unwrap_or(claim);
+        let has_moved = format!("select heartbeat_at > '{before}' and updated_at = '{updated}' from tasks");
+        assert_eq!(own.text(&has_moved).await, "true");
+    }
 }
 
 #[tokio::test]

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::levels::{TABLE, add, check, expect, table, waiting};
 use super::own_table::Own;
+use crate::program::patient_config;
 
 /// The last of them ended `ago`, and the others `apart` before each other.
 fn ended(jobs: u32, kind: &str, status: &str, ago: &str, apart: &str) -> String {
@@ -16,7 +17,7 @@ fn ended(jobs: u32, kind: &str, status: &str, ago: &str, apart: &str) -> String 
 
 /// Returns the queue's status, and the exit code of `check`.
 fn with_limits(own: &Own, limits: &str) -> (Value, i32) {
-    let config = own.profile(&format!("[sampling]\nprobe_timeout = '5s'\n{limits}"));
+    let config = own.profile(&patient_config(limits));
     let options = ["--config", config.as_str()];
     (own.queue(&[&TABLE[..], &options].concat()), check(own, &options))
 }

@@ -14,7 +14,7 @@ async fn scene() -> Db {
                 format('SMTP 421 try again later, user %s said ''%s''', 400 + n, md5(n::text))
          from generate_series(1, 42) n;
          insert into pgwake.jobs (job_type, status, attempts, finished_at, last_error)
-         values ('pdf', 'failed', 5, now() - interval '9 min', E'HTTP 500 from api\nat line 7');",
+         values ('pdf', 'failed', 5, now() - interval '9 hours', E'HTTP 500 from api\nat line 7');",
     )
     .await;
     db
@@ -49,6 +49,9 @@ async fn work_until(db: &Db, screen: &Screen, ends: &str, part: &str) {
 #[tokio::test]
 async fn failed_jobs_are_grouped_without_their_ids_and_numbers() {
     let db = scene().await;
+    let stays_recent =
+        "update pgwake.jobs set finished_at = now() + interval '1 h' where job_type <> 'pdf'";
+    sql(&db.connect().await, stays_recent).await;
     let ran = run(&["failures", db.conninfo(), "--profile", "jobs"], &[], "");
     assert!(ran.out.contains(&format!("{CAUSE}: 42 jobs, 3 types, since ")), "{ran:?}");
     let lines: Vec<&str> = ran.out.lines().collect();
@@ -56,7 +59,7 @@ async fn failed_jobs_are_grouped_without_their_ids_and_numbers() {
     assert!(lines[0] == "jobs: 43 failed jobs" && lines[1].ends_with(", still growing"), "{ran:?}");
     assert!(
         lines[2].starts_with("  HTTP 500 from api: 1 job, pdf, since ")
-            && lines[2].ends_with("last 9m ago"),
+            && lines[2].ends_with("last 9h ago"),
         "{ran:?}"
     );
     sql(

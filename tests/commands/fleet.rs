@@ -27,7 +27,8 @@ async fn a_target_that_cant_be_read_costs_only_its_own_row() {
         ("empty", empty.conninfo(), ""),
         ("silent", &silent, ""),
         ("wrong", "sslmode=perhaps", ""),
-    ]);
+    ])
+    .with_interval("60s");
     let ran = run(&["status", "--fleet", "--json"], &config.env(), "");
     let expected = [
         "bad / jobs: no worker alive",

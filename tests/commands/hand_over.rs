@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 
-use super::library_scene::Scene;
+use super::library_scene::{Scene, come_to_rest};
 use super::own_table::{MAILS, Own};
 use crate::effort::every_third;
 use crate::support::library::fixture;
@@ -25,6 +25,7 @@ async fn own_tables(incident: &str) -> Scene {
     let db = migrated().await;
     let client = db.connect().await;
     sql(&client, &format!("{DEPLOY} {incident}")).await;
+    come_to_rest(&client).await;
     Scene { db, client }
 }
 

@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::own_table::Own;
+use crate::program::patient_config;
 use crate::support::database;
 use crate::support::queue::{migrated, run as sql};
 
@@ -119,8 +120,10 @@ async fn a_gap_between_workers_is_pending_unless_broken_for_is_set() {
     let own = Own { db: migrated().await };
     own.execute("select pgwake.enqueue('mail', '{}')").await;
     assert_eq!(own.drain("jobs", "true").0.code, 0);
+    // A job that has waited for seconds would look like the work of a worker that polls.
+    own.execute("update pgwake.jobs set created_at = started_at, run_at = started_at").await;
     own.execute("select pgwake.enqueue('mail', '{}')").await;
-    let config = own.profile("[thresholds]\noldest_ready = '1h'");
+    let config = own.profile(&patient_config("[thresholds]\noldest_ready = '1h'"));
     let options = ["--queue", "jobs", "--config", &config];
     let queue = own.queue(&options);
     assert_eq!(queue["diagnosis"]["level"], "ok");
@@ -128,6 +131,6 @@ async fn a_gap_between_workers_is_pending_unless_broken_for_is_set() {
     assert_eq!(queue["problems"], serde_json::json!([]));
     let check = [&["check", "--timeout", "60s"], &options[..]].concat();
     assert!(own.ok(&check).starts_with("PGWAKE OK - jobs: no worker alive"));
-    std::fs::write(&config, "[thresholds]\noldest_ready = '1h'\n[alerts]\nbroken_for = '5s'").unwrap();
+    own.profile(&patient_config("[thresholds]\noldest_ready = '1h'\n[alerts]\nbroken_for = '5s'"));
     assert_eq!(own.run(&check).code, 2);
 }

@@ -7,6 +7,17 @@ use crate::program::{self, Ran};
 use crate::support::queue::run as sql;
 use crate::support::{Db, database, one_sample};
 
+/// Call it after a session that stays open has written jobs. Its last statement would make it look like a worker's. And it
+/// would report its inserts only 10 s later, which a slow command takes for jobs that came and went.
+pub async fn come_to_rest(client: &Client) {
+    // PostgreSQL 14 lacks the function, but there an idle session reports nothing.
+    let report = "do $$ begin
+                    if to_regproc('pg_stat_force_next_flush') is not null then perform pg_stat_force_next_flush(); end if;
+                  end $$";
+    sql(client, report).await;
+    sql(client, "select 1").await;
+}
+
 pub struct Scene {
     pub db: Db,
     pub client: Client,
@@ -20,8 +31,7 @@ impl Scene {
         // `now()` is then right for columns without a zone, too.
         sql(&client, "set timezone = 'UTC'").await;
         sql(&client, more).await;
-        // Its last statement would make this session look like a worker's.
-        sql(&client, "select 1").await;
+        come_to_rest(&client).await;
         Self { db, client }
     }
 

@@ -40,8 +40,7 @@ impl Shop {
         std::fs::create_dir(folder.path().join("profiles")).unwrap();
         std::fs::write(folder.path().join("profiles/mail.toml"), PROFILE).unwrap();
         let conninfo = format!("{} user={role}", own.db.conninfo());
-        let settings =
-            format!("[sampling]\nprobe_timeout = '5s'\n[targets.shop]\nconninfo = \"{conninfo}\"");
+        let settings = program::patient_config(&format!("[targets.shop]\nconninfo = \"{conninfo}\""));
         std::fs::write(folder.path().join("config.toml"), settings).unwrap();
         Self { own, role, conninfo, folder }
     }

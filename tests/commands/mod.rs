@@ -41,6 +41,7 @@ mod pauses;
 mod profile;
 mod proof;
 mod quiet_guest;
+mod repeating;
 mod roles;
 mod rotation;
 mod saved_writes;

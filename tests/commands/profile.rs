@@ -279,7 +279,7 @@ async fn a_file_in_the_profiles_folder_overrides_a_built_in_profile() {
     let folder = program::state_dir().with_file_name("folder-of-profiles");
     std::fs::create_dir_all(folder.join("profiles")).unwrap();
     let config = folder.join("config.toml").display().to_string();
-    std::fs::write(&config, "").unwrap();
+    std::fs::write(&config, program::patient_config("")).unwrap();
     let own = ok(&["profile", "show", "river"])
         .replace("t.state = 'available'", "t.state = 'available' and t.queue = 'mail'");
     std::fs::write(folder.join("profiles/river.toml"), own).unwrap();
@@ -339,7 +339,9 @@ async fn many_queues_give_a_list_to_pick_from() {
     screen.wait("the list again", |t| t.contains("▶ queue pgmq:orders"));
     screen.press("\u{1b}");
     // Wait here, because Esc directly followed by `q` would be read as Alt+q.
-    screen.wait("the list is closed", |t| !t.contains("Find a command"));
+    screen.wait("the list is closed", |t| {
+        t.contains("pgmq:orders  queue 2 of 3") && !t.contains("Find a command")
+    });
     screen.press("q");
     assert_eq!(screen.end().0, 0);
     let one = json(&["status", "--json", "--queue", "orders", db.conninfo()]);

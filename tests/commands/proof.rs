@@ -16,7 +16,7 @@ insert into jobs (attempts) select 0 from generate_series(1, 20);"#;
 
 async fn watch(own: &Own) -> Sampler {
     let mut setup = Setup::new(conninfo(own.db.conninfo()));
-    setup.sampling.probe_timeout = std::time::Duration::from_secs(5);
+    setup.sampling.probe_timeout = std::time::Duration::from_secs(8);
     let mut sampler = Sampler::connect(setup).await.unwrap();
     sampler.sample().await.unwrap();
     sampler

@@ -34,7 +34,15 @@ async fn assert_no_session_is_lost(own: &Own) {
     assert_eq!(own.text(lost).await, "0");
 }
 
-fn terminate(mut screen: Screen) {
+/// A program that ends waits only briefly for its server, so the server must be responsive then.
+async fn wait_for_rest(own: &Own) {
+    let none_is_busy = "not exists (select from pg_stat_activity where datname = current_database()
+                                    and application_name like 'pgwake/%' and state <> 'idle')";
+    until(own, none_is_busy).await;
+}
+
+async fn terminate(own: &Own, mut screen: Screen) {
+    wait_for_rest(own).await;
     assert!(Command::new("kill").arg(screen.pid().to_string()).status().unwrap().success());
     screen.end();
 }
@@ -62,11 +70,12 @@ async fn programs_that_run_for_long_end_their_sessions() {
     for argument in [conninfo, "--fleet"] {
         let mut screen = Screen::start(&[argument], &config.env(), SIZE);
         screen.wait_for("healthy");
+        wait_for_rest(&own).await;
         screen.press("q");
         assert_eq!(screen.end().0, 0);
     }
-    terminate(worker);
-    terminate(exporter);
+    terminate(&own, worker).await;
+    terminate(&own, exporter).await;
     assert_no_session_is_lost(&own).await;
 }
 
@@ -87,7 +96,7 @@ async fn absent_tables_and_columns_cause_no_error_in_the_log() {
     own.execute("alter table pgwake.workers drop types, drop last_reconnects, drop moments").await;
     let worker = Screen::start(&["work", own.db.conninfo(), "--", "true"], &[], SIZE);
     until(&own, "exists (select from pgwake.workers)").await;
-    terminate(worker);
+    terminate(&own, worker).await;
     own.execute("drop table pgwake.workers cascade").await;
     own.ok(&["status"]);
     own.run(&["doctor"]);

@@ -114,7 +114,7 @@ async fn only_a_job_without_a_wake_up_may_wait_for_the_next_poll() {
     let config = folder.path().join("config.toml").display().to_string();
     let profile = folder.path().join("slow.toml").display().to_string();
     // The job has waited for nine minutes, which is more than 60 % of this limit.
-    std::fs::write(&config, "[limits.slow]\noldest_ready = '14m'").unwrap();
+    std::fs::write(&config, program::patient_config("[limits.slow]\noldest_ready = '14m'")).unwrap();
     for (only_for, is_missed) in [("true", false), ("false", true)] {
         let text =
             format!("name = 'slow'\nlike = 'river'\npoll = {{ seconds = 900, only_for = '{only_for}' }}");
@@ -166,6 +166,7 @@ async fn doctor_does_not_compare_the_version_of_a_worker_in_sql() {
     let db = migrated().await;
     let worker = db.connect().await;
     sql(&worker, "select count(*) from pgwake.claim('py-1')").await;
+    sql(&worker, "update pgwake.workers set seen_at = now() + interval '1 hour'").await;
     let ran = program::run(&["doctor", "--queue", "jobs", db.conninfo()], &[], "");
     assert!(ran.out.contains("1 alive") && !ran.out.contains("another version"), "{ran:?}");
 }

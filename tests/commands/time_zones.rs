@@ -1,11 +1,12 @@
 //! Times without a zone: applications east and west of the server, and what the rows say about that.
 
 use std::path::Path;
-use std::time::Duration;
 
 use tokio_postgres::Client;
 
+use super::library_scene::come_to_rest;
 use super::own_table::Own;
+use super::repeating::while_repeating;
 use crate::effort::every_third;
 use crate::program::{self, Ran};
 
@@ -46,6 +47,7 @@ impl App {
 
     async fn sql(&self, sql: &str) {
         self.client.batch_execute(sql).await.unwrap();
+        come_to_rest(&self.client).await;
     }
 
     fn run(&self, args: &[&str]) -> Ran {
@@ -54,23 +56,13 @@ impl App {
 
     /// Runs a command while the application repeats a statement.
     async fn run_beside(&self, sql: &str, args: &[&str]) -> Ran {
-        self.sql(sql).await;
-        let args = [args, &["--profile", &self.profile, "-d", self.own.db.conninfo()]].concat();
-        let args: Vec<String> = args.into_iter().map(str::to_owned).collect();
-        let command = tokio::task::spawn_blocking(move || {
-            program::run(&args.iter().map(String::as_str).collect::<Vec<_>>(), &[], "")
-        });
-        while !command.is_finished() {
-            self.sql(sql).await;
-            tokio::time::sleep(Duration::from_millis(100)).await;
-        }
-        command.await.unwrap()
+        while_repeating(&self.own.db, &self.client, sql, 0.1, || self.run(args)).await
     }
 
     fn config(&self, text: &str) -> String {
         let path = program::home().join(format!("{}-config.toml", self.own.db.name));
         std::fs::create_dir_all(program::home()).unwrap();
-        std::fs::write(&path, format!("[sampling]\nprobe_timeout = '5s'\n{text}")).unwrap();
+        std::fs::write(&path, program::patient_config(text)).unwrap();
         path.display().to_string()
     }
 

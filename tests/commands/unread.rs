@@ -51,7 +51,7 @@ async fn long_lists_of_causes_pauses_and_types_say_that_they_are_cut() {
          select 'mail', 'failed', now(), 'no ' || translate(n::text, '0123456789', 'ghijklmnop') from generate_series(1, 501) n;
          insert into pgwake.pauses (queue, job_type, paused_by) select 'jobs', 't' || n, 'ops' from generate_series(1, 1200) n;
          insert into pgwake.workers (name, ledger, host, pid, version, started_at, seen_at, types)
-         select 'box', 'jobs', 'box', 7, '0.1.0', now(), now(), array_agg('u' || n) from generate_series(1, 1200) n",
+         select 'box', 'jobs', 'box', 7, '0.1.0', now(), now() + interval '1 h', array_agg('u' || n) from generate_series(1, 1200) n",
     )
     .await;
     assert!(own.ok(&["job", "failures", "--queue", "jobs"]).contains("only the 500 largest groups"));

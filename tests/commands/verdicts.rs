@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::program::{Ran, run, state_dir};
+use crate::program::{Ran, patient_config, run, state_dir};
 use crate::support::queue::{ask, migrated, run as sql, session_for};
 use crate::support::{Db, database};
 
@@ -99,7 +99,7 @@ impl Scene {
     }
 
     fn configure(&self, text: &str) {
-        std::fs::write(&self.config, format!("{text}\n[sampling]\nprobe_timeout = '5s'")).unwrap();
+        std::fs::write(&self.config, patient_config(text)).unwrap();
     }
 
     fn run(&self, args: &[&str]) -> Ran {
@@ -240,7 +240,7 @@ async fn a_long_job_is_compared_with_its_type_or_its_limit() {
 async fn a_cut_list_of_leases_does_not_show_that_none_is_stuck() {
     let held = "insert into rows (state, started, tries, worker) select 'doing', '1 s', 1, 'w1' from generate_series(1, 101);";
     let scene = Scene::new(&[ALIVE, held]).await;
-    std::fs::write(&scene.config, "[sampling]\nleases = 100\nprobe_timeout = '5s'").unwrap();
+    std::fs::write(&scene.config, "[sampling]\nleases = 100\nprobe_timeout = '8s'").unwrap();
     assert_eq!(scene.status()["diagnosis"]["level"], "unknown");
     let check = scene.run(&["check"]);
     assert!(check.code == 3 && check.out.contains("[sampling] leases"), "{check:?}");

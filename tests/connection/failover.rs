@@ -54,7 +54,7 @@ async fn the_dashboard_notices_read_only_mode_being_turned_on_and_off() {
         // The figures can still be read.
         assert_eq!(json["queues"][0]["ready"]["value"], 0, "{json}");
         screen.press("n");
-        screen.wait("nothing is sent", |t| t.contains("default_transaction") && !t.contains("enter: yes"));
+        screen.wait_for("can't send a wake-up");
         run(&admin, &off).await;
         run(&admin, "select pg_reload_conf()").await;
         screen.wait("it takes writes again", |t| t.contains("● listening") && !t.contains("read only"));

@@ -120,7 +120,7 @@ async fn a_standby_shows_live_rows_but_no_primary_figures_and_refuses_changes() 
     run(&writer, "select pgwake.enqueue('mail', '{}') from generate_series(1, 4)").await;
     screen.wait("the rows of the primary", |t| t.contains("11 ready") || t.contains("ready 11"));
     screen.press("n");
-    screen.wait("why nothing is sent", |t| t.contains("standby"));
+    screen.wait("why nothing is sent", |t| t.contains("can't send a wake-up") && t.contains("standby"));
     run(
         &writer,
         "update pgwake.jobs set status = 'running', locked_by = 'gone', lease_token = gen_random_uuid(),
@@ -179,5 +179,5 @@ async fn the_dashboard_notices_a_promotion_and_allows_operations_again() {
     let waiting = |sql| ask(&second, sql);
     assert_eq!(waiting("select count(*)::text from pgwake.jobs").await.unwrap(), "0");
     screen.press("n");
-    screen.wait("the question", |t| t.contains("wake-up"));
+    screen.wait_for("Enter confirm");
 }

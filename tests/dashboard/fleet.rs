@@ -25,7 +25,7 @@ async fn enter_opens_a_targets_dashboard_and_esc_returns_to_the_same_row() {
     let config = Config::of(&[
         ("good", good.conninfo(), "label = 'PROD'\nread_only = true"),
         ("bad", bad.conninfo(), ""),
-        ("silent", &silent, ""),
+        ("silent", &format!("{silent} connect_timeout=3600"), ""),
     ]);
     let mut screen = Screen::start(&["--fleet"], &config.env(), SIZE);
     wait_for_row(&screen, &["▶", "bad / jobs", "no worker alive"]);
@@ -37,7 +37,7 @@ async fn enter_opens_a_targets_dashboard_and_esc_returns_to_the_same_row() {
     screen.press("\r");
     screen.wait_for("opening silent");
     screen.press(ESC);
-    screen.wait("the keys", |text| !text.contains("opening silent"));
+    screen.wait("the keys", |text| text.contains("q quit") && !text.contains("opening silent"));
     screen.press(ESC);
     wait_for_row(&screen, &["bad / jobs"]);
 

@@ -113,9 +113,10 @@ async fn the_worker_key_reads_the_configuration_again() {
     explain(&mut screen);
     save(&mut screen);
     screen.press("w");
-    screen.wait("the lines to add", |text| text.contains("[worker]") && text.contains("config.toml"));
-    screen.press("\x1b");
-    screen.wait("the closed dialog", |text| !text.contains("[worker]"));
+    screen.wait("the lines to add", |text| {
+        ["[worker]", "config.toml", "--handler"].iter().all(|part| text.contains(part))
+    });
+    screen.close_dialog("[worker]");
     fs::write(scene.home.join(".config/pgwake/config.toml"), "[worker]\ncommand = [\"true\"]\n").unwrap();
     // The first press may have found the new lines by now.
     screen.press("w");

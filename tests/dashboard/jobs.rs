@@ -39,10 +39,12 @@ async fn audited(db: &Db) -> Vec<String> {
 fn to_job(screen: &mut Screen, state: &str) {
     screen.wait_for("● listening");
     screen.press("2");
-    screen.wait("the types", |t| t.contains("mail") && t.contains("scheduled"));
+    screen.wait("the types", |t| {
+        t.contains("Jobs by type") && t.lines().any(|l| l.contains('▶') && l.contains("mail"))
+    });
     screen.press("\r");
-    screen.wait("the jobs", |t| t.contains("Jobs of mail") && t.contains("▶"));
     let selected = |text: &str| text.lines().find(|l| l.starts_with("│ ▶")).map(str::to_owned);
+    screen.wait("the jobs", |t| t.contains("Jobs of mail") && selected(t).is_some());
     for _ in 0..3 {
         let row = selected(&screen.text()).unwrap_or_default();
         if row.contains(state) {
@@ -103,8 +105,8 @@ async fn u_runs_a_scheduled_job_now_and_x_gives_up_a_ready_one() {
     screen.press("y");
     screen.wait_for("job 3 made due; a wake-up was sent");
     assert_eq!(job(&db, 3).await, "ready|0|5|t");
-    screen.press("\u{1b}");
-    screen.wait("both are ready", |t| !t.contains("Run job 3 now") && !t.contains("○ scheduled"));
+    screen.close_dialog("Run job 3 now");
+    screen.wait("both are ready", |t| t.contains("Jobs of mail") && !t.contains("○ scheduled"));
     screen.press("g");
     screen.press("x");
     screen.wait_for("Enter confirm");
@@ -189,11 +191,13 @@ async fn upper_a_counts_first_and_retries_the_failed_jobs_of_the_type_only() {
     screen.press("2");
     screen.wait("the types", |t| t.contains("mail") && t.contains("pdf"));
     screen.press("/mail\r");
-    screen.wait("only mail", |t| !t.contains("pdf"));
+    screen.wait("only mail", |t| t.contains("mail") && !t.contains("pdf"));
     screen.press("\r");
     screen.wait("the jobs", |t| t.contains("Jobs of mail") && t.contains("▶"));
     screen.press("A");
-    screen.wait_for("201 failed jobs of type mail");
+    screen.wait("the question", |t| {
+        t.contains("201 failed jobs of type mail") && t.contains("Enter confirm")
+    });
     screen.press("\u{1b}[200~y\r\u{1b}[201~");
     screen.press("\r");
     screen.wait_for("✔ 201 jobs retried");
@@ -223,18 +227,15 @@ async fn a_job_is_found_by_its_id_and_stays_current_while_it_is_open() {
     });
     change(&db, "update pgwake.jobs set status = 'done', last_error = null where id = 1").await;
     screen.wait("the new state, without a key", |t| t.contains("it's done"));
-    screen.press("\u{1b}");
-    screen.wait("closed", |t| !t.contains("it's done"));
+    screen.close_dialog("it's done");
     screen.press("/3\r");
     screen.wait_for("it's due in ");
     screen.press("v");
     screen.wait("its payload", |t| t.lines().any(|l| l.contains("payload") && l.contains("{}")));
-    screen.press("\u{1b}");
-    screen.wait("closed", |t| !t.contains("it's due in "));
+    screen.close_dialog("it's due in ");
     screen.press(":4711\r");
     screen.wait_for("Job 4711 isn't in queue jobs");
-    screen.press("\u{1b}");
-    screen.wait("closed", |t| !t.contains("Job 4711"));
+    screen.close_dialog("Job 4711");
     change(
         &db,
         "update pgwake.jobs set status = 'running', locked_by = 'w-1', lease_token = gen_random_uuid(),
@@ -266,6 +267,7 @@ async fn the_jobs_of_a_cause_are_retried_carefully_from_the_screen() {
     });
     screen.press("a");
     screen.wait_for("30 failed jobs because of \"HTTP 500 for order *\"");
+    screen.wait_for("Enter confirm");
     screen.press("\r");
     screen.wait_for("5 of 30 jobs retried, 5 not ended yet");
     change(&db, "update pgwake.jobs set status = 'failed', finished_at = now() where job_type = 'webhook'")

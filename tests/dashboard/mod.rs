@@ -1,6 +1,7 @@
 //! The dashboard in a pseudo-terminal.
 
 mod bulk_actions;
+mod emulator;
 mod fleet;
 mod guessed;
 mod jobs;
@@ -15,3 +16,7 @@ mod signals;
 mod slow_previews;
 mod terminal;
 mod work;
+
+/// The start of a configuration file for a worker that must give its jobs back. With a long grace time, it waits for a
+/// slow server. The dashboard still gives running jobs only a second.
+const PATIENT_WORKER: &str = "[sampling]\nprobe_timeout = '8s'\n[worker]\ngrace = '1m'\n";

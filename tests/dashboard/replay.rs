@@ -4,14 +4,11 @@
 use crate::effort::{effort, every_third};
 use crate::fixtures;
 use std::fs;
-use std::io::{Read, Write};
-use std::num::NonZero;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
-use std::sync::mpsc::{Receiver, channel};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use crate::program;
+use crate::program::{self, Screen};
 use crate::support::{DEADLINE, queue::migrated, wait_until};
 use pgwake::config::keys::Key;
 use pgwake::model::*;
@@ -20,7 +17,6 @@ use pgwake::tui::state::lists::List;
 use pgwake::tui::state::playback::Playback;
 use pgwake::tui::state::{App, Msg, Setup, update};
 use pgwake::tui::{Theme, screenshot};
-use portable_pty::{CommandBuilder, PtySize, native_pty_system};
 use ratatui::buffer::Buffer;
 
 /// Five minutes of events: samples with a gap, wake-ups, lost connections, actions and hostile text.
@@ -175,69 +171,14 @@ fn pictures_are_the_same_every_time() {
     assert!(first.contains("<title>pgwake, 21:28:07</title>"));
 }
 
-/// The program in a terminal.
-struct Running {
-    screen: vt100::Parser,
-    output: Receiver<Vec<u8>>,
-    keys: Box<dyn Write + Send>,
-    child: Box<dyn portable_pty::Child + Send + Sync>,
+fn start(args: &[&str]) -> Screen {
+    Screen::start(args, &[], (120, 36))
 }
 
-impl Running {
-    fn start(args: &[&str]) -> Self {
-        let size = PtySize { rows: 36, cols: 120, pixel_width: 0, pixel_height: 0 };
-        let pair = native_pty_system().openpty(size).unwrap();
-        let mut command = CommandBuilder::new(env!("CARGO_BIN_EXE_pgwake"));
-        command.args(args);
-        command.env("TERM", "xterm-256color");
-        command.env("LC_ALL", "C.UTF-8");
-        let child = pair.slave.spawn_command(command).unwrap();
-        drop(pair.slave);
-        let mut reader = pair.master.try_clone_reader().unwrap();
-        let keys = pair.master.take_writer().unwrap();
-        let (to, output) = channel();
-        std::thread::spawn(move || {
-            let _pty = pair.master;
-            let mut chunk = [0u8; 8192];
-            while let Ok(n @ 1..) = reader.read(&mut chunk) {
-                if to.send(chunk[..n].to_vec()).is_err() {
-                    break;
-                }
-            }
-        });
-        let cells = |n| NonZero::new(n).unwrap();
-        let screen = vt100::Parser::new(cells(36), cells(120), 0);
-        Self { screen, output, keys, child }
-    }
-
-    fn wait(&mut self, text: &str) {
-        let end = Instant::now() + DEADLINE;
-        while !self.screen.screen().contents().contains(text) {
-            let left = end.saturating_duration_since(Instant::now());
-            match self.output.recv_timeout(left) {
-                Ok(bytes) if !left.is_zero() => self.screen.process(&bytes),
-                _ => panic!("{text:?} never came:\n{}", self.screen.screen().contents()),
-            }
-        }
-    }
-
-    fn press(&mut self, keys: &str) {
-        self.keys.write_all(keys.as_bytes()).unwrap();
-        self.keys.flush().unwrap();
-    }
-
-    fn quit(&mut self) {
-        // Ctrl-C quits even if a dialog is open.
-        self.press("\x03");
-        assert!(self.child.wait().unwrap().success());
-    }
-}
-
-impl Drop for Running {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
-    }
+/// Ctrl-C quits even if a dialog is open.
+fn quit(screen: &mut Screen) {
+    screen.press("\x03");
+    assert_eq!(screen.end().0, 0);
 }
 
 #[test]
@@ -245,21 +186,21 @@ fn a_replay_can_pause_and_seek_but_cannot_start_a_worker() {
     let path = tempfile::NamedTempFile::new().unwrap();
     let mut writer = Writer::new(path.reopen().unwrap(), &fixtures::setup()).unwrap();
     session().iter().for_each(|e| writer.write(e).unwrap());
-    let mut run = Running::start(&["replay", path.path().to_str().unwrap()]);
-    run.wait("REPLAY ▶ ×1");
+    let mut run = start(&["replay", path.path().to_str().unwrap()]);
+    run.wait_for("REPLAY ▶ ×1");
     run.press("+");
-    run.wait("REPLAY ▶ ×2");
+    run.wait_for("REPLAY ▶ ×2");
     run.press(" ");
-    run.wait("REPLAY paused");
+    run.wait_for("REPLAY paused");
     run.press("\x1b[H\x1b[C\x1b[C\x1b[C\x1b[C");
-    run.wait("0:40 of 4:58");
+    run.wait_for("0:40 of 4:58");
     run.press("\x1b[F");
-    run.wait("REPLAY ended 4:58 of 4:58");
+    run.wait_for("REPLAY ended 4:58 of 4:58");
     run.press("w");
-    run.wait("can't start a worker: this is a recording");
+    run.wait_for("can't start a worker: this is a recording");
     run.press("\x1b[H");
-    run.wait(" 0:00 of 4:58");
-    run.quit();
+    run.wait_for(" 0:00 of 4:58");
+    quit(&mut run);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -273,8 +214,8 @@ async fn a_recording_of_a_real_session_is_private_replays_and_holds_no_payload()
     client.batch_execute(sql).await.unwrap();
     let name = path.to_str().unwrap().to_owned();
     let args = ["--record", &name, "--interval", "100ms", db.conninfo()];
-    let mut run = Running::start(&args);
-    run.wait("● listening");
+    let mut run = start(&args);
+    run.wait_for("● listening");
     let text = wait_until("the listening session is recorded", DEADLINE, async || {
         let text = fs::read_to_string(&path).ok()?;
         text.contains("LISTEN pgwake_work; SELECT pgwake.enqueue").then_some(text)
@@ -283,45 +224,51 @@ async fn a_recording_of_a_real_session_is_private_replays_and_holds_no_payload()
     assert!(!text.contains("MARKER"), "a payload");
     // The payload appears on the screen on request, but still not in the recording.
     run.press("2");
-    run.wait("mail.send");
+    run.wait_for("mail.send");
     run.press("\r");
-    run.wait("0 of 5");
+    run.wait_for("0 of 5");
     run.press("v");
-    run.wait("MARKER-7c1e");
+    run.wait_for("MARKER-7c1e");
     assert_eq!(fs::metadata(&path).unwrap().mode() & 0o777, 0o600);
-    run.quit();
+    quit(&mut run);
     assert!(!fs::read_to_string(&path).unwrap().contains("MARKER"));
     let whole = recording::read(fs::read(&path).unwrap().as_slice()).unwrap();
     assert_eq!(whole.broken, None);
     assert!(whole.events.iter().any(|e| matches!(e.event, Event::Sample(_))));
-    let mut again = Running::start(&args);
-    again.wait("the file exists already");
-    assert_eq!(again.child.wait().unwrap().exit_code(), 1);
-    let mut replay = Running::start(&["replay", &name]);
-    replay.wait("REPLAY");
-    replay.quit();
+    let mut again = start(&args);
+    again.wait_for("the file exists already");
+    assert_eq!(again.end().0, 1);
+    let mut replay = start(&["replay", &name]);
+    replay.wait_for("REPLAY");
+    quit(&mut replay);
     assert!(Path::new(&name).exists());
+}
+
+/// Goes sample by sample, because a busy machine would miss a step of the running tour.
+fn step_to(screen: &mut Screen, caption: &str, shown: &str) {
+    loop {
+        let before = screen.text();
+        if before.contains(caption) && before.contains(shown) {
+            return;
+        }
+        screen.press("]");
+        screen.wait(shown, |t| t != before);
+    }
 }
 
 #[test]
 fn the_tour_fixes_an_incident_without_a_server() {
-    let mut screen = crate::program::Screen::start(&["tour"], &[("PATH", "")], (100, 30));
-    screen.wait("the first sentence", |t| t.contains("The queue is healthy."));
-    // Sample by sample, because a busy machine would miss a step of the running tour.
-    let mut step_to = |caption: &str, shown: &str| loop {
-        let before = screen.text();
-        if before.contains(caption) && before.contains(shown) {
-            break;
-        }
-        screen.press("]");
-        screen.wait(shown, |t| t != before);
-    };
-    step_to("Watch the top.", "ready rows are locked");
-    step_to("K ends it.", "Type the pid to confirm");
+    let mut screen = Screen::start(&["tour"], &[("PATH", "")], (100, 30));
+    screen.wait_for("▶ ×1");
+    screen.press(" \x1b[H");
+    screen.wait("the first sentence", |t| t.contains("paused") && t.contains("The queue is healthy."));
+    step_to(&mut screen, "Watch the top.", "ready rows are locked");
+    step_to(&mut screen, "K ends it.", "Type the pid to confirm");
     screen.press("\x1b");
-    screen.wait("the popup closes", |t| !t.contains("Type the pid to confirm"));
+    screen.wait("the popup closes", |t| t.contains("K ends it.") && !t.contains("Type the pid to confirm"));
+    step_to(&mut screen, "Fixed. q quits.", "healthy");
     screen.press(" +++");
-    screen.wait("the end", |t| t.contains("healthy") && t.contains("Fixed. q quits."));
+    screen.wait_for(" ended ");
     screen.press("q");
     assert_eq!(screen.end().0, 0);
 }

@@ -1,6 +1,7 @@
 //! The dashboard as a person uses it: the real binary in a pseudo-terminal, on a real server that some tests break
 //! while it runs.
 
+use super::PATIENT_WORKER;
 use crate::effort::every_third;
 use crate::program::{Screen, run};
 use crate::support::figures::report_time;
@@ -55,8 +56,7 @@ async fn r_and_enter_release_an_expired_lease_and_write_the_audit_log() {
     let got: (String, String, bool) = (row.get(0), row.get(1), row.get(2));
     assert_eq!(got, ("gone".to_owned(), "one".to_owned(), true));
     screen.wait_for("job 1 released; a wake-up was sent");
-    screen.press("\u{1b}");
-    screen.wait("the dialog is closed", |t| !t.contains("Release job 1"));
+    screen.close_dialog("Release job 1");
     screen.press("q");
     let (code, took) = screen.end();
     assert_eq!(code, 0);
@@ -130,7 +130,10 @@ async fn w_starts_a_worker_that_runs_jobs_and_q_releases_its_leases() {
     assert_eq!(run(&["migrate", db.conninfo(), "--scratch"], &[], "").code, 0);
     let lines = "{\"ms\": 20}\n".repeat(60);
     run(&["enqueue", "mail", "-", "-d", db.conninfo()], &[], &lines);
-    let mut screen = Screen::start(&[db.conninfo(), "--handler", "simulate"], &[], WIDE);
+    let config = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&config, PATIENT_WORKER).unwrap();
+    let env = [("PGWAKE_CONFIG", config.path().to_str().unwrap())];
+    let mut screen = Screen::start(&[db.conninfo(), "--handler", "simulate"], &env, WIDE);
     screen.wait_for("no worker alive");
     screen.press("w");
     screen.wait_for("Start a worker");
@@ -165,16 +168,6 @@ async fn w_starts_a_worker_that_runs_jobs_and_q_releases_its_leases() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn without_a_handler_w_says_how_to_configure_one() {
-    let db = migrated().await;
-    scene(&db, 1).await;
-    let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
-    screen.wait_for("alive");
-    screen.press("w");
-    screen.wait_for("--handler");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_killed_listener_is_shown_with_its_sqlstate_and_comes_back() {
     let db = migrated().await;
     scene(&db, 0).await;
@@ -201,13 +194,14 @@ async fn a_lost_server_is_reported_and_reconnected_and_q_still_quits() {
     screen.wait("the first sample", |t| t.contains("● listening") && t.contains("sampled"));
     server.stop_only(Halt::Fast).unwrap();
     screen.wait("the loss", |t| t.contains("disconnected") || t.contains("lost") || t.contains("57P01"));
-    let text = screen.wait("old numbers are marked", |t| t.contains("numbers are stale"));
-    assert!(!text.contains("● listening"), "no false light:\n{text}");
+    screen.wait("old numbers, and no false light", |t| {
+        t.contains("numbers are stale") && !t.contains("● listening")
+    });
     server.start_again().unwrap();
     screen.wait_for("● listening");
     screen.wait("live again", |t| t.contains("NOTIFY queue") && !t.contains("disconnected"));
     server.stop_only(Halt::Immediate).unwrap();
-    screen.wait("the second loss", |t| !t.contains("● listening"));
+    screen.wait("the second loss", |t| t.contains("disconnected") && !t.contains("● listening"));
     screen.press("q");
     let (code, took) = screen.end();
     assert_eq!(code, 0);
@@ -253,6 +247,9 @@ fn sent(key: Key) -> String {
         Key::PageUp => "\u{1b}[5~".into(),
         Key::PageDown => "\u{1b}[6~".into(),
         Key::F(n) => format!("\u{1b}O{}", char::from(b'O' + n)),
+        Key::Alt(c) => format!("\u{1b}{c}"),
+        // Insert
+        Key::Other => "\u{1b}[2~".into(),
     }
 }
 
@@ -272,29 +269,16 @@ async fn the_dashboard_survives_every_key_on_every_screen() {
             screen.press(&sent(*key));
             screen.press(&sent(Key::Esc).repeat(3));
         }
-        screen.press("1");
-        screen.wait(&format!("the overview after every key on screen {here}"), |t| {
-            t.contains("Oldest ready")
-        });
-        screen.press("7");
-        screen.wait("another screen, so that the next wait sees its own", |t| !t.contains("Oldest ready"));
+        // Only this text proves that all keys before it were handled.
+        let mark = format!("after-screen-{here}");
+        screen.press(&format!("1:{mark}"));
+        screen.close_dialog(&mark);
+        screen.wait_for("Oldest ready");
     }
     assert_eq!(state(&db, 2).await, "running", "no key alone released a lease that is alive");
     screen.press("q");
     assert_eq!(screen.end().0, 0);
     screen.wait_given_back();
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_tiny_terminal_shows_a_notice_until_it_is_enlarged() {
-    let db = migrated().await;
-    scene(&db, 1).await;
-    let mut screen = Screen::start(&[db.conninfo()], &[], (10, 3));
-    screen.wait("too small", |t| t.contains("too small") || t.contains("terminal") || t.contains("60x18"));
-    screen.resize(80, 24);
-    screen.wait("the overview at 80x24", |t| t.contains("Oldest ready"));
-    screen.press("q");
-    assert_eq!(screen.end().0, 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

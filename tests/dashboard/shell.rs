@@ -6,8 +6,9 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
+use super::PATIENT_WORKER;
 use crate::program::{Screen, run};
-use crate::support::figures::report_time;
+use crate::support::figures::{report, report_time, sized};
 use crate::support::processes::children_of;
 use crate::support::queue::migrated;
 use crate::support::{DEADLINE, Db, wait_until};
@@ -32,7 +33,14 @@ impl Job {
         let folder =
             PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("job-{name}-{}", std::process::id()));
         fs::create_dir_all(&folder).unwrap();
-        let env = [("D", folder.to_str().unwrap()), ("CONN", db.conninfo()), ("ARGS", args)];
+        let config = folder.join("config.toml");
+        fs::write(&config, PATIENT_WORKER).unwrap();
+        let env = [
+            ("D", folder.to_str().unwrap()),
+            ("CONN", db.conninfo()),
+            ("ARGS", args),
+            ("PGWAKE_CONFIG", config.to_str().unwrap()),
+        ];
         let screen = Screen::shell(JOB, &env, WIDE);
         screen.wait_for("● listening");
         Self { db, folder, screen }
@@ -227,14 +235,9 @@ fn tour(screen: &mut Screen) {
     for keys in ["1", "3", "j", "k", "G", "g", "7", "\t", "\u{1b}[Z", " ", " ", "t", "\u{c}", "y", ":"] {
         screen.press(keys);
     }
-    screen.wait_for("Find a command");
-    // Wait after each Esc. A key sent right after it could be read as part of an escape sequence.
-    screen.press("\u{1b}");
-    screen.wait("the palette is closed", |t| !t.contains("Find a command"));
+    screen.close_dialog("Find a command");
     screen.press("?");
-    screen.wait_for("Keys on the");
-    screen.press("\u{1b}");
-    screen.wait("the help is closed", |t| !t.contains("Keys on the"));
+    screen.close_dialog("Keys on the");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -264,17 +267,15 @@ async fn no_color_disables_colours_and_the_c_locale_forces_ascii() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_idle_dashboard_writes_little_and_never_clears_the_screen() {
+async fn an_idle_dashboard_never_clears_the_screen() {
     let db = migrated().await;
     let screen = Screen::start(&[db.conninfo()], &[], (80, 24));
     screen.wait_for("● listening");
     let (began, before) = (Instant::now(), screen.raw().len());
     // A fixed sleep is right here: the test measures output per second.
-    std::thread::sleep(Duration::from_secs(5));
+    std::thread::sleep(Duration::from_secs(sized(2, 5)));
     let wrote = screen.raw().len() - before;
-    let a_second = wrote as f64 / began.elapsed().as_secs_f64();
-    println!("idle: {a_second:.0} bytes a second at 80x24");
-    assert!(a_second < 2048.0, "{a_second}");
+    report("idle output", wrote as f64 / began.elapsed().as_secs_f64());
     assert_eq!(times(&screen.raw(), b"\x1b[2J"), 0);
 }
 
@@ -313,7 +314,7 @@ async fn a_config_file_sets_keys_and_a_labelled_read_only_target() {
     let file = folder.join("config.toml");
     let text = format!(
         "theme = \"mine\"\n[keys]\nleases = \"Z\"\n[targets.production]\nconninfo = \"{}\"\nlabel = \"PROD\"\n\
-         bar = \"red\"\nread_only = true\nprofiles = [\"jobs\"]\n",
+         bar = \"red\"\nread_only = true\nprofiles = [\"jobs\"]\n{PATIENT_WORKER}",
         db.conninfo()
     );
     fs::write(&file, text).unwrap();
@@ -334,8 +335,12 @@ async fn a_config_file_sets_keys_and_a_labelled_read_only_target() {
     assert_eq!(read.code, 0, "{read:?}");
     let unknown = run(&["status", "@prod", "--config", file], &[], "");
     assert!(unknown.code == 2 && unknown.err.contains("it has @production"), "{unknown:?}");
-    let database = run(&["status", "host=127.0.0.1 port=1 dbname=@production", "--config", file], &[], "");
-    assert!(database.err.contains("127.0.0.1"), "only a text that begins with @ is a target: {database:?}");
+    let no_server = format!("host={} dbname=@production", folder.display());
+    let database = run(&["status", &no_server, "--config", file], &[], "");
+    assert!(
+        database.err.contains(folder.to_str().unwrap()),
+        "only a text that begins with @ is a target: {database:?}"
+    );
     let printed = run(&["config", "--config", file], &[], "");
     assert!(printed.out.contains("theme = \"mine\"") && !printed.out.contains(&db.name), "{printed:?}");
 }

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
+use super::PATIENT_WORKER;
 use crate::program::{Screen, run};
 use crate::support::queue::migrated;
 use crate::support::{DEADLINE, Db, wait_until};
@@ -12,9 +13,9 @@ use tokio_postgres::Client;
 
 const WIDE: (u16, u16) = (120, 36);
 
-/// A command that runs until SIGTERM, then writes more than a pipe holds, and then notes that it has cleaned up. Its
+/// A command that runs until SIGTERM, then writes `$BYTES` to stderr, and then notes that it has cleaned up. Its
 /// parent is a shell that SIGTERM ends at once.
-const TIDY: &str = r#"sh -c "trap 'head -c 200000 /dev/zero >&2; echo x >> $D/tidy; exit 1' TERM; echo x >> $D/began; while :; do sleep 0.05; done"; true"#;
+const TIDY: &str = r#"sh -c "trap 'head -c ${BYTES:-100} /dev/zero >&2 && echo x >> $D/tidy; exit 1' TERM; echo x >> $D/began; while :; do sleep 0.05; done"; true"#;
 
 struct Scene {
     db: Db,
@@ -35,7 +36,7 @@ impl Scene {
 
     /// Runs `script` in a shell with job control. In the script, `work COMMAND` starts a worker.
     fn shell(&self, script: &str) -> Screen {
-        let work = "work() { \"$PGWAKE\" work \"$CONN\" --profile jobs --lease 60s -- \"$@\"; }; set -m; ";
+        let work = "work() { \"$PGWAKE\" work \"$CONN\" --profile jobs --lease 60s --grace 1m -- \"$@\"; }; set -m; ";
         let env = [("D", self.folder.to_str().unwrap()), ("CONN", self.db.conninfo())];
         Screen::shell(&format!("{work}{script}"), &env, WIDE)
     }
@@ -101,7 +102,7 @@ async fn closing_the_dashboard_ends_its_commands_and_releases_their_jobs() {
     scene.add(1).await;
     let config = scene.folder.join("config.toml");
     let script = scene.folder.join("tidy.sh");
-    fs::write(&config, format!("[worker]\ncommand = [\"sh\", \"{}\"]\n", script.display())).unwrap();
+    fs::write(&config, format!("{PATIENT_WORKER}command = [\"sh\", \"{}\"]\n", script.display())).unwrap();
     for closed in [true, false] {
         let _ = fs::remove_file(scene.folder.join("tidy"));
         let _ = fs::remove_file(scene.folder.join("began"));
@@ -127,7 +128,7 @@ async fn ctrl_z_waits_for_a_dashboard_worker_that_is_already_stopping() {
     let scene = Scene::new("stopping").await;
     scene.add(1).await;
     let script = scene.folder.join("tidy.sh");
-    let config = format!("[worker]\ncommand = [\"sh\", \"{}\"]\n", script.display());
+    let config = format!("{PATIENT_WORKER}command = [\"sh\", \"{}\"]\n", script.display());
     fs::write(scene.folder.join("config.toml"), config).unwrap();
     let mut screen = scene.shell("\"$PGWAKE\" \"$CONN\" --config $D/config.toml; echo STOPPED; read x; fg");
     screen.wait_for("● listening");
@@ -150,10 +151,12 @@ async fn ctrl_z_waits_for_a_dashboard_worker_that_is_already_stopping() {
 async fn a_worker_whose_terminal_closes_stops_gracefully() {
     let scene = Scene::new("foreground").await;
     scene.add(1).await;
-    let mut screen = scene.shell("work sh $D/tidy.sh");
+    let mut screen = scene.shell("work sh -c 'echo x > $D/began; until [ -e $D/go ]; do sleep 0.05; done'");
     scene.file("began", 1).await;
     screen.close();
-    scene.assert_in_order().await;
+    fs::write(scene.folder.join("go"), "").unwrap();
+    scene.until_left().await;
+    assert_eq!(scene.number("select count(*) from pgwake.jobs where status = 'done'").await, 1);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -226,8 +229,10 @@ async fn a_hangup_that_was_ignored_at_the_start_stays_ignored() {
     assert_eq!(screen.end().0, 0);
 }
 
+/// The command has 2 s between SIGTERM and SIGKILL, in which pgwake must read more than a pipe holds.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_timed_out_command_can_clean_up_even_if_it_floods_stderr() {
+#[ignore = "timed"]
+async fn timed_an_overdue_command_can_clean_up_even_if_it_floods_stderr() {
     let scene = Scene::new("deadline").await;
     let script = scene.folder.join("tidy.sh");
     scene
@@ -238,7 +243,11 @@ async fn a_timed_out_command_can_clean_up_even_if_it_floods_stderr() {
     let args = ["work", scene.db.conninfo(), "--profile", "jobs", "--until-empty"];
     // The timeout is also the deadline for the command to set its trap.
     let command = ["--job-timeout", "10s", "--", "sh", script.to_str().unwrap()];
-    let ran = run(&[&args[..], &command].concat(), &[("D", scene.folder.to_str().unwrap())], "");
+    let ran = run(
+        &[&args[..], &command].concat(),
+        &[("D", scene.folder.to_str().unwrap()), ("BYTES", "200000")],
+        "",
+    );
     assert_eq!(ran.code, 0, "{ran:?}");
     assert!(scene.folder.join("began").exists(), "{ran:?}");
     assert!(scene.folder.join("tidy").exists());

@@ -5,6 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::Command;
 
+use super::PATIENT_WORKER;
 use crate::program::{Screen, run};
 use crate::support::figures::report_time;
 use crate::support::processes::lives;
@@ -32,8 +33,11 @@ impl Scene {
         fs::write(&program, format!("#!/bin/sh\nD={}\n{script}\n", folder.display())).unwrap();
         fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
         let config = folder.join("config.toml");
-        fs::write(&config, format!("[worker]\ncommand = [\"{}\", \"--two words\"]\n", program.display()))
-            .unwrap();
+        fs::write(
+            &config,
+            format!("{PATIENT_WORKER}command = [\"{}\", \"--two words\"]\n", program.display()),
+        )
+        .unwrap();
         Self { db, config: config.display().to_string(), folder }
     }
 
@@ -92,8 +96,7 @@ async fn the_command_is_shown_and_runs_only_after_confirmation() {
         let one_line = text.replace(['│', '\n', ' '], "");
         one_line.contains(&program) && text.contains("\"--two words\"") && text.contains("real work")
     });
-    screen.press("\u{1b}");
-    screen.wait("the question is gone", |t| !t.contains("Start a worker"));
+    screen.close_dialog("Start a worker");
     assert_eq!(scene.number(ATTEMPTS).await, 0);
     start_work(&mut screen);
     scene.until(1, "the job is done", DONE).await;
@@ -114,9 +117,7 @@ async fn a_missing_program_is_reported_and_nothing_is_claimed() {
     // If the program is already missing at startup, the dashboard still opens.
     let mut screen = scene.screen();
     screen.press("w");
-    screen.wait_for("no such program");
-    screen.press("\u{1b}");
-    screen.wait("it is closed", |t| !t.contains("no such program"));
+    screen.close_dialog("no such program");
     screen.press("q");
     assert_eq!(screen.end().0, 0);
     assert_eq!(scene.number(ATTEMPTS).await, 0);
@@ -196,6 +197,28 @@ async fn ctrl_z_ends_running_commands_and_work_resumes_after_fg() {
     assert_eq!(alive(&both), Vec::<&String>::new());
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn q_waits_for_a_slow_server_to_take_the_job_back() {
+    let scene = Scene::new("slow", PLAIN).await;
+    let client = scene.db.connect().await;
+    let hold = "create table gate ();
+                create function hold() returns trigger language plpgsql as $$ begin
+                  while not exists (select from public.gate) loop perform pg_sleep(0.05); end loop;
+                  return new;
+                end $$;
+                create trigger hold before update on pgwake.jobs for each row
+                  when (new.status = 'ready') execute function hold()";
+    client.batch_execute(hold).await.unwrap();
+    let mut screen = scene.screen();
+    start_work(&mut screen);
+    scene.pids(2).await;
+    screen.press("q");
+    screen.wait_for("waiting for the worker to stop");
+    client.batch_execute("insert into gate default values").await.unwrap();
+    assert_eq!(screen.end().0, 0);
+    assert_eq!((scene.number(RUNNING).await, scene.number(READY).await), (0, 1));
+}
+
 const SENT: &str = "select count(*) from pgwake.outbox where status = 'SENT'";
 const UNTOUCHED_MESSAGES: &str = "select count(*) from pgwake.outbox where started_at is null";
 const SERVED: &str = "select string_agg(distinct ledger, ' ' order by ledger) from pgwake.workers";
@@ -230,7 +253,7 @@ async fn the_worker_serves_the_queue_that_was_shown_when_it_started() {
     assert_eq!(scene.number(UNTOUCHED_MESSAGES).await, 1);
 
     screen.press("w");
-    screen.wait("it has stopped", |t| !t.contains("worker on") && !t.contains("worker stopping"));
+    screen.wait("it has stopped", |t| t.lines().next().is_some_and(|top| top.contains("worker stopped")));
     scene.number("select pgwake.enqueue('mail')").await;
     start_work(&mut screen);
     scene.until(1, "the message is sent", SENT).await;

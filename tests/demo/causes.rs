@@ -25,7 +25,7 @@ use crate::support::{DEADLINE, backend_pid, connect, library, wait_until};
 fn settings() -> Settings {
     let mut settings = Settings::default();
     if !is_benchmark() {
-        settings.sampling.probe_timeout = 5 * SECOND;
+        settings.sampling.probe_timeout = 8 * SECOND;
         settings.sampling.slow_interval = 3 * SECOND;
         settings.thresholds.claim_p99_ms = 3_600_000.0;
         settings.thresholds.listener_transaction_s = 2.0;
@@ -67,7 +67,8 @@ impl Watched {
         let setup = setup(conninfo, &settings);
         let sampler = Sampler::connect(setup.clone()).await.unwrap();
         let channels = sampler.queues()[0].channels().map(str::to_owned).collect();
-        let config = ListenConfig::new(setup.conninfo.clone(), channels).unwrap();
+        let mut config = ListenConfig::new(setup.conninfo.clone(), channels).unwrap();
+        config.deadline = DEADLINE;
         let listener = Listener::start(config, Arc::new(|_| {}));
         Self {
             conninfo: conninfo.to_owned(),
@@ -227,7 +228,9 @@ async fn the_table_is_locked() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn wake_ups_are_muted() {
-    let (demo, mut queue) = Watched::demo().await;
+    // A fallback scan would take the waiting jobs away while a command looks at them.
+    let (demo, mut queue) =
+        Watched::demo_with(DemoOptions { fallback: 3600 * SECOND, ..light::options() }).await;
     demo.inject(Fault::MuteWakeups).await.unwrap();
     queue.headline_names("wake-ups-missing").await;
     // Timers for earlier retries and scheduled jobs make workers scan, so a short-lived command might see no waiting
@@ -367,8 +370,16 @@ async fn a_worker_crashed_with_half_hour_leases() {
         queue.wait_for("worker-gone").await;
     }
     report_time("the alert fires", began.elapsed());
-    queue.commands_name("worker-gone", WARNING);
+    // Jobs that wait for the other workers could be a second finding while a command looks.
+    demo.inject(Fault::PauseProducers).await.unwrap();
     let client = queue.client().await;
+    let others = "from pgwake.jobs where status <> 'done' and locked_by is distinct from 'doomed-1'";
+    wait_until("only its jobs are left", DEADLINE, async || {
+        sql(&client, &format!("delete {others} and status <> 'running'")).await;
+        (number(&client, &format!("select count(*) {others}")).await == 0).then_some(())
+    })
+    .await;
+    queue.commands_name("worker-gone", WARNING);
     let kept = "from pgwake.jobs where locked_until > now() + interval '20 minutes' and locked_by in
                 (select name from pgwake.workers where seen_at < now() - interval '6 s')";
     let first = format!("select id::text {kept} limit 1");

@@ -23,7 +23,7 @@ pub struct Dashboard {
 /// Settings under which effects show within seconds, and a busy machine is no problem of its own.
 fn settings() -> Settings {
     let mut settings = Settings::default();
-    settings.sampling.probe_timeout = Duration::from_secs(5);
+    settings.sampling.probe_timeout = Duration::from_secs(8);
     settings.sampling.slow_interval = Duration::from_secs(2);
     settings.thresholds.claim_p99_ms = 3_600_000.0;
     settings.thresholds.listener_transaction_s = 2.0;
@@ -96,7 +96,9 @@ impl Dashboard {
 
 async fn read(setup: sampler::Setup, sink: Arc<dyn Sink>, mut closed: watch::Receiver<bool>) {
     let fast = Sampler::connect(setup.clone()).await.unwrap();
-    let config = ListenConfig::new(setup.conninfo.clone(), pgwake::queue::channels(fast.queues())).unwrap();
+    let mut config =
+        ListenConfig::new(setup.conninfo.clone(), pgwake::queue::channels(fast.queues())).unwrap();
+    config.deadline = DEADLINE;
     let _listener = Listener::start(config, sink.clone());
     let (_interval, intervals) = watch::channel(setup.sampling.interval);
     let (_watching, is_watching) = watch::channel(true);

@@ -53,10 +53,16 @@ impl Running {
 
     /// Crashes the doomed worker once it has jobs. Returns what the demo says about it.
     pub async fn crash_worker(&self, client: &Client) -> String {
+        // Its jobs must not end before the crash, and no other worker may be kept busy with such jobs.
+        let prolong = r#"create function prolong() returns trigger language plpgsql as
+                           $$ begin new.payload = '{"ms": 600000}'; return new; end $$;
+                         create trigger prolong before update on pgwake.jobs for each row
+                           when (old.status = 'ready' and new.locked_by = 'doomed-1') execute function prolong()"#;
+        run(client, prolong).await;
         let add = r#"select pgwake.enqueue('mail', '{"ms": 400}') from generate_series(1, 20)
                      where (select count(*) from pgwake.jobs where status = 'ready' and run_at <= now()) < 6"#;
         let running =
-            "select count(*) from pgwake.jobs where status = 'running' and locked_by = 'doomed-1'";
+            "select count(*) from pgwake.jobs where payload ->> 'ms' = '600000' and locked_by = 'doomed-1'";
         let reported = "select count(*) from pgwake.workers where name = 'doomed-1' and ledger = 'jobs'";
         wait_until("the doomed worker has jobs", DEADLINE, async || {
             (number(client, reported).await > 0).then_some(())?;
@@ -64,7 +70,9 @@ impl Running {
             (number(client, running).await > 0).then_some(())
         })
         .await;
-        self.inject(Fault::CrashWorker).await.unwrap()
+        let said = self.inject(Fault::CrashWorker).await.unwrap();
+        run(client, r#"update pgwake.jobs set payload = '{"ms": 1}' where locked_by = 'doomed-1'"#).await;
+        said
     }
 }
 

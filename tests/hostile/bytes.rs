@@ -150,7 +150,7 @@ async fn fill(db: &Db, text: &mut impl FnMut() -> String) {
 /// Makes the server raise an error with `text` as its message.
 async fn refusal(session: &Session, text: &str) -> ErrorDetails {
     let raised = format!("do $do$ begin raise exception using message = {}; end $do$", quoted(text));
-    session.batch(&raised, Duration::from_secs(5)).await.unwrap_err().details()
+    session.batch(&raised, support::DEADLINE).await.unwrap_err().details()
 }
 
 fn quoted(text: &str) -> String {
@@ -290,21 +290,21 @@ async fn the_binary_prints_no_control_characters_from_a_hostile_database() {
     screen.wait("the overview", |t| t.contains("Oldest ready") && t.contains("expired"));
     for (key, there) in [
         ("2", "dead rows"),
-        ("3", "attempts"),
-        ("4", "Workers"),
-        ("5", "Sessions"),
+        ("3", "╭ Leases"),
+        ("4", "╭ Workers"),
+        ("5", "╭ Sessions"),
         ("6", "How long new jobs wait"),
-        ("7", "Events"),
+        ("7", "╭ Events"),
     ] {
         screen.press(key);
         screen.wait_for(there);
     }
     screen.press("3");
-    screen.wait_for("attempts");
+    screen.wait("the lease", |t| t.contains("╭ Leases") && t.contains("│ ▶"));
     screen.press("r");
-    screen.wait_for("Release");
+    screen.wait("the preview", |t| t.contains("Release job") && t.contains("Enter confirm"));
     screen.press("\u{1b}");
-    screen.wait("the dialog is closed", |t| !t.contains("Release job"));
+    screen.wait("the list without the dialog", |t| t.contains("╭ Leases") && !t.contains("Release job"));
     screen.press("q");
     assert_eq!(screen.end().0, 0);
     screen.wait_given_back();

@@ -9,7 +9,7 @@ use crate::shop::{Shape, figure, shop, shop_in, unknown};
 use crate::support;
 use crate::support::figures::{report, sized};
 use crate::support::queue::{ask, migrate_in, number, patient, run};
-use crate::support::{Db, database, server};
+use crate::support::{DEADLINE, Db, database, server, wait_until};
 use pgwake::config::Thresholds;
 use pgwake::sampler::{Sampler, Setup};
 
@@ -193,7 +193,9 @@ async fn an_error_with_characters_outside_latin1_is_still_recorded() {
         .await;
     assert_eq!(unknown(&shop.status()), Vec::<String>::new());
     let script = "printf 'na\u{ef}ve \u{1b}[2J 担当者 …'; read -r body; printf '%s' \"$body\" >&2; printf ' 担当者 \u{1b}[2J… \u{e9}' >&2; exit 1";
-    let worked = shop.run(&["work", "--handler", "exec", "--until-empty", "--", "sh", "-c", script]);
+    let config = super::config_with_late_retries();
+    let config = config.path().to_str().unwrap();
+    let worked = shop.run(&["work", "--config", config, "--until-empty", "--", "sh", "-c", script]);
     assert_eq!(worked.code, 0, "{worked:?}");
     assert_harmless(&worked);
     assert_eq!(
@@ -277,9 +279,12 @@ async fn escape_sequences_in_notifications_and_session_names_are_not_printed() {
     screen.wait_for("Oldest ready");
     screen.press("6");
     screen.wait_for("How long new jobs wait");
-    screen.wait_for("● listening");
-    shop.client.execute("select pg_notify('shop', $1)", &[&evil]).await.unwrap();
-    screen.wait("the wake-up", |text| text.lines().any(|l| l.contains("wake-ups") && l.contains("·↓")));
+    // A wake-up leaves the screen after a few seconds, so they keep coming.
+    wait_until("a wake-up on the screen", DEADLINE, async || {
+        shop.client.execute("select pg_notify('shop', $1)", &[&evil]).await.unwrap();
+        screen.text().lines().any(|line| line.starts_with("│ wake-ups") && line.contains('↓')).then_some(())
+    })
+    .await;
     screen.press("q");
     assert_eq!(screen.end().0, 0);
     let raw = String::from_utf8_lossy(&screen.raw()).into_owned();

@@ -236,7 +236,9 @@ async fn exactly_one_of_finish_and_release_wins_on_a_row_that_moves() {
     .await;
     shop.sql("insert into shop.work (due) select now() from generate_series(1, 100) n").await;
     let jobs = claim(&shop.session, &shop.queue, "w", 100, LONG).await;
-    let other = support::queue::session(&shop.db).await;
+    // The loser waits for the winner's lock, however long the server takes.
+    shop.session.set(&[("lock_timeout", "0")]).await.unwrap();
+    let other = support::queue::waiting_session(&shop.db).await;
     let (mut done, mut freed) = (0, 0);
     for job in &jobs {
         let seen = shown(&other, &shop.queue, &job.id).await;

@@ -60,12 +60,10 @@ async fn names_of_63_bytes_with_quotes_dots_and_placeholders_work() {
     assert_eq!(unknown(&status), Vec::<String>::new());
     assert_eq!(figure(&status, "ready"), 1);
     assert_eq!(status["channel"], long("channel").as_str());
-    let worked = on(&["work", "--handler", "exec", "--until-empty", "--", "sh", "-c", "exit 1"]);
+    let config = super::config_with_late_retries();
+    let worked = on(&["work", "--config", config.path().to_str().unwrap(), "--until-empty", "--", "false"]);
     assert_eq!(worked.code, 0, "{worked:?}");
     let relation = format!("{}.{}", quote_ident(&long("schema")), quote_ident(&long("table")));
-    // On a busy machine, the first retry may be due already.
-    let later = format!("update {relation} set {} = now() + interval '1 hour'", quote_ident(&long("due")));
-    run(&client, &later).await;
     let retry = on(&["run-now", "1", "--yes"]);
     assert_eq!(retry.code, 0, "{retry:?}");
     let gave_up = on(&["give-up", "1", "--yes"]);

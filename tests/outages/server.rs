@@ -46,8 +46,11 @@ async fn the_server_is_stopped_immediately() {
 async fn a_backend_crashes_and_takes_all_sessions_with_it() {
     let stage = Stage::new(&[], plainly).await;
     let crash = async |s: &mut Stage| {
+        let witness = s.outside().await;
         let pid = s.pids("stats").await[0].to_string();
         assert!(Command::new("kill").args(["-KILL", &pid]).status().unwrap().success());
+        let has_ended = async || witness.is_closed().then_some(());
+        support::wait_until("the server notices", support::DEADLINE, has_ended).await;
     };
     // The server recovers by itself, so only the event stays on the screen.
     let outage = Outage { lasts: false, ..an("server crashed", |t| t.contains("listener lost")) };
@@ -135,11 +138,9 @@ async fn our_sessions_survive_the_idle_timeouts_of_the_server() {
         .await;
     };
     idle_out().await;
-    let before = stage.pids("").await;
     idle_out().await;
-    let mut after = stage.pids("").await;
-    after.retain(|pid| before.contains(pid));
-    assert_eq!(after.len(), before.len(), "nobody of ours was ended");
+    let log = std::fs::read_to_string(stage.server.folder().join("log")).unwrap();
+    assert_eq!(log.matches("terminating connection due to idle-").count(), 2, "only the test's own: {log}");
     stage.screen.wait("all is well", outage::is_well);
     assert!(!stage.says().contains("57P05"), "{}", stage.says());
     stage.enqueue().await;

@@ -1,14 +1,11 @@
 //! Commands and flags, exit codes, and the environment variables that a job's command gets.
 
-use std::time::Instant;
-
 use clap::{Arg, Command, CommandFactory};
 use pgwake::cli::Cli;
 
 use super::list::{Lines, List};
 use super::stored::{migrated, side_by_side, succeed};
 use crate::program::run;
-use crate::support::DEADLINE;
 
 #[test]
 fn commands_and_flags_stay() {
@@ -78,13 +75,9 @@ async fn exit_codes_stay() {
         ("check with a wrong option", there, "check --no-such-option"),
         ("doctor without a server", &no_server, "doctor"),
     ];
-    // On a busy machine, a figure may time out and make `check` say UNKNOWN. The next run may do better.
-    let (list, end) = (List::open("exit-codes"), Instant::now() + DEADLINE);
-    let exit_code = |(case, conninfo, command): &(&str, &str, &str)| loop {
-        let code = run(&[vec!["-d", conninfo], command.split(' ').collect()].concat(), &[], "").code;
-        if code != 3 || !case.starts_with("check,") || Instant::now() > end {
-            return format!("{case}: {code}");
-        }
+    let exit_code = |(case, conninfo, command): &(&str, &str, &str)| {
+        let ran = run(&[command.split(' ').collect(), vec!["-d", conninfo]].concat(), &[], "");
+        format!("{case}: {}", ran.code)
     };
     let mut lines = Lines::from_iter(side_by_side(&cases, exit_code));
     // The first command says that it doesn't know the job's type.
@@ -92,7 +85,7 @@ async fn exit_codes_stay() {
         let work = ["work", "-d", there, "--queue", "jobs", "--until-empty", "--", "sh", "-c", script];
         lines.insert(format!("work --until-empty, {case}: {}", run(&work, &[], "").code));
     }
-    list.check(&lines);
+    List::open("exit-codes").check(&lines);
 }
 
 #[tokio::test]

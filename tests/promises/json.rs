@@ -1,7 +1,5 @@
 //! The keys of everything that commands print as JSON.
 
-use std::time::Instant;
-
 use pgwake::demo::Server;
 use serde_json::Value;
 
@@ -9,7 +7,7 @@ use super::list::{Lines, List};
 use super::stored::{restore, side_by_side, succeed};
 use crate::program::run;
 use crate::support::queue::migrated;
-use crate::support::{DEADLINE, copied};
+use crate::support::{DEADLINE, copied, wait_until};
 
 /// Each command, and arguments that aren't part of its name in the list.
 const COMMANDS: [(&str, &[&str]); 5] = [
@@ -39,30 +37,21 @@ async fn keys_of_commands_that_read_a_database_stay() {
     let db = restore("bec89912", &server).await;
     succeed(&db, "migrate");
     let (holder, waiter) = (db.connect().await, db.connect().await);
-    holder.batch_execute("update pgwake.workers set seen_at = now()").await.unwrap();
+    holder.batch_execute("update pgwake.workers set seen_at = now() + interval '1 hour'").await.unwrap();
     holder.batch_execute(NOTIFY_TRIGGER).await.unwrap();
     holder.batch_execute(HOLD_LOCKS).await.unwrap();
     tokio::spawn(async move { waiter.batch_execute("begin; lock pgwake.mail").await });
+    let waits = async || holder.query_opt("select from pg_locks where not granted", &[]).await.unwrap();
+    wait_until("a session waits for the lock", DEADLINE, waits).await;
 
     let keys_of = |(command, more): &(&str, &[&str])| {
         let words: Vec<&str> = command.split(' ').collect();
-        let ran = run(&[&words[..], more, &["--json", "-d", db.conninfo()]].concat(), &[], "");
-        let mut lines = Lines::new();
-        describe(&format!("{command}: "), &serde_json::from_str(&ran.out).unwrap_or_default(), &mut lines);
-        lines
+        keys_printed_by(command, &[&words[..], more, &["--json", "-d", db.conninfo()]].concat())
     };
-    // On a busy machine, a figure may time out. Then the next run adds its keys.
-    let (list, end) = (List::open("json"), Instant::now() + DEADLINE);
-    let mut lines = Lines::new();
-    loop {
-        lines.extend(side_by_side(&COMMANDS, keys_of).into_iter().flatten());
-        if list.is_covered_by(&lines) || Instant::now() > end {
-            break;
-        }
-    }
+    let mut lines = Lines::from_iter(side_by_side(&COMMANDS, keys_of).into_iter().flatten());
     // Pending rows come and go. Their keys are those of `problems`.
     lines.retain(|line| !line.contains(".pending[]"));
-    list.check(&lines);
+    List::open("json").check(&lines);
 }
 
 #[test]

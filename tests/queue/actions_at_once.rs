@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use crate::support::queue::{
     LONG, OVER, PLAIN, act, act_on_all, claim, fill, key, number, open, release_expired, run, session,
-    shown,
+    shown, waiting_session,
 };
 use crate::support::{DEADLINE, Db, copied, database_on};
 use pgwake::demo::{Options, Server};
@@ -41,7 +41,7 @@ impl Tally {
 }
 
 async fn worker(db: &Db, queue: Queue, tally: Arc<Tally>, n: u32) {
-    let (one, other) = (session(db).await, session(db).await);
+    let (one, other) = (waiting_session(db).await, waiting_session(db).await);
     for round in 0_u32.. {
         if tally.is_enough() {
             return;
@@ -76,7 +76,7 @@ async fn worker(db: &Db, queue: Queue, tally: Arc<Tally>, n: u32) {
 
 /// Releases leases, in bulk and one by one.
 async fn releaser(db: &Db, queue: Queue, tally: Arc<Tally>) {
-    let session = session(db).await;
+    let session = waiting_session(db).await;
     while !tally.is_enough() {
         let freed = release_expired(&session, &queue, None).await;
         tally.released.fetch_add(freed, Ordering::Relaxed);
@@ -89,7 +89,7 @@ async fn releaser(db: &Db, queue: Queue, tally: Arc<Tally>) {
 
 /// Retries failed jobs in bulk, then applies retry, give up and run now to the listed jobs.
 async fn hand(db: &Db, queue: Queue, tally: Arc<Tally>) {
-    let session = session(db).await;
+    let session = waiting_session(db).await;
     while !tally.is_enough() {
         let retried = act_on_all(&session, &queue, JobAction::Retry, &JobMatch::default()).await;
         tally.retried.fetch_add(retried.iter().sum(), Ordering::Relaxed);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::support::queue::{
-    LONG, OVER, ask, claim, claim_one, every_builtin, fill, ids, number, run, session, with_queue,
+    LONG, OVER, ask, claim, claim_one, every_builtin, fill, ids, number, run, waiting_session, with_queue,
 };
 use crate::support::{DEADLINE, wait_until};
 use pgwake::queue::profile::Profile;
@@ -18,9 +18,7 @@ async fn claimers_at_the_same_moment_never_share_a_job() {
     let watch = db.connect().await;
     let mut sessions = Vec::new();
     for _ in 0..8 {
-        let session = session(&db).await;
-        session.set(&[("lock_timeout", "0")]).await.unwrap();
-        sessions.push(session);
+        sessions.push(waiting_session(&db).await);
     }
     // Block all claimers on a table lock, so that they start at the same moment.
     run(&gate, "begin; lock table pgwake.jobs in access exclusive mode").await;

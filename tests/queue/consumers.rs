@@ -198,6 +198,8 @@ async fn the_sql_functions_claim_renew_finish_fail_and_defer_jobs() {
     let finish = "select count(*) from mine where id = (select min(id) from mine) and pgwake.finish(id, lease_token)";
     assert_eq!((number(&client, finish).await, number(&client, finish).await), (1, 0), "only once");
     let fail = "select count(*) from mine where id = (select max(id) from mine) and pgwake.fail(id, lease_token, 'no server')";
+    // In one transaction, now() stands still, so the retry doesn't become due.
+    run(&client, "begin").await;
     assert_eq!(number(&client, fail).await, 1);
     let retry = "select count(*) from pgwake.jobs where status = 'ready' and last_error = 'no server'
                  and run_at - now() between interval '1 second' and interval '3 seconds'";
@@ -207,6 +209,7 @@ async fn the_sql_functions_claim_renew_finish_fail_and_defer_jobs() {
         number(&client, "select count(*) from mine where pgwake.defer(id, lease_token, '1 hour')").await,
         2
     );
+    run(&client, "commit").await;
     let deferred = "select count(*) from pgwake.jobs where status = 'ready' and attempts = 0";
     assert_eq!(number(&client, deferred).await, 2);
     assert_eq!(refusal(&client, "select pgwake.claim('w', max_jobs => 0)").await, "22023");

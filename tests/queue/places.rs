@@ -1,7 +1,5 @@
 //! Outbox messages are claimed longest-waiting first. A message whose lease expired keeps its place in that order.
 
-use std::time::Duration;
-
 use crate::support::Db;
 use crate::support::queue::{
     DESCRIBED, LONG, ask, migrated, open_profile, refusal, run, session, session_for,
@@ -117,8 +115,10 @@ async fn an_expired_message_is_found_even_if_it_sorts_before_the_mark() {
     let (db, session, queues) = every_outbox().await;
     let client = db.connect().await;
     for queue in &queues {
-        refill(&client, &queue.profile().relation()).await;
-        let mark = Mark::at(chrono::Utc::now()).earlier_by(Duration::from_secs(20));
+        let relation = queue.profile().relation();
+        refill(&client, &relation).await;
+        let after_waiting = format!("select max(created_at) + interval '10 s' from {relation}");
+        let mark = Mark::at(client.query_one(&after_waiting, &[]).await.unwrap().get(0));
         assert_eq!(claim_in_pairs(&session, queue, None, mark).await, ["expired", "expired retry"]);
     }
 }

@@ -8,7 +8,7 @@ use crate::support::Db;
 use crate::support::notifications::Ears;
 use crate::support::queue::{
     LONG, OVER, act, act_on_all, ask, claim, claim_one, every_builtin, fill, ids, key, lease_of, number,
-    release_expired, row, run, session, shown, with_queue,
+    release_expired, row, run, shown, waiting_session, with_queue,
 };
 use pgwake::model::{JobAction, JobMatch};
 use pgwake::queue::{Audit, Change, Failure, Queue};
@@ -242,7 +242,7 @@ async fn releasing_finishing_renewing_and_claiming_at_once_never_deadlock() {
     fill(&main, &queue, 60).await;
     let mut tasks = Vec::new();
     for n in 0..3 {
-        let (one, other, queue) = (session(&db).await, session(&db).await, queue.clone());
+        let (one, other, queue) = (waiting_session(&db).await, waiting_session(&db).await, queue.clone());
         tasks.push(tokio::spawn(async move {
             for round in 0..60_u32 {
                 let lease = if round % 2 == 0 { OVER } else { LONG };
@@ -272,7 +272,7 @@ async fn releasing_finishing_renewing_and_claiming_at_once_never_deadlock() {
         }));
     }
     for _ in 0..2 {
-        let (session, queue) = (session(&db).await, queue.clone());
+        let (session, queue) = (waiting_session(&db).await, queue.clone());
         tasks.push(tokio::spawn(async move {
             for _ in 0..100 {
                 release_expired(&session, &queue, None).await;

@@ -365,12 +365,14 @@ async fn two_workers_can_prune_at_the_same_time() {
 #[tokio::test]
 async fn a_job_referenced_by_a_foreign_key_does_not_stop_pruning() {
     let bench = Bench::new().await;
-    bench.run(&old_and_young(1500)).await;
-    bench.run("create table bills (job bigint references pgwake.jobs); insert into bills values (7), (8), (1200)").await;
-    let worker = Running::start(bench.setup(keeping(Some(HOUR))), Effects::default().handler());
-    bench.until(1503, "all others gone", "select count(*) from pgwake.jobs").await;
-    let refused = worker.until("a warning", |e| matches!(e, WorkerEvent::PruneFailed { .. })).await;
-    let WorkerEvent::PruneFailed { loss, .. } = &refused else { unreachable!() };
-    assert_eq!(loss.sqlstate.as_deref(), Some("23503"), "{loss}");
+    // The worker rests 19 times as long as each page took, so the search for these rows has to be short.
+    bench.run(&old_and_young(20)).await;
+    bench.run("create table bills (job bigint references pgwake.jobs); insert into bills values (7), (8), (15)").await;
+    bench.run("update pgwake.jobs set finished_at = 'infinity' where id > 20").await;
+    // With a short retention time, the next pass soon follows one that has timed out.
+    let worker = Running::start(bench.setup(keeping(Some(SECOND))), Effects::default().handler());
+    bench.until(23, "all others gone", "select count(*) from pgwake.jobs").await;
+    let names_the_key = |e: &WorkerEvent| matches!(e, WorkerEvent::PruneFailed { loss, .. } if loss.sqlstate.as_deref() == Some("23503"));
+    worker.until("a warning", names_the_key).await;
     worker.stop().await;
 }

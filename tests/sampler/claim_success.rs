@@ -100,7 +100,8 @@ async fn one_look_shows_the_last_minute_of_an_old_worker() {
     let worker = "insert into pgwake.workers (name, ledger, host, pid, version, started_at, seen_at, claims_got)
                   values ('w', 'jobs', 'h', 1, '0', now() - interval '1 h', now() - interval '5 min', 9000)";
     run(&client, worker).await;
-    for ago in (0..=100).rev().step_by(5) {
+    // The last reports lie in the future, so that the worker is still alive when it's read.
+    for ago in (-30..=70).rev().step_by(5) {
         let report = format!(
             "update pgwake.workers set seen_at = now() - interval '{ago} s',
                claims_got = claims_got + 1, claims_error = claims_error + 3"

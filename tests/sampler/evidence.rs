@@ -237,8 +237,9 @@ async fn a_prepared_transaction_is_shown_as_an_old_snapshot_and_a_row_locker() {
     // A session that waits for one of these rows is blocked by the prepared transaction, which has no backend.
     let waiter = named(&db, "waiter").await;
     let waits = begin(waiter, "update pgwake.jobs set job_type = 'x'");
+    let is_waiting = |s: &Value| s["application"] == "waiter" && s["lock"]["what"].is_string();
     let (_, json) = until(&db, "one waits", |j| {
-        j["sessions"]["value"].as_array().is_some_and(|s| s.iter().any(|s| s["application"] == "waiter"))
+        j["sessions"]["value"].as_array().is_some_and(|s| s.iter().any(is_waiting))
     })
     .await;
     let sessions = json["sessions"]["value"].as_array().unwrap();
@@ -275,10 +276,11 @@ async fn a_waiting_alter_is_shown_with_its_blocker_and_does_not_stall_sampling()
     let alter = named(&db, "migration").await;
     let (pid, by) = (i64::from(backend_pid(&alter).await), i64::from(backend_pid(&reader).await));
     let altering = begin(alter, "alter table pgwake.jobs add column extra int");
-    let (look, json) = until(&db, "the ALTER waits", |j| {
-        j["table_locks"]["value"].as_array().is_some_and(|l| !l.is_empty())
-    })
-    .await;
+    let waits = format!("select count(*) from pg_locks where pid = {pid} and not granted");
+    wait_until("the ALTER waits", DEADLINE, async || (number(&client, &waits).await == 1).then_some(()))
+        .await;
+    let look = look(&db).await;
+    let json = look.json();
     let lock = &json["table_locks"]["value"][0];
     assert_eq!(lock["pid"], pid);
     assert_eq!(lock["granted"], false);

@@ -31,18 +31,39 @@ fn millis(ms: f64) -> Duration {
 
 #[tokio::test]
 async fn timeouts_in_three_queues_are_reported_and_the_session_is_kept() {
+    // With such a budget, every pass is a slow one.
+    let sampling = Sampling { probe_timeout: Duration::from_secs(8), budget: 1e-9, ..Sampling::default() };
+    let cancel = "if current_setting('statement_timeout') = '8s' then raise query_canceled; end if";
+    time_out_in_three_queues(sampling, cancel).await;
+}
+
+#[tokio::test]
+#[ignore = "timed"]
+async fn timed_statements_that_use_up_their_limits_leave_the_session_open() {
+    time_out_in_three_queues(Sampling::default(), "perform pg_sleep(1)").await;
+}
+
+/// Every read of the queues runs the PL/pgSQL statement `on_read`.
+async fn time_out_in_three_queues(sampling: Sampling, on_read: &str) {
+    let hook = |body: &str| {
+        format!(
+            "create or replace function public.on_read() returns bool language plpgsql
+             as $$ begin {body}; return true; end $$"
+        )
+    };
     let db = migrated().await;
     let client = db.connect().await;
     run(&client, "insert into pgwake.jobs (job_type, run_at) values ('t', now() - interval '1 hour')")
         .await;
+    run(&client, &hook("null")).await;
     let mut profiles = Vec::new();
     for n in 1..=3 {
-        // The subquery sleeps even if no row is read. After a timeout, the next pass skips older jobs.
+        // The subquery runs even if no row is read. After a timeout, the next pass skips older jobs.
         let view = format!("slow_{n}");
         run(
             &client,
             &format!(
-                "create view public.{view} as select * from pgwake.jobs where (select pg_sleep(1)) is not null"
+                "create view public.{view} as select * from pgwake.jobs where (select public.on_read())"
             ),
         )
         .await;
@@ -62,8 +83,10 @@ async fn timeouts_in_three_queues_are_reported_and_the_session_is_kept() {
         ),
     )
     .await;
-    let setup = Setup { profiles, ..Setup::new(conninfo(&format!("{} user={role}", db.conninfo()))) };
+    let setup =
+        Setup { profiles, sampling, ..Setup::new(conninfo(&format!("{} user={role}", db.conninfo()))) };
     let mut sampler = Sampler::connect(setup).await.unwrap();
+    run(&client, &hook(on_read)).await;
     let mut are_others_read = false;
     for pass in 1..=3 {
         let samples = sampler.sample().await.unwrap();

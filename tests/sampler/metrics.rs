@@ -78,7 +78,7 @@ async fn the_page_has_the_figures_of_the_queue() {
 async fn scrapes_cause_no_extra_database_queries() {
     let db = migrated().await;
     let client = db.connect().await;
-    let exporter = Exporter::every("1h", db.conninfo(), &["--profile", "jobs"]);
+    let exporter = Exporter::configured("1h", db.conninfo(), "slow = '1h'");
     exporter
         .until("both lanes have passed", |p| value(p, r#"pgwake_table_bytes{queue="jobs"}"#).is_some())
         .await;
@@ -174,11 +174,12 @@ async fn when_the_database_is_down_the_page_says_so_and_drops_stale_figures() {
     let db = database_on(&server).await;
     assert_eq!(program::run(&["migrate", db.conninfo()], &[], "").code, 0);
     let exporter = Exporter::start(db.conninfo(), &[]);
-    exporter.until("it is up", |p| value(p, "pgwake_up") == Some(1.0)).await;
-    assert_eq!(exporter.get("/ready").0, 200);
+    wait_until("it is ready", DEADLINE, async || (exporter.get("/ready").0 == 200).then_some(())).await;
     server.stop_only(Halt::Immediate).unwrap();
     let asked = Instant::now();
-    let page = exporter.until("it is away", |p| value(p, "pgwake_up") == Some(0.0)).await;
+    let page =
+        exporter.until("it is away", |p| value(p, "pgwake_connection_losses_total") > Some(0.0)).await;
+    assert_eq!(value(&page, "pgwake_up"), Some(0.0));
     report_time("the loss is noticed", asked.elapsed());
     for family in
         ["pgwake_jobs", "pgwake_oldest_ready_job_age_seconds", "pgwake_alert_firing", "pgwake_connections{"]

@@ -65,16 +65,23 @@ async fn the_dashboard_follows_a_queue_that_a_second_schema_renames() {
     let mut screen = Screen::start(&[db.conninfo(), "--record", file], &[], (160, 40));
     let top = |text: &str| text.lines().next().unwrap_or_default().to_owned();
     screen.wait("one queue", |t| top(t).contains(" river "));
+    // The pane of the Overview has room for only a few events.
+    screen.press("7");
     sql(&client, &format!("create schema a; set search_path = a; {}", fixture("river"))).await;
     screen.wait("the same table", |t| top(t).contains("river:public  queue 2 of 2"));
     screen.wait_for("river is now called river:public");
     sql(&client, "drop schema a cascade").await;
     screen.wait("one queue again", |t| top(t).contains(" river ") && !top(t).contains(" of 2"));
-    screen.wait_for("river:a: the table is gone");
+    let ends_fresh = |text: &str| {
+        let head: String = text.lines().take(3).collect();
+        text.contains("river:a: the table is gone") && !head.contains("stale") && !head.contains("s old")
+    };
+    screen.wait("the other queue is gone", ends_fresh);
     screen.press("q");
     assert_eq!(screen.end().0, 0);
-    let replayed = Screen::start(&["replay", file], &[], (160, 40));
+    let mut replayed = Screen::start(&["replay", file], &[], (160, 40));
+    replayed.wait_for("7 Events");
+    replayed.press("7");
     replayed.wait_for("river is now called river:public");
-    let end = replayed.wait_for("river:a: the table is gone");
-    assert!(!end.contains("stale"), "{end}");
+    replayed.wait("the end of the recording", ends_fresh);
 }

@@ -49,6 +49,14 @@ fn events(json: &Value) -> &[Value] {
     json["recent_reconnects"].as_array().unwrap()
 }
 
+/// The events that the test has caused. A worker also reconnects if a slow server misses its heartbeat.
+fn cuts(json: &Value) -> Vec<&Value> {
+    events(json)
+        .iter()
+        .filter(|event| !event["reason"].to_string().contains("heartbeat unanswered"))
+        .collect()
+}
+
 async fn listener(conninfo: &str, statement: &str) -> Client {
     let client = connect(&format!("{conninfo} application_name=mailer")).await;
     run(&client, statement).await;
@@ -63,10 +71,10 @@ async fn each_outage_of_a_real_worker_is_one_event_with_its_reason() {
     let mut watch = Watch::start(db.conninfo()).await;
     for (before, sessions) in ["listen|work", "listen", "work"].into_iter().enumerate() {
         cut(&admin, sessions).await;
-        let json = watch.until(sessions, |json| events(json).len() > before).await;
-        assert_eq!(events(&json).len(), before + 1, "{json}");
-        assert_eq!(json["reconnects"]["value"], before + 1);
-        let event = &events(&json)[before];
+        let json = watch.until(sessions, |json| cuts(json).len() > before).await;
+        assert_eq!(cuts(&json).len(), before + 1, "{json}");
+        assert_eq!(json["reconnects"]["value"], events(&json).len());
+        let event = cuts(&json)[before];
         assert_eq!(event["worker"], json["workers"][0]["name"]);
         assert!(event["away_seconds"].as_f64().unwrap() > 0.0 && event["away_at_most"] == false, "{event}");
         assert!(event["reason"].as_str().unwrap().starts_with("57P01"), "{event}");
@@ -76,9 +84,10 @@ async fn each_outage_of_a_real_worker_is_one_event_with_its_reason() {
     // The pane beside the list repeats the selected event.
     let is_listed =
         |line: &&str| line.split("││").next().is_some_and(|it| it.contains("reconnected after"));
-    assert_eq!(watch.screen('7').lines().filter(is_listed).count(), 3);
+    assert_eq!(watch.screen('7').lines().filter(is_listed).count(), events(&watch.json()).len());
     let later = Watch::start(db.conninfo()).await;
-    assert_eq!(later.text().matches("reconnected after").count(), 3, "{}", later.text());
+    assert_eq!(cuts(&later.json()).len(), 3, "{}", later.json());
+    assert!(later.text().matches("reconnected after").count() >= 3, "{}", later.text());
 }
 
 #[tokio::test]

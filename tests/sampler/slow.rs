@@ -27,7 +27,7 @@ insert into pgwake.jobs (job_type, run_at) select 'mail', now() - interval '90 s
 insert into pgwake.jobs (job_type, run_at) select 'invoice', now() - interval '9 s' from generate_series(1, 2);
 insert into pgwake.jobs (job_type, run_at) values ('mail', now() + interval '1 h'), ('mail', 'infinity');
 insert into pgwake.jobs (job_type, status, locked_by, locked_until, lease_token)
-values ('mail', 'running', 'w', now() + interval '1 min', gen_random_uuid());
+values ('mail', 'running', 'w', now() + interval '1 h', gen_random_uuid());
 insert into pgwake.jobs (job_type, status, attempts, last_error, finished_at)
 values ('invoice', 'failed', 5, E'no such\\nfile', now());
 insert into pgwake.jobs (job_type, status, finished_at) select 'mail', 'done', now() from generate_series(1, 50)";

@@ -1,12 +1,12 @@
 //! Figures that `pgwake metrics` doesn't know are left out or marked as lower bounds. They're never zero or stale.
 
 use crate::support;
-use crate::support::figures::report_time;
+use crate::support::figures::{report_time, sized};
 use std::time::Instant;
 
 use crate::exporter::{Exporter, value};
 use crate::support::queue::{ask, migrate_in, migrated, run as sql};
-use crate::support::{connect, copied, database_on};
+use crate::support::{DEADLINE, connect, copied, database_on, wait_until};
 use pgwake::demo::Server;
 
 const READY: &str = r#"pgwake_jobs{queue="jobs",state="ready"}"#;
@@ -26,8 +26,11 @@ async fn an_estimated_count_says_so_and_the_others_do_not() {
     let exporter = jobs(&db);
     let capped =
         |page: &str, state| value(page, &format!(r#"pgwake_jobs_capped{{queue="jobs",state="{state}"}}"#));
-    let page = exporter.until("the first look is over", |p| capped(p, "ready") == Some(1.0)).await;
-    assert_eq!((value(&page, READY), capped(&page, "running")), (Some(60_000.0), Some(0.0)), "{page}");
+    // A first look that has read the whole table is exact, and one that ran out of time counts fewer jobs.
+    let is_estimate =
+        |page: &str| value(page, READY) == Some(60_000.0) && capped(page, "ready") == Some(1.0);
+    let page = exporter.until("an estimate of all jobs", is_estimate).await;
+    assert_eq!(capped(&page, "running"), Some(0.0), "{page}");
 }
 
 #[tokio::test]
@@ -37,8 +40,12 @@ async fn figures_of_a_locked_table_are_absent_while_other_figures_remain() {
     let exporter = jobs(&db);
     exporter.until("it counts", |p| value(p, READY) == Some(0.0)).await;
     sql(&locker, "begin; lock table pgwake.jobs in access exclusive mode").await;
-    let page = exporter.until("the count is gone", |p| value(p, READY).is_none()).await;
-    assert_eq!(value(&page, "pgwake_up"), Some(1.0), "{page}");
+    // The next sample may have begun before the lock.
+    let samples = |page: &str| value(page, "pgwake_samples_total").unwrap();
+    let before = samples(&exporter.page());
+    let is_later = |page: &str| samples(page) >= before + 2.0 && value(page, "pgwake_up") == Some(1.0);
+    let page = exporter.until("a whole pass beside the lock", is_later).await;
+    assert_eq!(value(&page, READY), None, "{page}");
     for family in ["pgwake_jobs_capped{", "pgwake_expired_leases", "pgwake_oldest_ready_job_age_seconds{"] {
         assert!(!page.contains(&format!("\n{family}")), "{family}\n{page}");
     }
@@ -125,7 +132,9 @@ async fn a_hung_server_leaves_no_stale_gauges_and_does_not_block_shutdown() {
     let db = database_on(&server).await;
     migrate_in(&db).await;
     let client = db.connect().await;
-    let mut exporter = jobs(&db);
+    // The figures go stale long before the sampler gives up on the session, after 10 s.
+    let mut exporter =
+        Exporter::configured("100ms", db.conninfo(), sized("[thresholds]\nstale = '1s'", ""));
     exporter
         .until("both lanes have passed", |p| {
             value(p, r#"pgwake_table_bytes{queue="jobs"}"#).is_some()
@@ -134,16 +143,17 @@ async fn a_hung_server_leaves_no_stale_gauges_and_does_not_block_shutdown() {
         .await;
     let pids = "select string_agg(pid::text, ' ') from pg_stat_activity
                 where datname = current_database() and application_name like 'pgwake/%'";
-    let pids = ask(&client, pids).await.unwrap();
-    let pids: Vec<u32> = pids.split(' ').map(|pid| pid.parse().unwrap()).collect();
-    assert_eq!(pids.len(), 3, "fast lane, slow lane, listener");
+    let pids = wait_until("only the fast lane, the slow lane and the listener", DEADLINE, async || {
+        let pids: Vec<u32> = ask(&client, pids).await?.split(' ').map(|pid| pid.parse().unwrap()).collect();
+        (pids.len() == 3).then_some(pids)
+    })
+    .await;
     for pid in &pids {
         server.freeze_backend(*pid).unwrap();
     }
     let began = Instant::now();
     let page = exporter.until("its figures are too old", |p| value(p, "pgwake_up") == Some(0.0)).await;
     report_time("figures are stale", began.elapsed());
-    // The figures go stale before the sampler gives up on the session.
     assert_eq!(value(&page, "pgwake_connection_losses_total"), Some(0.0), "{page}");
     for family in ["pgwake_jobs", "pgwake_connections{", "pgwake_alert_firing", "pgwake_table_bytes"] {
         assert!(!page.contains(&format!("\n{family}")), "{family} stands still:\n{page}");

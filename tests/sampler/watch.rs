@@ -16,7 +16,7 @@ use ratatui::backend::TestBackend;
 use serde_json::Value;
 use tokio_postgres::Client;
 
-use crate::support::queue::{conninfo, migrate_in, number, run};
+use crate::support::queue::{migrate_in, number, patient, run};
 use crate::support::{DEADLINE, Db, backend_pid, copied, database_on, wait_until};
 
 /// A migrated database on a server that no other test uses.
@@ -42,13 +42,15 @@ pub struct Watch {
     tracker: Tracker,
     app: App,
     began: Instant,
+    /// The screen's clock. It stands still between passes, so that the figures never look stale.
+    now: Now,
     pub sample: Sample,
 }
 
 impl Watch {
     /// Watches the first queue of a database.
     pub async fn start(text: &str) -> Self {
-        Self::with(Setup::new(conninfo(text))).await
+        Self::with(patient(text)).await
     }
 
     pub async fn with(setup: Setup) -> Self {
@@ -58,6 +60,7 @@ impl Watch {
             tracker: Tracker::new(Thresholds::default(), 30.0),
             app: App::new(Screen::new("here")),
             began: Instant::now(),
+            now: Now { mono: Duration::ZERO, wall: chrono::Utc::now() },
             sample: Sample::default(),
         };
         watch.send(Msg::Event(Box::new(Event::Link(Link::Up(Box::new(watch.sampler.server().clone()))))));
@@ -65,17 +68,13 @@ impl Watch {
         watch
     }
 
-    fn now(&self) -> Now {
-        Now { mono: self.began.elapsed(), wall: chrono::Utc::now() }
-    }
-
     fn send(&mut self, message: Msg) {
-        let now = self.now();
-        update(&mut self.app, message, now);
+        update(&mut self.app, message, self.now);
     }
 
     pub async fn pass(&mut self) {
         self.sample = Box::pin(self.sampler.sample()).await.unwrap().swap_remove(0);
+        self.now = Now { mono: self.began.elapsed(), wall: chrono::Utc::now() };
         drop(self.tracker.observe(&self.sample, None));
         self.send(Msg::Event(Box::new(Event::Sample(Box::new(self.sample.clone())))));
     }
@@ -118,7 +117,7 @@ impl Watch {
         self.send(Msg::Resize(160, 40));
         self.send(Msg::Key(Key::Char(key)));
         let mut terminal = Terminal::new(TestBackend::new(160, 40)).unwrap();
-        let (now, theme) = (self.now(), Theme::load("dark").unwrap());
+        let (now, theme) = (self.now, Theme::load("dark").unwrap());
         terminal.draw(|frame| draw(frame, &self.app, now, &theme)).unwrap();
         terminal.backend().to_string()
     }

@@ -56,7 +56,9 @@ async fn a_fleet_and_a_new_exporter_see_a_backlog() {
     let page = table.run(Part, &["metrics", "--once"]);
     says(&page, 0, "pgwake_jobs_capped{queue=\"oban\",state=\"ready\",ledger=\"oban\"} 1");
     says(&page, 0, "pgwake_oldest_ready_job_age_capped{queue=\"oban\",ledger=\"oban\"} 1");
-    says(&page, 0, "pgwake_oldest_ready_job_age_seconds{queue=\"oban\",ledger=\"oban\"} 24");
+    let name = "pgwake_oldest_ready_job_age_seconds{queue=\"oban\",ledger=\"oban\"} ";
+    let age: f64 = page.out.lines().find_map(|line| line.strip_prefix(name)).unwrap().parse().unwrap();
+    assert!((2_400.0..3_600.0).contains(&age), "{age}");
 }
 
 #[tokio::test]
@@ -73,7 +75,7 @@ async fn a_range_of_the_users_own_is_decided_by_a_count_or_is_unknown() {
 
 async fn ready_by_type(table: &Table, pages: i64) -> ByType {
     let mut setup = Setup::new(conninfo(table.db.conninfo()));
-    setup.sampling.probe_timeout = std::time::Duration::from_secs(5);
+    setup.sampling.probe_timeout = std::time::Duration::from_secs(8);
     setup.sampling.pages = pages;
     let backlogs = SlowSampler::new(setup).pass().await.unwrap();
     backlogs[0].jobs_in(JobState::Ready).current().unwrap().clone()
@@ -128,6 +130,31 @@ async fn causes_have_their_sizes() {
     }
 }
 
+/// Sleeps once, at the tenth error that's read from a sample of pages. That's in the pilot of the census.
+const HELD_UP: &str = "
+create function public.held_up(error text) returns text language plpgsql stable as $$
+declare calls int := coalesce(current_setting('test.calls', true), '0');
+begin
+  if calls < 10 and current_query() like '%hashtid%' then
+    perform set_config('test.calls', (calls + 1)::text, false), pg_sleep(case calls when 9 then 1.1 else 0 end);
+  end if;
+  return error;
+end $$";
+
+#[tokio::test]
+async fn one_hold_up_of_the_server_does_not_leave_the_size_of_a_cause_unknown() {
+    let mut table = Table::of("delayed-job").await;
+    table.add("failed", 22_500, "'mail', 'the disk is full'").await;
+    table.add("failed", 7_500, "'mail', 'no such user'").await;
+    table.sql(&format!("analyze; {HELD_UP}")).await;
+    table.change_profile(|text| {
+        text.replace("\nerror = \"t.last_error", "\nerror = \"public.held_up(t.last_error)")
+    });
+    let cause = &json(&table.run(Whole, &["job", "failures", "--json"]))[0]["causes"][1];
+    assert_eq!(cause["quality"], "estimate", "{cause}");
+    assert_keeps_promise(&cause["jobs"], &cause["quality"], 7_500, "the smaller cause");
+}
+
 #[tokio::test]
 async fn a_key_that_is_held_is_the_cause_of_a_large_backlog_too() {
     let table = Table::of("procrastinate").await;
@@ -156,7 +183,9 @@ async fn paused_jobs_are_not_late_and_do_not_hide_others() {
     says(&table.run(Whole, &["check"]), 0, "0 ready");
     table.add_late(5, "report").await;
     table.sql("update river_job set queue = 'other' where kind = 'report'").await;
-    says(&table.run(Whole, &["check"]), 2, "5 ready, the oldest for 40m");
+    let ran = table.run(Whole, &["check"]);
+    let has_age = (40..60).any(|minutes| ran.out.contains(&format!("5 ready, the oldest for {minutes}m")));
+    assert!(ran.code == 2 && has_age, "{ran:?}");
 }
 
 #[tokio::test]

@@ -60,13 +60,18 @@ impl Table {
         Self { db, client, args: words("args"), types }
     }
 
-    /// Makes a library's table count as large from `rows` on, by a copy of its profile.
+    /// Makes a library's table count as large from `rows` on.
     pub fn lower_limit(&mut self, rows: u64) {
+        self.change_profile(|text| format!("scan_up_to = {rows}\n{text}"));
+    }
+
+    /// Makes the commands read a library's table with a changed copy of its profile.
+    pub fn change_profile(&mut self, change: impl Fn(&str) -> String) {
         let Some(name) = self.args.iter_mut().skip_while(|arg| *arg != "--profile").nth(1) else { return };
         let (_, text) = BUILTIN.iter().find(|(builtin, _)| builtin == name).unwrap();
         if builtin(name).unwrap().unwrap().library.is_some() {
             let file = program::home().join(format!("{}-profile.toml", self.db.name));
-            std::fs::write(&file, format!("scan_up_to = {rows}\n{text}")).unwrap();
+            std::fs::write(&file, change(text)).unwrap();
             *name = file.display().to_string();
         }
     }
@@ -96,7 +101,7 @@ impl Table {
         let config = program::home().join(format!("{}-{pages}.toml", self.db.name));
         std::fs::create_dir_all(program::home()).unwrap();
         let settings = format!(
-            "[sampling]\ncap = {CAP}\nby_type = {CAP}\npages = {pages}\nprobe_timeout = '5s'\nbudget = 0.25\n"
+            "[sampling]\ncap = {CAP}\nby_type = {CAP}\npages = {pages}\nprobe_timeout = '8s'\nbudget = 0.25\n"
         );
         if !config.exists() {
             let unfinished = tempfile::NamedTempFile::new_in(program::home()).unwrap();

@@ -12,7 +12,7 @@ use crate::support::{DEADLINE, wait_until};
 /// A sampler whose first look is over.
 async fn watch(table: &Table, pages: i64) -> Sampler {
     let mut setup = Setup::new(conninfo(table.db.conninfo()));
-    setup.sampling.probe_timeout = Duration::from_secs(5);
+    setup.sampling.probe_timeout = Duration::from_secs(8);
     setup.sampling.pages = pages;
     let mut sampler = Sampler::connect(setup).await.unwrap();
     for _ in 0..3 {

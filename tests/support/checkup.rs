@@ -60,18 +60,12 @@ pub fn doctor(conninfo: &str, more: &[&str]) -> Report {
     Report { code: ran.code, json }
 }
 
-const TIMED_OUT: &str = "not checked: timed out";
-
 /// Whether this finding says that the test wake-up arrived, however late.
 pub fn has_woken(finding: &Value) -> bool {
     finding["found"].as_str().is_some_and(|found| found.starts_with("a test wake-up took"))
 }
 
 impl Report {
-    pub fn has_timed_out(&self, check: &str) -> bool {
-        self.findings().iter().any(|f| f["check"] == check && f["found"].to_string().contains(TIMED_OUT))
-    }
-
     pub fn findings(&self) -> &[Value] {
         self.json["findings"].as_array().unwrap()
     }

@@ -7,6 +7,9 @@ use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use pgwake::export::http::Limits;
+
+use super::support::figures::sized;
 use super::support::{DEADLINE, wait_until};
 
 /// A running exporter. Dropping it kills the process.
@@ -24,6 +27,15 @@ impl Exporter {
 
     pub fn every(interval: &str, conninfo: &str, more: &[&str]) -> Self {
         Self::on("127.0.0.1:0", interval, conninfo, more)
+    }
+
+    /// Starts an exporter of the queue `jobs`. In its configuration file, `settings` continue the table `[sampling]`.
+    pub fn configured(interval: &str, conninfo: &str, settings: &str) -> Self {
+        let file = super::program::home().join(format!("exporter-{:016x}.toml", fastrand::u64(..)));
+        let patience = sized("probe_timeout = '8s'", "");
+        std::fs::create_dir_all(super::program::home()).unwrap();
+        std::fs::write(&file, format!("[sampling]\n{patience}\n{settings}")).unwrap();
+        Self::every(interval, conninfo, &["--profile", "jobs", "--config", file.to_str().unwrap()])
     }
 
     pub fn on(listen: &str, interval: &str, conninfo: &str, more: &[&str]) -> Self {
@@ -52,17 +64,25 @@ impl Exporter {
 
     /// Sends a raw request. Returns the response's status code, head and body.
     pub fn ask(&self, request: &str) -> (u16, String, String) {
+        self.try_ask(request).unwrap()
+    }
+
+    fn try_ask(&self, request: &str) -> std::io::Result<(u16, String, String)> {
         let mut stream = self.connect();
-        stream.write_all(request.as_bytes()).unwrap();
+        stream.write_all(request.as_bytes())?;
         let mut all = String::new();
-        stream.read_to_string(&mut all).unwrap();
+        stream.read_to_string(&mut all)?;
         let (head, body) = all.split_once("\r\n\r\n").unwrap_or((&all, ""));
         let status = head.split(' ').nth(1).and_then(|s| s.parse().ok()).unwrap_or(0);
-        (status, head.to_owned(), body.to_owned())
+        Ok((status, head.to_owned(), body.to_owned()))
+    }
+
+    fn request_for(&self, path: &str) -> String {
+        format!("GET {path} HTTP/1.1\r\nHost: {}\r\n\r\n", self.address)
     }
 
     pub fn get(&self, path: &str) -> (u16, String) {
-        let (status, _, body) = self.ask(&format!("GET {path} HTTP/1.1\r\nHost: {}\r\n\r\n", self.address));
+        let (status, _, body) = self.ask(&self.request_for(path));
         (status, body)
     }
 
@@ -98,7 +118,17 @@ impl Exporter {
 
     /// Waits until the metrics page satisfies `shows`, and returns the page.
     pub async fn until(&self, what: &str, shows: impl Fn(&str) -> bool) -> String {
-        wait_until(what, DEADLINE, async || Some(self.page()).filter(|page| shows(page))).await
+        wait_until(what, DEADLINE, async || {
+            let began = Instant::now();
+            let answer = self.try_ask(&self.request_for("/metrics"));
+            if let Ok((200, _, page)) = answer {
+                return shows(&page).then_some(page);
+            }
+            // The exporter hangs up on a request that takes too long to arrive.
+            assert!(began.elapsed() >= Limits::default().head_timeout, "{what}: {answer:?}");
+            None
+        })
+        .await
     }
 }
 

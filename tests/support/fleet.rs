@@ -19,7 +19,8 @@ pub struct Config(NamedTempFile);
 impl Config {
     /// Each target is a name, a connection string, and more keys.
     pub fn of(targets: &[(&str, &str, &str)]) -> Self {
-        let mut text = "[sampling]\nprobe_timeout = '5s'\n[fleet]\ninterval = '2s'\n".to_owned();
+        let mut text =
+            crate::program::patient_config("[thresholds]\nstale = '1h'\n[fleet]\ninterval = '2s'");
         for (name, conninfo, more) in targets {
             text += &format!("[targets.{name}]\nconninfo = \"{conninfo}\"\n{more}\n");
         }
@@ -28,7 +29,7 @@ impl Config {
         Self(file)
     }
 
-    /// A round that takes several intervals makes the first figures stale.
+    /// With a long interval, no database is read again while a command waits for the others.
     pub fn with_interval(self, interval: &str) -> Self {
         let text = std::fs::read_to_string(self.0.path()).unwrap();
         std::fs::write(self.0.path(), text.replace("interval = '2s'", &format!("interval = '{interval}'")))

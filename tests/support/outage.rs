@@ -208,6 +208,8 @@ impl Stage {
         mut breaks: impl AsyncFnMut(&mut Self),
         mut mends: impl AsyncFnMut(&mut Self),
     ) {
+        // Figures that a slow machine has let go stale must not pass for the report.
+        self.screen.wait("all is well", is_well);
         let began = Instant::now();
         breaks(&mut self).await;
         self.screen.wait(outage.name, outage.says);

@@ -9,7 +9,7 @@ fn output(program: &str, args: &[&str]) -> String {
     String::from_utf8_lossy(&out.stdout).trim().to_owned()
 }
 
-/// `Z` is a zombie, and `T` is stopped. `None` if the process is gone.
+/// `Z` is a zombie, `T` is stopped, and `t` is held by `tests/stalls/run`. `None` if the process is gone.
 pub fn state_of(pid: impl Display) -> Option<char> {
     output("ps", &["-o", "state=", "-p", &pid.to_string()]).chars().next()
 }

@@ -2,14 +2,16 @@
 
 #![allow(dead_code, clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+pub mod emulator;
+
 use std::io::{Read, Write};
-use std::num::NonZero;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock, Mutex};
 use std::time::{Duration, Instant};
 
+use emulator::Emulator;
 use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system};
 
 /// Long enough for two busy cores. A passing test never waits this long.
@@ -42,7 +44,12 @@ fn with_patience<'a>(args: &[&'a str]) -> Vec<&'a str> {
 
 /// With these settings, a busy machine doesn't turn figures into unknowns, or claims into a finding.
 const PATIENT_SETTINGS: &str =
-    "[sampling]\nprobe_timeout = '5s'\nbudget = 0.25\n[thresholds]\nclaim_p99 = '1h'\n";
+    "[sampling]\nprobe_timeout = '8s'\nbudget = 0.25\n[thresholds]\nclaim_p99 = '1h'\n";
+
+/// The text of a configuration file with these settings, in which a busy machine doesn't make queries time out.
+pub fn patient_config(settings: &str) -> String {
+    format!("{settings}\n[sampling]\nprobe_timeout = '8s'\n")
+}
 
 /// The home folder of every run of this test binary.
 pub fn home() -> PathBuf {
@@ -116,15 +123,9 @@ pub fn run_within(limit: Duration, args: &[&str], env: &[(&str, &str)], input: &
     }
 }
 
-/// The emulator needs at least one row and one column.
-fn cells(n: u16) -> NonZero<u16> {
-    NonZero::new(n).unwrap_or(NonZero::<u16>::MIN)
-}
-
 /// The binary in a pseudo-terminal.
 pub struct Screen {
-    parser: Arc<Mutex<vt100::Parser>>,
-    raw: Arc<Mutex<Vec<u8>>>,
+    emulator: Arc<Mutex<Emulator>>,
     /// None once the terminal is closed.
     master: Option<Box<dyn MasterPty + Send>>,
     writer: Box<dyn Write + Send>,
@@ -149,6 +150,13 @@ impl Screen {
         Self::spawn(command, &env, size)
     }
 
+    /// Runs an ignored test of this test binary as a program.
+    pub fn of_test(name: &str, env: &[(&str, &str)], size: (u16, u16)) -> Self {
+        let mut command = CommandBuilder::new(std::env::current_exe().unwrap());
+        command.args(["--exact", name, "--ignored", "--nocapture", "--test-threads=1"]);
+        Self::spawn(command, env, size)
+    }
+
     fn spawn(mut command: CommandBuilder, env: &[(&str, &str)], (cols, rows): (u16, u16)) -> Self {
         let size = PtySize { rows, cols, pixel_width: 0, pixel_height: 0 };
         let pair = native_pty_system().openpty(size).unwrap();
@@ -161,10 +169,9 @@ impl Screen {
         }
         let child = pair.slave.spawn_command(command).unwrap();
         drop(pair.slave);
-        let parser = Arc::new(Mutex::new(vt100::Parser::new(cells(rows), cells(cols), 0)));
-        let raw = Arc::new(Mutex::new(Vec::new()));
-        let (mut reader, screen, bytes) =
-            (pair.master.try_clone_reader().unwrap(), parser.clone(), raw.clone());
+        let emulator = Arc::new(Mutex::new(Emulator::new(cols, rows)));
+        let mut reader = pair.master.try_clone_reader().unwrap();
+        let screen = emulator.clone();
         let closed = Arc::new(AtomicBool::new(false));
         let is_closed = closed.clone();
         let thread = std::thread::spawn(move || {
@@ -174,11 +181,10 @@ impl Screen {
                     break;
                 }
                 screen.lock().unwrap().process(&buf[..n]);
-                bytes.lock().unwrap().extend_from_slice(&buf[..n]);
             }
         });
         let writer = pair.master.take_writer().unwrap();
-        Self { parser, raw, master: Some(pair.master), writer, reader: Some(thread), closed, child }
+        Self { emulator, master: Some(pair.master), writer, reader: Some(thread), closed, child }
     }
 
     /// Closes the terminal, as a terminal emulator or sshd does when it dies: nothing can be read or written any more.
@@ -193,25 +199,34 @@ impl Screen {
     }
 
     pub fn text(&self) -> String {
-        self.parser.lock().unwrap().screen().contents()
+        self.emulator.lock().unwrap().screen().contents()
     }
 
     /// Everything that was written to the terminal, escape sequences included.
     pub fn raw(&self) -> Vec<u8> {
-        self.raw.lock().unwrap().clone()
+        self.emulator.lock().unwrap().raw().to_vec()
     }
 
     pub fn is_alternate(&self) -> bool {
-        self.parser.lock().unwrap().screen().alternate_screen()
+        self.emulator.lock().unwrap().screen().alternate_screen()
     }
 
-    /// Waits until the screen's text satisfies `seen`. On a timeout, fails and prints the screen.
+    /// Whether the alternate screen and bracketed paste are off, and the cursor is visible.
+    pub fn is_restored(&self) -> bool {
+        let emulator = self.emulator.lock().unwrap();
+        let screen = emulator.screen();
+        !screen.alternate_screen() && !screen.bracketed_paste() && !screen.hide_cursor()
+    }
+
+    /// Waits until the screen's text satisfies `seen`, if only for one frame. On a timeout, fails and prints the screen.
     pub fn wait(&self, what: &str, mut seen: impl FnMut(&str) -> bool) -> String {
         let end = Instant::now() + LIMIT;
         loop {
+            let frames = self.emulator.lock().unwrap().take_frames();
             let text = self.text();
-            if seen(&text) {
-                return text;
+            if let Some(found) = std::iter::once(&text).chain(frames.iter().rev()).find(|text| seen(text)) {
+                self.emulator.lock().unwrap().stop_collecting_frames();
+                return found.clone();
             }
             assert!(Instant::now() < end, "not on the screen within {LIMIT:?}: {what}\n{text}");
             std::thread::sleep(Duration::from_millis(10));
@@ -227,8 +242,15 @@ impl Screen {
         self.writer.flush().unwrap();
     }
 
+    /// Waits for the dialog that shows `part`, presses Esc, and waits until the dashboard's own keys are back.
+    pub fn close_dialog(&mut self, part: &str) {
+        self.wait_for(part);
+        self.press("\x1b");
+        self.wait(&format!("the dashboard without {part}"), |t| t.contains("q quit") && !t.contains(part));
+    }
+
     pub fn resize(&mut self, cols: u16, rows: u16) {
-        self.parser.lock().unwrap().screen_mut().set_size(cells(rows), cells(cols));
+        self.emulator.lock().unwrap().resize(cols, rows);
         self.master
             .as_ref()
             .unwrap()

@@ -26,6 +26,13 @@ pub async fn session(db: &Db) -> Session {
     session_for(db, Purpose::Work).await
 }
 
+/// Opens a session like a worker's that waits for locks. Busy sessions wait briefly for each other, such as at commit.
+pub async fn waiting_session(db: &Db) -> Session {
+    let session = session(db).await;
+    session.set(&[("lock_timeout", "0")]).await.expect("a setting");
+    session
+}
+
 /// Opens one of pgwake's own sessions, set up for `purpose`.
 pub async fn session_for(db: &Db, purpose: Purpose) -> Session {
     Session::connect(&conninfo(db.conninfo()), purpose).await.expect("a session")
@@ -237,7 +244,7 @@ pub async fn lease_of(session: &Session, queue: &Queue, id: &str) -> Lease {
 pub fn patient(text: &str) -> pgwake::sampler::Setup {
     let mut setup = pgwake::sampler::Setup::new(conninfo(text));
     if !super::figures::is_benchmark() {
-        setup.sampling.probe_timeout = Duration::from_secs(5);
+        setup.sampling.probe_timeout = Duration::from_secs(8);
     }
     setup
 }

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use pgwake::config;
 use pgwake::demo::Server;
-use pgwake::model::{Event, Listen, WorkerEvent};
-use pgwake::postgres::{Conninfo, Options};
+use pgwake::model::{Event, Sink, WorkerEvent};
+use pgwake::postgres::{Conninfo, ListenConfig, ListenState, Listener, Options};
 use pgwake::queue::Job;
 use pgwake::queue::profile::{Profile, builtin};
 use pgwake::worker::{self, Handler, HandlerError, Setup, Stop, Summary, WorkerError};
@@ -19,16 +19,17 @@ use tokio_postgres::Client;
 use crate::support::queue::{migrate_in, migrated};
 use crate::support::{DEADLINE, Db, database_on, wait_until};
 
-/// A lease that a test can wait out. It's renewed after 3 s, and survives a stall of several seconds.
-pub const SHORT_LEASE: Duration = Duration::from_secs(9);
+/// A lease whose renewal a test can wait for. It's renewed after 5 s, and the renewal may be 7.5 s late.
+pub const SHORT_LEASE: Duration = Duration::from_secs(15);
 
 /// Worker settings with short timings. The fallback interval is long, so that no test sees that scan by accident.
+/// The grace time is long, so that a stopping worker waits for a slow server. [`Running::stop_at_once`] ends it.
 pub fn settings() -> config::WorkerSettings {
     config::WorkerSettings {
         fallback: Duration::from_secs(120),
         debounce: Duration::from_millis(40),
         budget: None,
-        grace: Duration::from_secs(5),
+        grace: DEADLINE,
         heartbeat: Duration::from_millis(50),
         backoff: Duration::from_millis(20),
         backoff_max: Duration::from_millis(80),
@@ -160,17 +161,8 @@ impl Bench {
 
     /// Starts a worker on the queue `jobs`, and waits until it listens and has scanned the table since.
     pub async fn start<H: Handler>(&self, settings: config::WorkerSettings, handler: H) -> Running {
-        let running = Running::start(self.setup(settings), handler);
-        wait_until("the first drain", DEADLINE, async || {
-            assert!(!running.task.is_finished(), "the worker has ended before its first drain");
-            let events = running.events.lock().unwrap();
-            let up = events.iter().position(|e| matches!(e, Event::Listen(Listen::Up { .. })))?;
-            events[up..]
-                .iter()
-                .any(|e| matches!(e, Event::Worker(WorkerEvent::Drained { .. })))
-                .then_some(())
-        })
-        .await;
+        let running = Running::listening(self.setup(settings), handler).await;
+        running.until("the first drain", |e| matches!(e, WorkerEvent::Drained { .. })).await;
         running
     }
 }
@@ -182,13 +174,38 @@ pub struct Running {
     pub task: JoinHandle<Result<Summary, WorkerError>>,
 }
 
+fn sink_into(events: &Arc<Mutex<Vec<Event>>>) -> Arc<dyn Sink> {
+    let events = events.clone();
+    Arc::new(move |event: Event| events.lock().unwrap().push(event))
+}
+
 impl Running {
+    /// Starts a worker that opens its own listener. On a slow machine, that may come late or reconnect.
     pub fn start<H: Handler>(setup: Setup, handler: H) -> Self {
+        Self::spawn(setup, handler, None, Arc::default())
+    }
+
+    /// Starts a worker whose listener is up before the first scan, and doesn't take a slow server for a lost one.
+    /// Tests that count wake-ups, reconnects or scan reasons need that.
+    pub async fn listening<H: Handler>(setup: Setup, handler: H) -> Self {
+        let channels = setup.profiles.iter().filter_map(|profile| profile.channel.clone()).collect();
+        let mut config = ListenConfig::new(setup.conninfo.clone(), channels).unwrap();
+        config.deadline = DEADLINE;
+        let events = Arc::default();
+        let listener = Listener::start(config, sink_into(&events));
+        let is_up = async || matches!(*listener.state().borrow(), ListenState::Up { .. }).then_some(());
+        wait_until("it listens", DEADLINE, is_up).await;
+        Self::spawn(setup, handler, Some(Arc::new(listener)), events)
+    }
+
+    fn spawn<H: Handler>(
+        setup: Setup,
+        handler: H,
+        listener: Option<Arc<Listener>>,
+        events: Arc<Mutex<Vec<Event>>>,
+    ) -> Self {
         let (stop, ear) = Stop::new();
-        let events: Arc<Mutex<Vec<Event>>> = Arc::default();
-        let told = events.clone();
-        let sink = Arc::new(move |event: Event| told.lock().unwrap().push(event));
-        let task = tokio::spawn(worker::run(setup, handler, None, sink, ear));
+        let task = tokio::spawn(worker::run(setup, handler, listener, sink_into(&events), ear));
         Self { stop, events, task }
     }
 
@@ -220,6 +237,16 @@ impl Running {
 
     pub async fn stop(self) -> Summary {
         self.stop.stop();
+        self.wait_for_exit().await
+    }
+
+    /// Stops the worker and ends its grace time. Requests in quick succession count as one, so this keeps asking.
+    pub async fn stop_at_once(self) -> Summary {
+        wait_until("the worker's exit", DEADLINE, async || {
+            self.stop.stop();
+            self.task.is_finished().then_some(())
+        })
+        .await;
         self.wait_for_exit().await
     }
 

@@ -6,7 +6,7 @@ use super::commands::{READING, on_library, run_on};
 use super::relations::{GRAPHILE, QUEUE};
 use super::scene::{self, Findings, Log, as_role, readers, session, sql, wait_until_left};
 use crate::program::{Screen, run};
-use crate::support::queue::session as program_session;
+use crate::support::queue::{session as program_session, waiting_session};
 use crate::support::{DEADLINE, Db, connect, wait_until};
 
 /// Creates the administrator's tables in a schema where mallory can create tables too.
@@ -126,7 +126,7 @@ async fn a_table_replaced_while_an_already_checked_statement_waits_is_not_read()
     for (name, replacement) in REPLACEMENTS.iter().filter(|(name, _)| !name.contains("side table")) {
         let db = scene::bare_database().await;
         trusted_tables(&db).await;
-        let own = program_session(&db).await;
+        let own = waiting_session(&db).await;
         let read = async || own.query("select from shop.q_orders where vt <= now()", &[]).await;
         read().await.unwrap();
         let admin = session(&db, "postgres").await;

@@ -17,14 +17,19 @@ pub async fn tour(db: &Db, role: &str, profile: &str, findings: &mut Findings) {
     let is_listed = |t: &str| t.contains("│ ▶") && t.to_lowercase().contains("mail");
     screen.wait("the types", |t| t.contains("Jobs by type") && is_listed(t));
     screen.press("\r");
-    screen.wait("the jobs", |t| t.contains("Jobs of") && t.contains("▶"));
+    screen.wait("the jobs", |t| t.contains("Jobs of") && t.contains("│ ▶"));
     screen.press("\r");
-    screen.wait_for("Job ");
+    screen.wait_for("v show the payload");
     screen.press("v");
+    screen.wait("the payload", |t| t.contains("v hide the payload") && !t.contains("loading …"));
     screen.press(&ESC.repeat(3));
-    for (key, title) in
-        [("3", "Leases"), ("4", "Workers"), ("5", "Sessions"), ("6", "step by step"), ("7", "Events")]
-    {
+    for (key, title) in [
+        ("3", "╭ Leases"),
+        ("4", "╭ Workers"),
+        ("5", "╭ Sessions"),
+        ("6", "step by step"),
+        ("7", "╭ Events"),
+    ] {
         screen.press(key);
         screen.wait_for(title);
         screen.press("\r");

@@ -8,7 +8,7 @@ use super::relations::{TRAPS, Trap};
 use super::scene::{self, Findings, Log, as_role, lay, readers, wait_until_left};
 use super::tour::tour;
 use crate::effort::every_third;
-use crate::program::{Ran, Screen, run};
+use crate::program::{Ran, Screen, patient_config, run};
 use crate::support::Db;
 
 /// A queue that mallory owns, without a trap.
@@ -154,7 +154,7 @@ async fn a_target_in_the_config_file_can_trust_an_owner() {
     lay(&db, &PLAIN_QUEUE).await;
     let file = tempfile::NamedTempFile::new().unwrap();
     let text = format!("[targets.shop]\nconninfo = \"{}\"\ntrust = [\"mallory\"]\n", db.conninfo());
-    std::fs::write(file.path(), text).unwrap();
+    std::fs::write(file.path(), patient_config(&text)).unwrap();
     let ran = run(&["status", "@shop", "--config", &file.path().display().to_string()], &[], "");
     assert!(ran.code == 0 && ran.out.contains("orders"), "{ran:?}");
 }

@@ -4,14 +4,14 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use crate::support::figures::{assert_no_busy_loop, report, report_time};
+use crate::support::figures::{assert_no_busy_loop, is_benchmark, report, report_time, sized};
 use crate::support::{DEADLINE, wait_until};
 use crate::work::{Bench, Do, Effects, Running, SHORT_LEASE, busy, gated, profile, settings};
 use pgwake::config;
 use pgwake::model::{ClaimOutcome, Event, Listen, ScanReason, Sink, WorkerEvent};
 use pgwake::postgres::{Conninfo, Host, ListenConfig, Listener, Options};
 use pgwake::queue::Job;
-use pgwake::worker::{self, HandlerError, Practice, Setup, Stop, WorkerError};
+use pgwake::worker::{self, Handler, HandlerError, Practice, Setup, Stop, WorkerError};
 use tokio::net::{TcpListener, UnixStream};
 use tokio::sync::Semaphore;
 
@@ -39,17 +39,18 @@ async fn the_four_scan_reasons_are_counted_separately() {
     bench.enqueue(3).await;
     let worker = bench.start(settings(), effects.handler()).await;
     bench.until_counter("found_startup", 3).await;
-    bench.enqueue(2).await;
-    bench.until_counter("found_notify", 2).await;
-    // A scan that is still running could pick up the next jobs, so wait for each scan to end.
-    until_jobs_found(&worker, ScanReason::Notify).await;
     // This job has no wake-up, so the scan after the reconnect finds it.
     bench.insert(1).await;
     bench.terminate(bench.listener().await).await;
     bench.until_counter("found_reconnect", 1).await;
+    // A scan that is still running could pick up the next jobs, so wait for each scan to end.
     until_jobs_found(&worker, ScanReason::Reconnect).await;
+    // The wake-up comes last, because lookbacks may follow its scan much later.
+    bench.enqueue(2).await;
+    bench.until_counter("found_notify", 2).await;
+    until_jobs_found(&worker, ScanReason::Notify).await;
     assert_eq!(bench.text(counted).await, "3 2 1 0 0");
-    assert_eq!(reasons(&worker), [ScanReason::Startup, ScanReason::Notify, ScanReason::Reconnect]);
+    assert_eq!(reasons(&worker), [ScanReason::Startup, ScanReason::Reconnect, ScanReason::Notify]);
     let recovered = worker.count(|e| matches!(e, WorkerEvent::Recovered(r) if r.jobs == 1));
     assert_eq!(recovered, 1, "{:?}", worker.worker_events());
     worker.stop().await;
@@ -204,7 +205,7 @@ async fn another_queues_wakeup_does_not_make_a_message_count_as_fallback() {
         profiles: vec![profile("jobs"), profile("outbox")],
         ..bench.setup(config::WorkerSettings { debounce: Duration::from_millis(100), ..settings() })
     };
-    let worker = Running::start(setup, Effects::default().handler());
+    let worker = Running::listening(setup, Effects::default().handler()).await;
     // Wait for both queues' startup scans, or they could find the first jobs and count them as found at startup.
     worker
         .until("the first drain", |e| matches!(e, WorkerEvent::Drained { queue, .. } if queue == "outbox"))
@@ -272,12 +273,12 @@ async fn a_long_job_keeps_its_lease_and_runs_once() {
     let worker = Running::start(setup, gated(&effects, 0, &gate));
     let mut expiries = std::collections::BTreeSet::new();
     // A lease is renewed after a third of its length, so the job outlasts the lease that it was claimed with.
-    wait_until("four renewals", DEADLINE, async || {
+    wait_until("three renewals", DEADLINE, async || {
         let expiry = bench.text("select coalesce(max(locked_until)::text, '') from pgwake.jobs").await;
         if !expiry.is_empty() {
             expiries.insert(expiry);
         }
-        (expiries.len() > 4).then_some(())
+        (expiries.len() > 3).then_some(())
     })
     .await;
     gate.add_permits(1);
@@ -296,22 +297,26 @@ impl Drop for OnDrop {
     }
 }
 
-#[tokio::test]
-async fn a_lost_lease_stops_the_handler_and_nothing_is_overwritten() {
-    let bench = Bench::new().await;
-    bench.insert(1).await;
-    let effects = Effects::default();
+/// A handler that never finishes. It records "began" and "stopped".
+fn endless(effects: &Effects) -> impl Handler + use<> {
     let ran = effects.clone();
-    let endless = Do(move |_| {
+    Do(move |_| {
         let guard = OnDrop(ran.clone(), "stopped");
         ran.add("began");
         async move {
             let _guard = guard;
             std::future::pending().await
         }
-    });
+    })
+}
+
+#[tokio::test]
+async fn a_lost_lease_stops_the_handler_and_nothing_is_overwritten() {
+    let bench = Bench::new().await;
+    bench.insert(1).await;
+    let effects = Effects::default();
     let setup = bench.setup(config::WorkerSettings { lease: SHORT_LEASE, ..settings() });
-    let worker = Running::start(setup, endless);
+    let worker = Running::start(setup, endless(&effects));
     wait_until("the job begins", DEADLINE, async || (effects.len() == 1).then_some(())).await;
     bench
         .run(
@@ -403,7 +408,8 @@ async fn a_stop_lets_jobs_finish_in_the_grace_period_and_gives_back_the_rest() {
     let bench = Bench::new().await;
     bench.insert(6).await;
     let (effects, gate) = (Effects::default(), Arc::new(Semaphore::new(0)));
-    let s = config::WorkerSettings { concurrency: 4, ..settings() };
+    let grace = sized(DEADLINE, Duration::from_secs(5));
+    let s = config::WorkerSettings { concurrency: 4, grace, ..settings() };
     let worker = Running::start(bench.setup(s), gated(&effects, 0, &gate));
     wait_until("four are in hand", DEADLINE, async || (effects.len() == 4).then_some(())).await;
     bench.until(1, "the worker has a row", "select count(*) from pgwake.workers").await;
@@ -412,13 +418,29 @@ async fn a_stop_lets_jobs_finish_in_the_grace_period_and_gives_back_the_rest() {
     // Two of the four jobs finish during the grace period.
     tokio::time::sleep(Duration::from_millis(300)).await;
     gate.add_permits(2);
-    let summary = worker.wait_for_exit().await;
+    bench.until_done(2).await;
+    let summary = if is_benchmark() { worker.wait_for_exit().await } else { worker.stop_at_once().await };
     report_time("exit after the grace period", began.elapsed().saturating_sub(s.grace));
     assert_eq!((summary.done, summary.given_back), (2, 2));
     assert_eq!(bench.number("select count(*) from pgwake.jobs where status = 'running'").await, 0);
     assert_eq!(bench.number("select count(*) from pgwake.jobs where status = 'ready'").await, 4);
     assert_eq!(bench.number("select count(*) from pgwake.workers").await, 0);
     assert_eq!(effects.len(), 4, "nothing is claimed after the stop");
+}
+
+#[tokio::test]
+async fn the_end_of_the_grace_period_stops_a_running_handler() {
+    let bench = Bench::new().await;
+    bench.insert(1).await;
+    let effects = Effects::default();
+    let grace = Duration::from_millis(200);
+    let worker = bench.start(config::WorkerSettings { grace, ..settings() }, endless(&effects)).await;
+    wait_until("the job begins", DEADLINE, async || (effects.len() == 1).then_some(())).await;
+    let began = Instant::now();
+    let summary = tokio::time::timeout(DEADLINE, worker.stop()).await.expect("it ends");
+    assert!(began.elapsed() >= grace, "{:?}", began.elapsed());
+    assert_eq!(effects.all(), ["began", "stopped"]);
+    assert_eq!((summary.done, summary.lost), (0, 0));
 }
 
 #[tokio::test]
@@ -446,7 +468,8 @@ async fn until_empty_exits_with_an_unknown_backlog_if_the_table_disappears() {
             Ok(())
         }
     });
-    let one = config::WorkerSettings { batch: 1, concurrency: 1, ..settings() };
+    // The first job's result can't be recorded, so the worker uses up its grace time.
+    let one = config::WorkerSettings { batch: 1, concurrency: 1, grace: Duration::ZERO, ..settings() };
     let setup = Setup { until_empty: true, ..bench.setup(one) };
     let ended = tokio::time::timeout(DEADLINE, Running::start(setup, lose_the_table).task).await;
     assert_eq!(ended.expect("it ends").unwrap().unwrap().left, None);

@@ -207,10 +207,9 @@ async fn at_shutdown_commands_are_gone_before_their_jobs_are_given_back() {
         "trap '' TERM; sleep 600 & echo $$ >> {0}; echo $! >> {0}; wait; sleep 600",
         file.display()
     );
-    let grace = Duration::from_millis(100);
-    let worker = bench.start(config::WorkerSettings { grace, ..settings() }, sh(&script)).await;
+    let worker = bench.start(settings(), sh(&script)).await;
     let running = pids(&file, 2).await;
-    let summary = worker.stop().await;
+    let summary = worker.stop_at_once().await;
     assert_eq!(summary.given_back, 1);
     let alive: Vec<_> = running.iter().filter(|p| state_of(p).is_some_and(|s| s != 'Z')).collect();
     assert!(alive.is_empty(), "{alive:?}");

@@ -167,7 +167,10 @@ async fn latency_neither_throttles_a_worker_nor_inflates_its_claim_times() {
     let p50 = bench.number("select (1000 * coalesce(max(claim_p50_ms), 0))::int from pgwake.workers").await;
     report("median claim time", p50 as f64 / 1000.0);
     report("pauses for the budget", worker.count(waits) as f64);
-    assert!((1..1000 * latency as i64).contains(&p50), "a claim time of {p50} µs includes the latency");
+    // By the server's clock, a job ends a claim and a round trip after its claim began.
+    let whole = "select 1e6 * extract(epoch from max(finished_at - started_at)) from pgwake.jobs";
+    let most = bench.number(whole).await - 1000 * latency as i64 / 2;
+    assert!((1..most).contains(&p50), "a claim time of {p50} µs includes the latency");
     worker.stop().await;
 }
 

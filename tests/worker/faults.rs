@@ -104,7 +104,7 @@ async fn a_server_outage_counts_as_one_reconnect_and_reruns_no_job() {
             Ok(())
         }
     });
-    let worker = Running::start(bench.setup(settings()), waiting);
+    let worker = Running::listening(bench.setup(settings()), waiting).await;
     wait_until("two are in hand", DEADLINE, async || (effects.len() == 2).then_some(())).await;
     server.stop_only(Halt::Immediate).unwrap();
     wait_until("it has tried to come back", DEADLINE, async || {
@@ -259,7 +259,7 @@ async fn draining_a_thousand_jobs_sends_no_notification() {
         until_empty: true,
         ..bench.setup(config::WorkerSettings { batch: 100, concurrency: 100, ..settings() })
     };
-    let summary = Running::start(setup, effects.handler()).task.await.unwrap().unwrap();
+    let summary = Running::listening(setup, effects.handler()).await.wait_for_exit().await;
     assert_eq!(summary.done, 1000);
     effects.assert_each_once(1000);
     let log = fs::read_to_string(server.folder().join("log")).unwrap()[before..].to_lowercase();

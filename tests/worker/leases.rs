@@ -24,6 +24,9 @@ use tokio::sync::Semaphore;
 /// Every request contains a zero byte, so a proxy that holds back matching requests freezes the link.
 const EVERYTHING: &[u8] = b"\0";
 
+/// A lease that a test waits out. It lasts long enough for its job to begin, even if the claim's answer is 5 s late.
+const EXPIRING_LEASE: Duration = Duration::from_secs(9);
+
 fn socket() -> std::path::PathBuf {
     server().socket_dir().join(format!(".s.PGSQL.{}", server().port()))
 }
@@ -65,7 +68,7 @@ async fn nobody_works_on_a_job_of_another(heartbeat: Duration) {
             std::future::pending().await
         }
     });
-    let short = config::WorkerSettings { lease: SHORT_LEASE, heartbeat, ..settings() };
+    let short = config::WorkerSettings { lease: EXPIRING_LEASE, heartbeat, ..settings() };
     let worker = Running::start(through(&proxy, &bench, short), endless);
     wait_until("the job begins", DEADLINE, async || at(&runs, "far begins")).await;
     proxy.hold(true);
@@ -74,7 +77,7 @@ async fn nobody_works_on_a_job_of_another(heartbeat: Duration) {
         near.lock().unwrap().push(("near begins", Instant::now()));
         std::future::ready(Ok(()))
     });
-    let other = Running::start(Setup { name: "near".to_owned(), ..bench.setup(short) }, quick);
+    let other = Running::start(Setup { name: "near".to_owned(), ..bench.setup(settings()) }, quick);
     bench.until_done(1).await;
     let begins = at(&runs, "near begins").unwrap();
     let ends = wait_until("the handler is stopped", DEADLINE, async || at(&runs, "far ends")).await;
@@ -112,7 +115,7 @@ async fn a_stop_on_a_frozen_link_does_not_keep_a_handler_past_its_lease() {
         }
     });
     // The grace period outlasts the test, so only the lease can stop the handler.
-    let (lease, grace) = (sized(SHORT_LEASE, Duration::from_secs(2)), Duration::from_secs(3600));
+    let (lease, grace) = (sized(EXPIRING_LEASE, Duration::from_secs(2)), Duration::from_secs(3600));
     let short = config::WorkerSettings { lease, concurrency: 1, grace, ..settings() };
     let worker = Running::start(through(&proxy, &bench, short), endless);
     wait_until("a job begins", DEADLINE, async || at(&runs, "far begins")).await;
@@ -129,7 +132,7 @@ async fn a_stop_on_a_frozen_link_does_not_keep_a_handler_past_its_lease() {
         }
         std::future::ready(Ok(()))
     });
-    let other = Running::start(Setup { name: "near".to_owned(), ..bench.setup(short) }, quick);
+    let other = Running::start(Setup { name: "near".to_owned(), ..bench.setup(settings()) }, quick);
     bench.until_done(2).await;
     let order: Vec<&str> = runs.lock().unwrap().iter().map(|(what, _)| *what).collect();
     assert_eq!(order, ["far begins", "far ends", "near begins"]);
@@ -173,10 +176,11 @@ fn clock() -> u128 {
     std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap().as_millis()
 }
 
+/// A worker that stands still can't kill its command in time. The script needs a `date` that prints milliseconds.
 #[tokio::test]
-#[cfg_attr(not(target_os = "linux"), ignore = "needs a date that prints milliseconds")]
-async fn a_command_that_ignores_sigterm_is_killed_before_another_worker_gets_its_job() {
-    for lease in sized(vec![SHORT_LEASE], vec![Duration::from_secs(1), Duration::from_secs(3)]) {
+#[ignore = "timed"]
+async fn timed_a_command_that_ignores_sigterm_is_killed_before_another_worker_gets_its_job() {
+    for lease in sized(vec![EXPIRING_LEASE], vec![Duration::from_secs(1), Duration::from_secs(3)]) {
         let bench = Bench::new().await;
         bench.insert(1).await;
         let proxy = Proxy::before(socket(), EVERYTHING, |_| ());
@@ -195,7 +199,7 @@ async fn a_command_that_ignores_sigterm_is_killed_before_another_worker_gets_its
             begins.send(clock()).unwrap();
             std::future::ready(Ok(()))
         });
-        let other = Running::start(Setup { name: "near".to_owned(), ..bench.setup(short) }, quick);
+        let other = Running::start(Setup { name: "near".to_owned(), ..bench.setup(settings()) }, quick);
         bench.until_done(1).await;
         worker.until("the command is stopped", |e| matches!(e, WorkerEvent::Lost { .. })).await;
         proxy.hold(false);
@@ -348,19 +352,22 @@ async fn producers_may_set_the_idempotency_key_in_every_function() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread")]
+#[tokio::test]
 async fn a_job_finished_in_an_outage_longer_than_its_lease_does_not_run_again() {
     let bench = Bench::new().await;
     bench.insert(1).await;
-    let proxy = Proxy::before(socket(), EVERYTHING, |_| ());
-    let (effects, gate) = (Effects::default(), Arc::new(Semaphore::new(0)));
-    // The outage must end before the worker gives up on its statement, after 10 s.
-    let lease = Duration::from_secs(6);
-    let s = config::WorkerSettings { lease, ..settings() };
-    let worker = Running::start(through(&proxy, &bench, s), gated(&effects, 0, &gate));
-    wait_until("the job begins", DEADLINE, async || (effects.len() == 1).then_some(())).await;
-    proxy.hold(true);
-    gate.add_permits(10);
+    let proxy = Arc::new(Proxy::before(socket(), EVERYTHING, |_| ()));
+    let effects = Effects::default();
+    let (ran, link) = (effects.clone(), proxy.clone());
+    // The handler begins the outage and ends in the same step, so its lease can't run out in between.
+    let handler = Do(move |job: Job| {
+        ran.add(job.id);
+        link.hold(ran.len() == 1);
+        std::future::ready(Ok(()))
+    });
+    let s = config::WorkerSettings { lease: Duration::from_secs(3), ..settings() };
+    let worker = Running::start(through(&proxy, &bench, s), handler);
+    wait_until("the job begins", DEADLINE, async || effects.all().pop()).await;
     let over = "select count(*) from pgwake.jobs where locked_until < clock_timestamp()";
     bench.until(1, "its lease is over", over).await;
     proxy.hold(false);
@@ -392,9 +399,9 @@ async fn a_worker_that_waits_for_its_last_job_still_sends_heartbeats() {
     let bench = Bench::new().await;
     bench.insert(1).await;
     let (effects, gate) = (Effects::default(), Arc::new(Semaphore::new(0)));
-    let s = config::WorkerSettings { grace: DEADLINE, ..settings() };
-    let worker = Running::start(bench.setup(s), gated(&effects, 0, &gate));
+    let worker = Running::start(bench.setup(settings()), gated(&effects, 0, &gate));
     wait_until("the job begins", DEADLINE, async || (effects.len() == 1).then_some(())).await;
+    bench.until(1, "the worker has a row", "select count(*) from pgwake.workers").await;
     worker.stop.stop();
     let seen = "select (extract(epoch from max(seen_at)) * 1000)::bigint from pgwake.workers";
     let stopped = bench.number(seen).await;

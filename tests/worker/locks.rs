@@ -34,9 +34,11 @@ async fn a_locked_row_does_not_affect_other_jobs() {
     bench.enqueue(2).await;
     bench.until(2, "jobs held", "select count(*) from pgwake.jobs where status = 'running'").await;
     other.batch_execute("begin; select from pgwake.jobs where id = 1 for update").await.unwrap();
-    // Job 1 finishes while its row is locked. Job 2 runs for longer than its lease, so it needs renewals.
+    // Job 1 finishes while its row is locked. The lease of job 2 is still renewed.
     may_finish.send_replace(1);
-    tokio::time::sleep(SHORT_LEASE + Duration::from_secs(1)).await;
+    let expiry = bench.text("select locked_until from pgwake.jobs where id = 2").await;
+    let renewed = format!("select count(*) from pgwake.jobs where id = 2 and locked_until > '{expiry}'");
+    bench.until(1, "a renewal", &renewed).await;
     may_finish.send_replace(2);
     let row_2 = "select count(*) from pgwake.jobs where id = 2 and status = 'done' and attempts = 1";
     bench.until(1, "the other job done at its first attempt", row_2).await;
@@ -106,21 +108,22 @@ async fn a_locked_queue_doesnt_hold_up_others() {
 async fn a_worker_that_stops_gives_its_job_back_once_the_table_is_free() {
     let bench = Bench::new().await;
     bench.insert(1).await;
-    let impatient = config::WorkerSettings { grace: Duration::ZERO, ..settings() };
-    let worker = bench.start(impatient, Do(|_: Job| std::future::pending())).await;
+    let worker = bench.start(settings(), Do(|_: Job| std::future::pending())).await;
     bench.until(1, "it runs", "select count(*) from pgwake.jobs where status = 'running'").await;
     let other = bench.db.connect().await;
     other.batch_execute("begin; lock table pgwake.jobs").await.unwrap();
-    worker.stop.stop();
     let tries = "select coalesce(max(extract(epoch from query_start) * 1000), 0) from pg_stat_activity
                  where wait_event_type = 'Lock' and application_name like 'pgwake/work%' and datname = current_database()";
-    let first =
-        wait_until("it waits", DEADLINE, async || Some(bench.number(tries).await).filter(|at| *at > 0))
+    let unlock = async {
+        let first =
+            wait_until("it waits", DEADLINE, async || Some(bench.number(tries).await).filter(|at| *at > 0))
+                .await;
+        wait_until("it tries again", DEADLINE, async || (bench.number(tries).await > first).then_some(()))
             .await;
-    wait_until("it tries again", DEADLINE, async || (bench.number(tries).await > first).then_some(()))
-        .await;
-    other.batch_execute("commit").await.unwrap();
-    assert_eq!(worker.wait_for_exit().await.given_back, 1);
+        other.batch_execute("commit").await.unwrap();
+    };
+    let (summary, ()) = tokio::join!(worker.stop_at_once(), unlock);
+    assert_eq!(summary.given_back, 1);
     assert_eq!(bench.text("select status from pgwake.jobs").await, "ready");
 }
 

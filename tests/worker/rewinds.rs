@@ -12,7 +12,7 @@ use tokio::sync::{Semaphore, watch};
 
 use super::tables::{Table, count, insert};
 use crate::support::figures::side_by_side;
-use crate::support::queue::{LONG, act, key, open, open_profile, run, session, shown};
+use crate::support::queue::{LONG, act, key, open, open_profile, patient, run, session, shown};
 use crate::support::{DEADLINE, connect, copied, server, wait_until};
 use crate::work::{Bench, Do, Effects, Running, profile, settings};
 
@@ -98,7 +98,7 @@ async fn a_failover_is_an_event_and_an_open_dialog_does_not_reach_the_job_with_t
 
     let events: Arc<Mutex<Vec<Event>>> = Arc::default();
     let sampled = events.clone();
-    let sampler = Sampler::connect(sampler::Setup::new(bench.conninfo.clone())).await.unwrap();
+    let sampler = Sampler::connect(patient(bench.db.conninfo())).await.unwrap();
     let ((_interval, intervals), (_stop, stopped)) = (watch::channel(DEADLINE), watch::channel(false));
     let sink = Arc::new(move |event: Event| sampled.lock().unwrap().push(event));
     tokio::spawn(sampler.run(sink, intervals, stopped));
@@ -126,10 +126,7 @@ async fn jobs_that_vanish_with_their_table_do_not_count_as_done() {
     for how in ["truncate pgwake.jobs", "truncate pgwake.jobs restart identity"] {
         let bench = Bench::new().await;
         bench.insert(500).await;
-        let setup = sampler::Setup {
-            profiles: vec![profile("jobs")],
-            ..sampler::Setup::new(bench.conninfo.clone())
-        };
+        let setup = sampler::Setup { profiles: vec![profile("jobs")], ..patient(bench.db.conninfo()) };
         let mut sampler = Sampler::connect(setup).await.unwrap();
         sampler.sample().await.unwrap();
         bench.run(how).await;

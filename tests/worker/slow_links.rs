@@ -31,6 +31,11 @@ fn behind(link: &Link, bench: &Bench, settings: config::WorkerSettings) -> Setup
     Setup { conninfo: Conninfo::resolve(&given, &|_| None).unwrap(), ..bench.setup(settings) }
 }
 
+/// The default settings, except that a stopping worker waits for a slow server.
+fn defaults() -> config::WorkerSettings {
+    config::WorkerSettings { grace: DEADLINE, ..config::WorkerSettings::default() }
+}
+
 /// Inserts jobs with a payload that can't be compressed: its pattern repeats too rarely.
 async fn insert_large(bench: &Bench, jobs: usize, bytes: usize) {
     bench
@@ -54,7 +59,7 @@ async fn ten_jobs_of_2_mb_each_run_once_over_a_10_mbit_link() {
         ran.add(job.id);
         std::future::ready(Ok(()))
     });
-    let worker = Running::start(behind(&link, &bench, config::WorkerSettings::default()), handler);
+    let worker = Running::start(behind(&link, &bench, defaults()), handler);
     bench.until_done(10).await;
     effects.assert_each_once(10);
     assert_eq!(bench.number("select max(attempts) from pgwake.jobs").await, 1);
@@ -69,7 +74,7 @@ async fn small_jobs_dont_wait_for_large_payloads_and_a_stop_gives_those_back() {
     // No large payload can arrive before the deadline for the small jobs.
     let link = link(sized(20e6 / DEADLINE.as_secs_f64(), TEN_MBIT)).await;
     let began = Instant::now();
-    let s = config::WorkerSettings { concurrency: 2, ..config::WorkerSettings::default() };
+    let s = config::WorkerSettings { concurrency: 2, ..defaults() };
     let worker = Running::start(behind(&link, &bench, s), Effects::default().handler());
     bench.until_done(20).await;
     report_time("20 small jobs beside large ones", began.elapsed());
@@ -150,7 +155,7 @@ async fn without_tokens_a_lost_claim_is_given_back_but_running_jobs_are_kept() {
         1
     );
     assert_eq!(effects.all(), ["1", "2", "3", "4"]);
-    worker.stop().await;
+    worker.stop_at_once().await;
 }
 
 #[tokio::test]

@@ -48,7 +48,9 @@ async fn a_stop_records_all_results_and_refunds_jobs_claimed_ahead() {
     bench.until(0, "the other ten are claimed ahead", ahead).await;
     // Two of the five running jobs finish during the stop.
     gate.add_permits(2);
-    let summary = worker.stop().await;
+    worker.stop.stop();
+    bench.until_done(62).await;
+    let summary = worker.stop_at_once().await;
     assert_eq!((summary.done, summary.lost, summary.unrecorded), (62, 0, 0));
     assert_eq!(summary.given_back, 13);
     assert_eq!(bench.number("select count(*) from pgwake.jobs where status = 'done'").await, 62);
@@ -65,9 +67,11 @@ async fn a_lease_is_kept_while_its_job_waits_behind_slow_ones() {
     let (effects, gate) = (Effects::default(), Arc::new(Semaphore::new(0)));
     let s = config::WorkerSettings { batch: 10, concurrency: 2, lease: SHORT_LEASE, ..settings() };
     let worker = Running::start(bench.setup(s), gated(&effects, 52, &gate));
-    // Jobs 53 and 54 are slow. Those that were claimed with them wait for longer than a lease.
+    // Jobs 53 and 54 are slow. Those that were claimed with them wait until their leases are due for renewal.
     wait_until("some wait", DEADLINE, async || (worker.claimed() > 54).then_some(())).await;
-    tokio::time::sleep(SHORT_LEASE + Duration::from_secs(1)).await;
+    let expiry = bench.text("select max(locked_until) from pgwake.jobs").await;
+    let first_leases = format!("select count(*) from pgwake.jobs where locked_until <= '{expiry}'");
+    bench.until(0, "each job is renewed or given back", &first_leases).await;
     gate.add_permits(8);
     bench.until_done(60).await;
     effects.assert_each_once(60);

@@ -7,7 +7,7 @@ use crate::support::figures::report;
 use crate::support::{DEADLINE, wait_until};
 use crate::work::{Bench, Effects, Running, settings};
 use pgwake::config;
-use pgwake::model::{Event, Moments, ScanReason, Sink, Step, Who};
+use pgwake::model::{Event, Moments, ScanReason, Sink, Step, Who, WorkerEvent};
 use pgwake::sampler;
 use tokio::sync::watch;
 
@@ -56,13 +56,13 @@ async fn a_wakeup_is_followed_from_its_arrival_to_the_finished_job() {
     let settings = config::WorkerSettings { debounce, ..settings() };
     let effects = Effects::default();
     let one = bench.start(settings, effects.handler()).await;
-    let two = Running::start(
-        pgwake::worker::Setup { name: "v".to_owned(), ..bench.setup(settings) },
-        effects.handler(),
-    );
-    two.until("its first scan", |e| matches!(e, pgwake::model::WorkerEvent::Drained { .. })).await;
-    let watcher = Watcher::start(&bench);
+    let setup = pgwake::worker::Setup { name: "v".to_owned(), ..bench.setup(settings) };
+    let two = Running::listening(setup, effects.handler()).await;
+    two.until("its first scan", |e| matches!(e, WorkerEvent::Drained { .. })).await;
     bench.enqueue(1).await;
+    // A slow reader may miss a report. One that starts after the job gets all steps in the first report.
+    bench.until_counter("jobs_done", 1).await;
+    let watcher = Watcher::start(&bench);
     // One worker gets the job. The other one scans too and finds nothing.
     let of_both = async |what: &str, which: &dyn Fn(&Step) -> bool| {
         wait_until(what, DEADLINE, async || {
@@ -116,6 +116,9 @@ async fn workers_write_their_steps_only_while_somebody_watches() {
     // A watcher that starts later still sees the earlier steps.
     let watcher = Watcher::start(&bench);
     watcher.until("w", "the job from before", |s| matches!(s, Step::Finished { .. })).await;
+    bench.enqueue(1).await;
+    let is_second = |s: &Step| matches!(s, Step::Finished { id: Some(id), .. } if id == "2");
+    watcher.until("w", "a job while it watches", is_second).await;
     watcher.on.send_replace(false);
     let locks = "select count(*) from pg_locks where locktype = 'advisory' and mode = 'ShareLock'
                  and database = (select oid from pg_database where datname = current_database())";
@@ -124,7 +127,7 @@ async fn workers_write_their_steps_only_while_somebody_watches() {
     let last = "select (extract(epoch from max(moments_at)) * 1e6)::bigint from pgwake.workers";
     let before = bench.number(last).await;
     bench.enqueue(1).await;
-    bench.until_done(2).await;
+    bench.until_done(3).await;
     beats(3).await;
     assert_eq!(bench.number(last).await, before);
     worker.stop().await;

@@ -142,9 +142,14 @@ impl Census {
         Box::pin(take(0.0)).await.ok();
         // The type or the error of a job may take many lookups, so a small census shows first what's affordable.
         for _ in 0..if last.is_some() { 1 } else { 2 } {
-            let take = Box::pin(take(scale));
-            let (taken, took_ms) =
-                server_figures::measure(of.session, of.sampling.probe_timeout, take).await;
+            let run =
+                || server_figures::measure(of.session, of.sampling.probe_timeout, Box::pin(take(scale)));
+            let (mut taken, mut took_ms) = run().await;
+            // A pilot that slow may have met a hold-up of the server. Without a second try, the sizes would stay unknown.
+            if last.is_none() && found.is_none() && taken.is_ok() && took_ms > LONGEST.as_secs_f64() * 1e3 {
+                let (again, again_ms) = run().await;
+                (taken, took_ms) = (again.or(taken), again_ms);
+            }
             let took = Duration::from_secs_f64(took_ms.max(0.1) / 1e3);
             let pages = taken.as_ref().map_or(0.0, |(_, pages)| *pages);
             rest += (took * REST_FACTOR)
