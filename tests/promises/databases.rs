@@ -7,6 +7,7 @@ use tokio_postgres::Client;
 use super::stored::{assert_kept, differences, read, restore, side_by_side, succeed};
 use crate::effort::every_third;
 use crate::program::{Screen, home, run};
+use crate::support::queue::ask;
 use crate::support::{DEADLINE, Db, database, server, wait_until};
 
 /// A line of `expected.jsonl`.
@@ -40,6 +41,47 @@ async fn schema_v16_opens_whole() {
 #[tokio::test]
 async fn the_database_of_17509d3e_opens_whole() {
     assert_pauses_hold(&opens_whole("17509d3e").await);
+}
+
+#[tokio::test]
+async fn the_database_of_202ce220_opens_whole() {
+    assert_pauses_hold(&opens_whole("202ce220").await);
+}
+
+/// People keep this command in a ticket or a chat. It must work as it was printed, whatever pgwake prints today.
+#[tokio::test]
+async fn the_command_that_202ce220_printed_undoes_its_give_up() {
+    let printed = read("202ce220", "undo.txt");
+    let (command, file) = printed.trim_end().split_once(" < ").unwrap();
+    let args: Vec<&str> = command.strip_prefix("pgwake ").unwrap().split(' ').collect();
+    let ids = read("202ce220", file.rsplit('/').next().unwrap());
+
+    let db = restore("202ce220", server()).await;
+    let client = db.connect().await;
+    let failed = "select string_agg(id::text, ' ' order by id) from pgwake.jobs where status = 'failed'";
+    assert_eq!(ask(&client, failed).await.unwrap(), "2 8 11 12 13");
+    // The give-up got its connection from these variables, so the command has no options for that.
+    let (host, port) = (server().socket_dir().display().to_string(), server().port().to_string());
+    let env = [("PGHOST", &*host), ("PGPORT", &*port), ("PGUSER", "postgres"), ("PGDATABASE", &*db.name)];
+    let ran = run(&args, &env, &ids);
+    assert_eq!(ran.code, 0, "{ran:?}");
+    assert_eq!(ask(&client, failed).await.unwrap(), "2 8");
+    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "11", "12", "13"]);
+}
+
+#[tokio::test]
+async fn a_saved_profile_keeps_its_order_and_what_a_retry_writes() {
+    let saved = open_saved_profile("202ce220").await;
+    let client = saved.db.connect().await;
+    succeed(&saved.db, &format!("--config {} job retry 2 --yes", saved.config));
+    let retried = "select (state, attempts) from email_tasks where id = 2";
+    assert_eq!(ask(&client, retried).await.unwrap(), "(new,0)", "it had 3 attempts");
+    let payloads = tempfile::NamedTempFile::new().unwrap();
+    let work = format!("work --until-empty --concurrency 1 -- tee -a {}", payloads.path().display());
+    succeed(&saved.db, &format!("--config {} {work}", saved.config));
+    assert_eq!(sent_mails(&client).await, [1, 2, 3, 6, 9, 10]);
+    let payloads = std::fs::read_to_string(&payloads).unwrap();
+    assert!(payloads.starts_with(r#"{"n": 9}"#), "job 9 has the highest priority: {payloads}");
 }
 
 #[tokio::test]
@@ -118,7 +160,7 @@ async fn opens_whole(commit: &str) -> Db {
     let db = restore(commit, server()).await;
     let client = db.connect().await;
     let stored = all_rows(&client).await;
-    assert_eq!(stored["jobs"].as_array().unwrap().len(), 10);
+    assert_eq!(stored["outbox"].as_array().unwrap().len(), 10);
     assert_shown(commit, &db, "as stored");
     assert_eq!(all_rows(&client).await, stored, "reading changes nothing");
 
@@ -152,17 +194,17 @@ async fn all_rows(client: &Client) -> Value {
 }
 
 fn parse_expected(text: &str) -> Vec<Expected> {
-    text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    let all = text.lines().map(|line| serde_json::from_str::<Expected>(line).unwrap());
+    // Each job's page takes the same path, and `status` counts the jobs of all states.
+    let (pages, mut expected): (Vec<_>, Vec<_>) = all.partition(|line| line.command.contains("--payload"));
+    expected.extend(every_third(pages));
+    expected
 }
 
 fn assert_shown(commit: &str, db: &Db, when: &str) {
     let text =
         CORRECTED.iter().fold(read(commit, "expected.jsonl"), |text, (was, is)| text.replace(was, is));
-    // The rows of all jobs are compared anyway, and each job's page takes the same path.
-    let (pages, mut expected): (Vec<_>, Vec<_>) =
-        parse_expected(&text).into_iter().partition(|line| line.command.contains("--payload"));
-    expected.extend(every_third(pages));
-    let found = side_by_side(&expected, |expected| compare_output(db, expected)).concat();
+    let found = side_by_side(&parse_expected(&text), |expected| compare_output(db, expected)).concat();
     assert!(found.is_empty(), "the database of {commit}, {when}:\n{}", found.join("\n"));
 }
 

@@ -41,7 +41,12 @@ mod documented_items;
 #[path = "stored/17509d3e/items.rs"]
 mod public_items;
 
-// 7fc8fe51 and 17509d3e have the same example, byte for byte.
+#[allow(unused, clippy::all)]
+#[rustfmt::skip]
+#[path = "stored/202ce220/items.rs"]
+mod later_public_items;
+
+// The later commits have the same example, byte for byte.
 #[allow(non_local_definitions, clippy::all)]
 #[rustfmt::skip]
 #[path = "stored/bec89912/embed.rs"]

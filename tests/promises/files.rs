@@ -6,7 +6,7 @@ use pgwake::tui::{Role, Themes};
 use ratatui::style::{Color, Modifier};
 use serde_json::{Value, json};
 
-use super::stored::{COMMITS, assert_kept, read, restore, succeed};
+use super::stored::{COMMITS, assert_kept, commits_that_changed, read, restore, succeed};
 use crate::program::run;
 use crate::support::server;
 
@@ -61,6 +61,7 @@ fn a_target_keeps_its_values() {
             "profiles": target.profiles,
             "trust": target.trust,
             "each_database": target.each_database,
+            "exclude_databases": target.exclude_databases,
         });
         for (key, value) in target.conninfo.split(' ').filter_map(|pair| pair.split_once('=')) {
             today[key] = json!(value.trim_matches('\''));
@@ -71,12 +72,17 @@ fn a_target_keeps_its_values() {
 
 #[test]
 fn the_limits_of_a_queue_and_a_type_keep_their_values() {
-    let old = json!([
+    let mut old = json!([
         { "queue": "oban", "job_type": null, "oldest_ready_s": 300.0, "longest_run_s": 1800.0,
           "on_demand": true, "rescue_after_s": 7200.0 },
         { "queue": "oban", "job_type": "reports/App.Monthly", "oldest_ready_s": 3600.0, "longest_run_s": 5400.0 },
     ]);
-    for commit in ["7fc8fe51", "17509d3e"] {
+    for commit in ["7fc8fe51", "17509d3e", "202ce220"] {
+        if commit == "202ce220" {
+            old[0]["zone"] = json!("Europe/Berlin");
+            old[0]["ignore"] = json!(["job-repeats"]);
+            old[1]["expect_every_s"] = json!(93_600.0);
+        }
         let settings = Settings::parse(&read(commit, "config.toml"), commit).unwrap();
         assert_kept(commit, &old, &json!(settings.limits));
     }
@@ -94,7 +100,7 @@ fn with_common_keys(profile: &Profile, mut rest: Value) -> Value {
 
 #[tokio::test]
 async fn the_profile_of_a_table_keeps_its_values_and_works() {
-    for commit in COMMITS {
+    for commit in commits_that_changed("table.toml") {
         let text = read(commit, "table.toml");
         let profile = Profile::parse(&text, commit).unwrap();
         let s = &profile.states;
@@ -115,7 +121,7 @@ async fn the_profile_of_a_table_keeps_its_values_and_works() {
 
 #[test]
 fn the_profile_of_a_library_keeps_its_values() {
-    for commit in COMMITS {
+    for commit in commits_that_changed("library.toml") {
         let text = read(commit, "library.toml");
         let profile = Profile::parse(&text, commit).unwrap();
         let mut old = parse_toml(&text);
@@ -130,7 +136,7 @@ fn the_profile_of_a_library_keeps_its_values() {
 
 #[test]
 fn a_theme_keeps_its_colours() {
-    for commit in COMMITS {
+    for commit in commits_that_changed("theme.toml") {
         let text = read(commit, "theme.toml");
         let old = parse_toml(&text);
         let mut themes = Themes::built_in();

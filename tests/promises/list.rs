@@ -24,10 +24,6 @@ impl List {
         Self { path, listed }
     }
 
-    pub fn is_covered_by(&self, offered: &Lines) -> bool {
-        self.listed.is_subset(offered)
-    }
-
     /// Fails if a listed line isn't offered, or if an offered line isn't listed.
     pub fn check(&self, offered: &Lines) {
         let may_add = std::env::var_os("PGWAKE_WRITE_DOCS").is_some();
@@ -78,8 +74,9 @@ fn writing_a_list_adds_lines_and_never_removes_one() {
 }
 
 #[test]
-fn the_lists_have_every_line_of_17509d3e() {
-    let stored = super::stored::read("17509d3e", "interface.txt");
+fn the_lists_have_every_line_of_earlier_commits() {
+    let stored =
+        ["17509d3e", "202ce220"].map(|commit| super::stored::read(commit, "interface.txt")).concat();
     let mut listed = Lines::new();
     for line in stored.lines() {
         match line.strip_prefix("# ") {

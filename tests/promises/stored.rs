@@ -9,7 +9,14 @@ use crate::program::run;
 use crate::support::{Db, connect, database, database_on};
 
 /// The commits whose files are stored, oldest first.
-pub const COMMITS: [&str; 4] = ["b877bf0", "bec89912", "7fc8fe51", "17509d3e"];
+pub const COMMITS: [&str; 5] = ["b877bf0", "bec89912", "7fc8fe51", "17509d3e", "202ce220"];
+
+/// The commits whose `file` differs from that of the commit before.
+pub fn commits_that_changed(file: &str) -> Vec<&'static str> {
+    let mut commits = COMMITS.to_vec();
+    commits.dedup_by_key(|commit| read(commit, file));
+    commits
+}
 
 pub fn path(commit: &str, file: &str) -> String {
     format!("{}/tests/promises/stored/{commit}/{file}", env!("CARGO_MANIFEST_DIR"))
