@@ -292,7 +292,7 @@ mod tests {
         assert_eq!(p.typed(), "nord");
         assert_eq!(p.key(Key::Enter), Outcome::Run(Item::Theme(1)));
         p.paste("xx");
-        assert_eq!(p.key(Key::Enter), Outcome::Stay);
+        assert_eq!(p.key(Key::Enter), Outcome::Unused);
     }
 
     #[test]
