@@ -261,7 +261,7 @@ async fn misbehaving_clients_do_not_block_other_clients() {
     let mut stuck = exporter.connect();
     stuck.write_all(b"GET /metrics HTTP/1.1\r\nHost").unwrap();
     let began = Instant::now();
-    let ended = stuck.read(&mut [0; 1024]).map_err(|e| e.kind());
+    let ended = stuck.read_to_end(&mut Vec::new()).map_err(|e| e.kind());
     assert!(matches!(ended, Ok(_) | Err(ErrorKind::ConnectionReset)), "{ended:?}");
     report_time("endless headers are cut off", began.elapsed());
     drop((idle, slow, deaf));
