@@ -26,7 +26,7 @@ fn without_secrets_in_line(line: &str) -> String {
         let word = rest.split_inclusive(char::is_whitespace).next().unwrap_or(rest);
         let user = word.split_once("://").and_then(|(_, address)| address.split('@').next());
         // The password in a URI may contain spaces.
-        let end = rest.rfind('@').filter(|_| user.is_some_and(|user| user.contains(':')));
+        let end = if user.is_some_and(|user| user.contains(':')) { rest.rfind('@') } else { None };
         let (text, after) = rest.split_at(end.map_or(0, |at| at + 1).max(word.len()));
         match find_login(text) {
             Some(secret) => out.extend([&text[..secret.start], HIDDEN, &text[secret.end..]]),
