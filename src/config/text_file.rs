@@ -10,13 +10,13 @@ use crate::text::decode;
 const MAX_MIB: u64 = 4;
 
 pub(crate) fn read_text(path: &Path) -> io::Result<String> {
-    read_all_text(File::open(path)?)
+    read_all_text(File::open(path)?, MAX_MIB)
 }
 
-pub(crate) fn read_all_text(input: impl Read) -> io::Result<String> {
+pub(crate) fn read_all_text(input: impl Read, max_mib: u64) -> io::Result<String> {
     let mut bytes = Vec::new();
-    if input.take((MAX_MIB << 20) + 1).read_to_end(&mut bytes)? as u64 > MAX_MIB << 20 {
-        return Err(io::Error::other(format!("it's larger than the limit of {MAX_MIB} MiB")));
+    if input.take((max_mib << 20) + 1).read_to_end(&mut bytes)? as u64 > max_mib << 20 {
+        return Err(io::Error::other(format!("it's larger than the limit of {max_mib} MiB")));
     }
     decode(&bytes).map_err(io::Error::other)
 }

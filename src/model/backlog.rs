@@ -115,16 +115,14 @@ pub struct Cause {
     /// Whether `jobs` comes from a sample of the table, or from an earlier count.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_estimate: bool,
+    /// Whether a person gave up all of these jobs, by `job.given_up` in the profile. `None` in older recordings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub given_up: Option<bool>,
 }
 
 impl Cause {
-    /// Whether its jobs have the note that pgwake leaves when a person gives a job up.
     pub(crate) fn is_given_up(&self) -> bool {
-        // Some libraries need the name of an exception before it.
-        let names = ["", "GivenUp: ", "GoodJob::Job::DiscardJobError: "];
-        names
-            .iter()
-            .any(|name| self.cause.strip_prefix(name).is_some_and(|it| it.starts_with("given up by ")))
+        self.given_up == Some(true)
     }
 
     pub(crate) fn all_jobs(&self) -> u64 {

@@ -1,5 +1,8 @@
 //! Everything that a person can do to jobs and sessions: the request, what it would do, and how it ended.
 
+use std::path::PathBuf;
+
+use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::text_enum::text_enum;
@@ -117,6 +120,11 @@ pub enum Operation {
         /// `true` pauses, `false` resumes.
         on: bool,
     },
+    /// Restores the jobs that a give-up has saved in this file.
+    Undo {
+        queue: String,
+        file: PathBuf,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -211,14 +219,48 @@ pub struct ShownJob {
     pub state: Option<JobState>,
 }
 
+/// A lease that a release would end.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct HeldLease {
+    pub id: String,
+    pub holder: Option<String>,
+    pub expires: Option<DateTime<Utc>>,
+    /// A warning, unless the lease has surely expired.
+    pub may_be_live: Option<String>,
+    pub is_worker_dead: bool,
+}
+
+/// What the warnings of a release go by. A dashboard may know more about the workers, and then words them again.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Release {
+    pub leases: Vec<HeldLease>,
+    /// What the result of a worker that has lost its lease may do.
+    pub late_result: Option<String>,
+    /// Why leases may only seem to have expired.
+    pub assumption: Option<String>,
+    /// So many of the preview's first warnings follow from this.
+    pub warnings: usize,
+}
+
+/// The short time in which most jobs of a preview were added.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Burst {
+    pub jobs: u64,
+    pub since: DateTime<Utc>,
+    pub before: DateTime<Utc>,
+}
+
 /// Describes what an operation would do. Once the user confirms, exactly that is carried out.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Preview {
     pub operation: Operation,
     /// Such as `job 7 of type mail, failed, attempts 5 of 5`.
     pub target: String,
-    /// The effect, in a sentence or two.
+    /// The effect, in a sentence.
     pub effect: String,
+    /// More about the effect, for a person who asks.
+    #[serde(skip)]
+    pub(crate) details: String,
     /// More about the target: names and values.
     pub facts: Vec<(String, String)>,
     pub warnings: Vec<String>,
@@ -247,6 +289,10 @@ pub struct Preview {
     pub takes_live_jobs: bool,
     #[serde(skip)]
     pub listed: Vec<ListedJob>,
+    #[serde(skip)]
+    pub(crate) release: Option<Release>,
+    #[serde(skip)]
+    pub(crate) burst: Option<Burst>,
 }
 
 impl Preview {
@@ -267,7 +313,25 @@ impl Preview {
             command: String::new(),
             takes_live_jobs: false,
             listed: Vec::new(),
+            details: String::new(),
+            release: None,
+            burst: None,
         }
+    }
+
+    /// Makes a person type the job's id, or the number of jobs if there are several.
+    pub(crate) fn ask_to_type(&mut self) {
+        let (what, text) = match (&self.operation, self.jobs.as_slice()) {
+            (Operation::Jobs { which: Which::Job(id), .. }, _) => ("the job id", id.clone()),
+            (_, [job]) => ("the job id", job.id.clone()),
+            (_, jobs) => ("the number of jobs", jobs.len().to_string()),
+        };
+        self.typed_confirmation = Some((what.to_owned(), text));
+    }
+
+    /// Whether it's a retry that mostly waits for its jobs to end.
+    pub(crate) fn is_careful(&self) -> bool {
+        matches!(&self.operation, Operation::Jobs { which: Which::All(only), .. } if only.careful)
     }
 
     /// Whether `typed` is the text that confirms it. A number may have the commas that pgwake prints.
@@ -278,9 +342,7 @@ impl Preview {
 
     /// Whether the user can stop the operation while it runs.
     pub fn can_be_stopped(&self) -> bool {
-        let is_careful =
-            matches!(&self.operation, Operation::Jobs { which: Which::All(only), .. } if only.careful);
-        is_careful || self.jobs.len() > 1
+        self.is_careful() || self.jobs.len() > 1
     }
 }
 

@@ -1,12 +1,13 @@
 //! Changes many jobs in batches, and summarizes the outcome.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
 use super::Stopper;
-use crate::model::{ActionEvent, Event, JobAction, ShownJob, Sink};
+use super::undo_file::UndoWriter;
+use crate::model::{ActionEvent, Ended, Event, ShownJob, Sink};
 use crate::postgres::{Error, Session, sqlstate};
-use crate::queue::{Change, Exceptions, Fate, Queue, by_case};
+use crate::queue::{Change, Exceptions, Fate, FoundJobs, Queue, SavedBatch, Saver, UndoPlan, by_case};
 use crate::text::{count, counted};
 
 /// Number of jobs changed per transaction. Each batch sends one wake-up.
@@ -16,74 +17,128 @@ const QUICK: Duration = Duration::from_millis(250);
 /// Maximum number of jobs or workers that a message lists by name.
 pub(super) const NAMED: usize = 3;
 
-/// Changes jobs in batches. Checks `stopper` before each batch, and calls `after_batch` with its jobs.
-pub(super) async fn change_all(
-    session: &Session,
-    queue: &Queue,
-    mut change: Change<'_>,
-    jobs: &[ShownJob],
-    stopper: &Stopper,
-    sink: &dyn Sink,
-    mut after_batch: impl FnMut(&[ShownJob], &Tally),
-) -> Tally {
-    let mut tally = Tally::default();
-    let mut size = if change.many { BATCH } else { 1 };
-    let mut left: Vec<&[ShownJob]> = by_case(change.action, jobs).collect();
-    left.reverse();
-    while let Some(run) = left.pop() {
-        let (jobs, later) = run.split_at(size.min(run.len()));
-        left.extend((!later.is_empty()).then_some(later));
-        let began = Instant::now();
-        if stopper.is_stopped() {
-            tally.stopped = true;
-            break;
-        }
-        match queue.change_batch(session, change, jobs).await {
-            Ok((changed, found)) => {
-                let has_ready_jobs = found.iter().any(|job| job.fate == Fate::Changed { outcome: None });
-                for job in found {
-                    tally.exceptions.count(&job.fate);
-                    tally.fates.insert(job.version, job.fate);
-                }
-                tally.done += changed.jobs;
-                tally.refused += changed.found.saturating_sub(changed.jobs);
-                if has_ready_jobs && (changed.wakeups > 0 || !change.wake) {
-                    tally.woke = Some(change.wake);
-                }
+/// How an action on jobs ended, with what the audit file needs to know.
+pub(super) struct JobsChanged {
+    pub ended: Ended,
+    pub jobs: u64,
+    /// Whether the database's audit tables have it.
+    pub is_audited: bool,
+}
+
+/// The file of a give-up that's under way.
+pub(super) struct Saving {
+    pub plan: UndoPlan,
+    pub file: UndoWriter,
+}
+
+/// What a batch does to its jobs.
+pub(super) enum Writer<'a> {
+    Plain,
+    /// A give-up that can be undone.
+    Saving(&'a mut Saving),
+    /// The undo of some jobs of this batch.
+    Restoring(&'a UndoPlan, &'a SavedBatch),
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Batches<'a> {
+    pub session: &'a Session,
+    pub queue: &'a Queue,
+    pub stopper: &'a Stopper,
+    pub sink: &'a dyn Sink,
+}
+
+impl Batches<'_> {
+    async fn write(
+        self,
+        change: Change<'_>,
+        writer: &mut Writer<'_>,
+        jobs: &[ShownJob],
+    ) -> Result<FoundJobs, Error> {
+        let Self { session, queue, .. } = self;
+        match writer {
+            Writer::Plain => queue.change_batch(session, change, jobs, None).await,
+            Writer::Saving(Saving { plan, file }) => {
+                let saver = Saver { plan, save: &mut |batch| file.add(batch) };
+                queue.change_batch(session, change, jobs, Some(saver)).await
             }
-            Err(e) => {
-                let is_limit = e.sqlstate() == Some(sqlstate::PROGRAM_LIMIT_EXCEEDED);
-                if is_limit && change.wake {
-                    // The notification queue may be full, so retry the batch without the wake-up.
-                    change.wake = false;
-                    left.push(jobs);
-                    continue;
-                }
-                change.wake |= is_limit;
-                if !is_limit && !e.is_about_a_row() && !e.is_retryable() {
-                    tally.trouble = Some(e);
-                    break;
-                }
-                // One bad row must not stop the rest, so bisect the batch to find it.
-                if let [_, _, ..] = jobs {
-                    let (first, second) = jobs.split_at(jobs.len() / 2);
-                    left.extend([second, first]);
-                    continue;
-                }
-                // A retryable error, as from a concurrent move to another partition, counts as "changed meanwhile".
-                if !e.is_retryable() {
-                    tally.failed.extend(jobs.iter().map(|j| (j.id.clone(), why_refused(&e))));
-                }
+            Writer::Restoring(plan, batch) => {
+                let versions: HashSet<&String> = jobs.iter().map(|job| &job.version).collect();
+                let saved: Vec<_> =
+                    batch.jobs.iter().filter(|job| versions.contains(&batch.version_of(job))).collect();
+                queue.restore(session, change, plan, batch, &saved).await
             }
         }
-        if began.elapsed() < QUICK {
-            size = BATCH.min(size * 2);
-        }
-        tally.handled += jobs.len() as u64;
-        after_batch(jobs, &tally);
-        sink.emit(Event::Action(ActionEvent::Progress(tally.handled)));
     }
-    tally
+
+    /// Changes jobs in batches, and adds to `tally`. Checks the stopper before each batch, and calls `after_batch` with its jobs.
+    pub(super) async fn change(
+        self,
+        mut change: Change<'_>,
+        mut writer: Writer<'_>,
+        jobs: &[ShownJob],
+        tally: &mut Tally,
+        mut after_batch: impl FnMut(&[ShownJob], &Tally),
+    ) {
+        let Self { stopper, sink, .. } = self;
+        let mut size = if change.many { BATCH } else { 1 };
+        let mut left: Vec<&[ShownJob]> = by_case(change.action, jobs).collect();
+        left.reverse();
+        while let Some(run) = left.pop() {
+            let (jobs, later) = run.split_at(size.min(run.len()));
+            left.extend((!later.is_empty()).then_some(later));
+            let began = Instant::now();
+            if stopper.is_stopped() {
+                tally.stopped = true;
+                break;
+            }
+            match Box::pin(self.write(change, &mut writer, jobs)).await {
+                Ok(FoundJobs { changed, jobs: found }) => {
+                    let has_ready_jobs =
+                        found.iter().any(|job| job.fate == Fate::Changed { outcome: None });
+                    for job in found {
+                        tally.exceptions.count(&job.fate);
+                        tally.fates.insert(job.version, job.fate);
+                    }
+                    tally.done += changed.jobs;
+                    tally.refused += changed.found.saturating_sub(changed.jobs);
+                    if has_ready_jobs && (changed.wakeups > 0 || !change.wake) {
+                        tally.woke = Some(change.wake);
+                    }
+                }
+                Err(e) => {
+                    let is_limit = e.sqlstate() == Some(sqlstate::PROGRAM_LIMIT_EXCEEDED);
+                    if is_limit && change.wake {
+                        // The notification queue may be full, so retry the batch without the wake-up.
+                        change.wake = false;
+                        left.push(jobs);
+                        continue;
+                    }
+                    change.wake |= is_limit;
+                    if !is_limit && !e.is_about_a_row() && !e.is_retryable() {
+                        tally.trouble = Some(e);
+                        break;
+                    }
+                    // One bad row must not stop the rest, so bisect the batch to find it.
+                    if let [_, _, ..] = jobs {
+                        let (first, second) = jobs.split_at(jobs.len() / 2);
+                        left.extend([second, first]);
+                        continue;
+                    }
+                    // A retryable error, as from a concurrent move to another partition, counts as "changed meanwhile".
+                    if !e.is_retryable() {
+                        tally.failed.extend(jobs.iter().map(|j| (j.id.clone(), why_refused(&e))));
+                    }
+                }
+            }
+            if began.elapsed() < QUICK {
+                size = BATCH.min(size * 2);
+            }
+            tally.handled += jobs.len() as u64;
+            after_batch(jobs, tally);
+            sink.emit(Event::Action(ActionEvent::Progress(tally.handled)));
+        }
+    }
 }
 
 /// The server's error for one job, with what it means if that's known.
@@ -118,8 +173,8 @@ pub(super) struct Tally {
 }
 
 impl Tally {
-    pub(super) fn has_changed(&self, version: &str) -> bool {
-        matches!(self.fates.get(version), Some(Fate::Changed { .. }))
+    pub(super) fn has_ended_early(&self) -> bool {
+        self.stopped || self.trouble.is_some()
     }
 
     /// What to add to a result about the wake-up.
@@ -133,20 +188,19 @@ impl Tally {
         }
     }
 
-    /// A summary such as `39 jobs released, job 7 skipped: 23505 duplicate key`.
-    pub(super) fn text(&self, action: JobAction, of: u64) -> String {
+    /// A summary such as `39 jobs released, job 7 skipped: 23505 duplicate key`, for the verb `release` and its form `released`.
+    pub(super) fn text(&self, verb: &str, done: &str, of: u64) -> String {
         let failed = self.failed.len() as u64;
         let changed = self.handled - (self.done + self.refused + failed).min(self.handled);
         if self.done == 0 && changed == of {
             return format!(
-                "nothing to {}: all {} changed or were locked meanwhile",
-                action.word(),
+                "nothing to {verb}: all {} changed or were locked meanwhile",
                 counted(of, "job")
             );
         }
         let outcomes = self.exceptions.outcomes.iter();
         let outcomes: String = outcomes.map(|(says, jobs)| format!(" ({} {says})", count(*jobs))).collect();
-        let mut parts = vec![format!("{} {}{outcomes}", counted(self.done, "job"), action.done())];
+        let mut parts = vec![format!("{} {done}{outcomes}", counted(self.done, "job"))];
         let skipped = &self.exceptions.skipped;
         parts.extend(skipped.iter().map(|(why, jobs)| format!("{} left alone: {why}", count(*jobs))));
         let named = self.failed.iter().take(NAMED);
@@ -161,7 +215,7 @@ impl Tally {
         if changed > 0 {
             parts.push(format!("{} changed or were locked meanwhile", count(changed)));
         }
-        if self.stopped || self.trouble.is_some() {
+        if self.has_ended_early() {
             parts.push(format!("stopped before the other {}", count(of - self.handled)));
         }
         if let Some(e) = &self.trouble {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 use super::Stopper;
-use super::batches::change_all;
+use super::batches::{Batches, Tally, Writer};
 use crate::model::{ActionEvent, Event, ShownJob, Sink};
 use crate::postgres::{Error, Session};
 use crate::queue::{Change, HistoryPoint, HistoryWatch, Queue};
@@ -21,11 +21,11 @@ const POLL: Duration = Duration::from_millis(500);
 /// The retry stops if no job finishes for this long, which suggests that no worker is claiming the jobs.
 const PATIENCE: Duration = Duration::from_secs(600);
 
-pub(super) fn effect() -> String {
-    format!(
-        " Only {FIRST} are retried at first. The others follow in batches, and it stops by itself if more than 1 in \
-         {TOLERATED} fails again."
-    )
+/// For [`crate::model::Preview::facts`].
+pub(super) fn fact() -> (String, String) {
+    let text =
+        format!("only {FIRST} at first; it stops by itself if more than 1 in {TOLERATED} fails again");
+    ("batches".to_owned(), text)
 }
 
 #[derive(Default)]
@@ -88,7 +88,10 @@ impl Progress {
             return Ok(());
         }
         let retriable = queue.outcomes(session, batch).await?.failed;
-        let tally = change_all(session, queue, change, batch, stopper, sink, |_, _| ()).await;
+        // Its own steps say how far it is.
+        let batches = Batches { session, queue, stopper, sink: &|_: Event| () };
+        let mut tally = Tally::default();
+        batches.change(change, Writer::Plain, batch, &mut tally, |_, _| ()).await;
         self.tried += tally.handled;
         self.skipped += tally.handled.saturating_sub(tally.done);
         self.waiting = tally.done;

@@ -1,7 +1,7 @@
 //! The warnings in the preview of an action on jobs: what pgwake can't promise, and which jobs the action treats differently.
 
 use crate::model::{JobAction, JobMatch, JobState, Preview, ShownJob, Which};
-use crate::postgres::{Error, Session};
+use crate::postgres::{Error, Session, Used};
 use crate::queue::profile::{ActionCase, Compared};
 use crate::queue::{Exceptions, Queue, Spared};
 use crate::text::{clean, counted};
@@ -11,26 +11,35 @@ const FORESEEN: usize = 1_000;
 /// Cap for counting the jobs that an action leaves alone.
 const MOST_COUNTED: i64 = 10_000;
 
-/// A warning if the result of the job's previous worker may still arrive and count.
-pub(super) fn late_result(queue: &Queue, action: JobAction, jobs: &[ShownJob]) -> Option<String> {
-    let has_running = jobs.iter().any(|job| job.state == Some(JobState::Running));
-    if !matches!(action, JobAction::Release | JobAction::Retry) && !has_running {
-        return None;
+/// A warning for each owner whose code a change may run.
+pub(super) async fn untrusted_code(session: &Session, queue: &Queue) -> Result<Vec<String>, Error> {
+    let mut warnings = Vec::new();
+    for owner in session.untrusted_owners(Used::Written(&queue.profile().relation())).await? {
+        warnings
+            .push(format!("Triggers or other code owned by {} may run with your rights.", clean(&owner)));
     }
+    Ok(warnings)
+}
+
+/// A warning if the result of a worker that has lost its lease may still count.
+pub(super) fn late_result(queue: &Queue) -> Option<String> {
     let profile = queue.profile();
-    if action == JobAction::GiveUp {
-        // A library's profile says in the effect what becomes of that result.
-        let may_count = profile.library.is_none() && !profile.fencing.ignores_late_results();
-        return may_count.then(|| "A result that its worker records later may still count.".to_owned());
-    }
     let own = profile.late_result().map(clean);
     own.or_else(|| (!profile.fencing.ignores_late_results()).then(|| profile.fencing.verdict().to_owned()))
 }
 
-/// Says that the leases to be released may only seem expired. Those that the user has confirmed as live need no note.
-pub(super) fn lease_assumption(queue: &Queue, action: JobAction, preview: &Preview) -> Option<String> {
-    let goes_by_expiry = action == JobAction::Release && !preview.takes_live_jobs;
-    if goes_by_expiry { queue.profile().lease_assumption() } else { None }
+/// The same for running jobs that are given up. A library's profile says in the effect what becomes of that result.
+pub(super) fn result_after_give_up(queue: &Queue, jobs: &[ShownJob]) -> Option<String> {
+    let profile = queue.profile();
+    let has_running = jobs.iter().any(|job| job.state == Some(JobState::Running));
+    let may_count = has_running && profile.library.is_none() && !profile.fencing.ignores_late_results();
+    may_count.then(|| "A result that its worker records later may still count.".to_owned())
+}
+
+/// Says that released leases may only have seemed expired. Those that the user has confirmed as live need no note.
+pub(super) fn lease_assumption(preview: &Preview) -> Option<&String> {
+    let release = preview.release.as_ref().filter(|_| !preview.takes_live_jobs)?;
+    release.assumption.as_ref().filter(|_| release.leases.iter().any(|lease| !lease.is_worker_dead))
 }
 
 /// A warning unless every statement for these jobs was run beside the library's own operation.
@@ -61,7 +70,7 @@ pub(super) async fn add_exceptions(
     let at_least = if first.len() < preview.jobs.len() { "at least " } else { "" };
     let mut found = Exceptions::default();
     for foreseen in queue.foresee(session, action, first).await? {
-        found.count(&foreseen.job.fate);
+        found.count(&foreseen.fate);
     }
     let is_one = matches!(which, Which::Job(_));
     let jobs =
@@ -121,4 +130,14 @@ fn describe(found: Result<(u64, bool), Error>, noun: &str) -> Result<Option<Stri
         Ok((0, false)) => None,
         Ok((n, more)) => Some(format!("{}{}", if more { "≥" } else { "" }, counted(n, noun))),
     })
+}
+
+/// Makes a warning of a part of a result.
+pub(super) fn sentence(text: &str) -> String {
+    if text.starts_with("pgwake") {
+        return format!("{text}.");
+    }
+    let mut letters = text.chars();
+    let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
+    format!("{first}{}.", letters.as_str())
 }

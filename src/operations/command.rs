@@ -32,27 +32,25 @@ pub(crate) fn parse_moment(text: &str) -> Result<Moment, String> {
     }
 }
 
-/// What the previewed jobs have in common. It keeps the command from taking other jobs later.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Bounds {
-    pub last_added: Option<DateTime<Utc>>,
-    pub are_all_expired: bool,
-}
-
-/// The command, without the options that choose the queue.
-pub(super) fn of(action: JobAction, which: &Which, preview: &Preview, bounds: Bounds) -> String {
+/// The command, without the options that choose the queue. `last_added` keeps it from taking newer jobs later.
+pub(super) fn of(
+    action: JobAction,
+    which: &Which,
+    preview: &Preview,
+    last_added: Option<DateTime<Utc>>,
+) -> String {
     let mut words = Vec::new();
     match which {
         Which::Job(id) => words.push(id.clone()),
         Which::All(only)
             if only.ids.is_none() && only.workers.as_ref().is_none_or(|all| all.len() == 1) =>
         {
-            words = filter_words(action, only, bounds.last_added);
+            words = filter_words(action, only, last_added);
         }
         // No options say this.
         _ => words.extend(preview.jobs.iter().map(|job| job.id.clone())),
     }
-    if preview.takes_live_jobs && !bounds.are_all_expired {
+    if preview.takes_live_jobs {
         words.push("--live".to_owned());
     }
     let words: Vec<String> = words.iter().map(|word| quote_shell(&clean(word))).collect();

@@ -6,26 +6,28 @@ use std::collections::BTreeMap;
 use chrono::{DateTime, Local, TimeDelta, Utc};
 
 use super::batches::NAMED;
-use crate::model::JobMatch;
+use crate::model::{Burst, JobMatch, Preview};
 use crate::queue::Matched;
 use crate::text::{count, counted};
 
 /// A stretch of time belongs to a burst if it has this share of the jobs of the busiest one.
 const BURST_SHARE: f64 = 0.1;
 
-/// Names and values for [`crate::model::Preview::facts`].
-pub(super) fn facts(jobs: &[Matched], only: &JobMatch, now: DateTime<Utc>) -> Vec<(String, String)> {
-    let Some(last) = jobs.last() else { return Vec::new() };
+/// Sets the preview's facts about its jobs, and its burst.
+pub(super) fn add_facts(preview: &mut Preview, jobs: &[Matched], only: &JobMatch, now: DateTime<Utc>) {
+    let Some(last) = jobs.last() else { return };
     let mut ids = vec![jobs[0].job.id.as_str(), &jobs[jobs.len() / 2].job.id, &last.job.id];
     ids.dedup();
-    let mut facts = vec![("such as".to_owned(), ids.join(", "))];
+    let name = if jobs.len() == 1 { "job" } else { "such as" };
+    preview.facts.push((name.to_owned(), ids.join(", ")));
     if only.job_type.is_none() {
-        facts.extend(types(jobs).map(|types| ("types".to_owned(), types)));
+        preview.facts.extend(types(jobs).map(|types| ("types".to_owned(), types)));
     }
     let mut times: Vec<DateTime<Utc>> = jobs.iter().filter_map(|job| job.added).collect();
     times.sort_unstable();
-    facts.extend(added(&times, |at| clock(at, now)).map(|added| ("added".to_owned(), added)));
-    facts
+    preview.burst = find_burst(&times);
+    let added = added(&times, preview.burst, |at| clock(at, now));
+    preview.facts.extend(added.map(|added| ("added".to_owned(), added)));
 }
 
 /// By this machine's clock, with the date unless it's recent.
@@ -50,10 +52,9 @@ fn types(jobs: &[Matched]) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join(", "))
 }
 
-/// Sets the burst in which most jobs were added apart from the others, so that a person can choose a time that spares
-/// those. `times` are sorted.
-fn added(times: &[DateTime<Utc>], clock: impl Fn(DateTime<Utc>) -> String) -> Option<String> {
-    let (first, last) = (*times.first()?, *times.last()?);
+/// The burst in which most of the jobs were added, but not all. `times` are sorted.
+fn find_burst(times: &[DateTime<Utc>]) -> Option<Burst> {
+    times.first()?;
     let middle_half = times[times.len() * 3 / 4] - times[times.len() / 4];
     let stretch_s = (middle_half.num_seconds() / 4).max(1);
     let stretch_of = |at: &DateTime<Utc>| at.timestamp().div_euclid(stretch_s);
@@ -68,14 +69,31 @@ fn added(times: &[DateTime<Utc>], clock: impl Fn(DateTime<Utc>) -> String) -> Op
     let to = (busiest..).take_while(is_busy).last()?;
     let start = times.partition_point(|at| stretch_of(at) < from);
     let end = times.partition_point(|at| stretch_of(at) <= to);
+    let jobs = end - start;
+    if jobs == times.len() || jobs * 2 <= times.len() {
+        return None;
+    }
+    Some(Burst {
+        jobs: jobs as u64,
+        since: times[start],
+        before: times[end - 1] + TimeDelta::microseconds(1),
+    })
+}
+
+/// Sets the burst apart from the other jobs. `times` are sorted.
+fn added(
+    times: &[DateTime<Utc>],
+    burst: Option<Burst>,
+    clock: impl Fn(DateTime<Utc>) -> String,
+) -> Option<String> {
     let span = |from: DateTime<Utc>, to: DateTime<Utc>| match (clock(from), clock(to)) {
         (from, to) if from == to => format!("at {from}"),
         (from, to) => format!("from {from} to {to}"),
     };
-    if end - start == times.len() || (end - start) * 2 <= times.len() {
-        return Some(span(first, last));
-    }
-    let mut text = format!("{} {}", count((end - start) as u64), span(times[start], times[end - 1]));
+    let Some(burst) = burst else { return Some(span(*times.first()?, *times.last()?)) };
+    let start = times.partition_point(|at| *at < burst.since);
+    let end = times.partition_point(|at| *at < burst.before);
+    let mut text = format!("{} {}", count(burst.jobs), span(times[start], times[end - 1]));
     for (jobs, when) in [(start, "earlier"), (times.len() - end, "later")] {
         if jobs > 0 {
             text += &format!(", {} {when}", count(jobs as u64));
@@ -91,7 +109,7 @@ mod tests {
     fn described(seconds: impl IntoIterator<Item = i64>) -> String {
         let times: Vec<_> =
             seconds.into_iter().map(|s| DateTime::UNIX_EPOCH + TimeDelta::seconds(s)).collect();
-        added(&times, |at| at.timestamp().to_string()).unwrap()
+        added(&times, find_burst(&times), |at| at.timestamp().to_string()).unwrap()
     }
 
     #[test]

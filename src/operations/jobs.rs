@@ -1,23 +1,16 @@
 //! Release, retry, give up and run now: the steps that every set of jobs goes through.
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 
-use super::batches::{Tally, change_all};
-use super::undo::{self, SavedIds};
-use super::{Operator, careful_retry, caveats, command, listed, matching, one_job, operator_name};
+use super::batches::{Batches, JobsChanged, Tally, Writer};
+use super::{
+    Operator, careful_retry, caveats, command, listed, matching, one_job, operator_name, release, undo,
+};
 use crate::model::{Ended, JobAction, JobMatch, JobState, Moment, Operation, Preview, ShownJob, Which};
-use crate::postgres::{Error, Session, Used};
+use crate::postgres::{Error, Session};
 use crate::queue::profile::ActionCase;
 use crate::queue::{self, Audit, Change, LeaseDoubt, Queue, QueueError};
 use crate::text::{clean, clean_block};
-
-/// How an action on jobs ended, with what the audit file needs to know.
-pub(super) struct JobsChanged {
-    pub ended: Ended,
-    pub jobs: u64,
-    /// Whether the database's audit tables have it.
-    pub is_audited: bool,
-}
 
 impl Operator {
     pub(super) async fn preview_jobs(
@@ -26,42 +19,35 @@ impl Operator {
         action: JobAction,
         asked: &Which,
     ) -> Result<Preview, QueueError> {
-        let (options, saves_ids) = ((self.options)(name), self.audit.is_some());
+        let (options, has_folder) = ((self.options)(name), self.audit.is_some());
         let (session, queue) = self.open_queue(name).await?;
         let case = find_case(session, queue, action, asked).await?;
         if let Some(why) = queue.case_refusal(case) {
             return Err(Error::NotApplicable(format!("can't do that here: {why}")).into());
         }
         let operation = Operation::Jobs { queue: name.to_owned(), action, which: asked.clone() };
-        let mut preview = Preview::new(operation, "", queue.case(case).effect.clone().unwrap_or_default());
-        let relation = queue.profile().relation();
-        preview.facts.push(("queue".to_owned(), format!("{name}  {}", clean(&relation))));
-        for owner in session.untrusted_owners(Used::Written(&relation)).await? {
-            let owner = clean(&owner);
-            preview
-                .warnings
-                .push(format!("Triggers or other code owned by {owner} may run with your rights."));
-        }
+        let (effect, details) = split_effect(queue.case(case).effect.as_deref().unwrap_or_default());
+        let mut preview = Preview::new(operation, "", effect);
+        details.clone_into(&mut preview.details);
+        preview.facts.push(("queue".to_owned(), format!("{name}  {}", clean(&queue.profile().relation()))));
+        preview.warnings = caveats::untrusted_code(session, queue).await?;
         preview.sql = clean_block(queue.case_sql(case));
-        let doubt = match asked {
-            Which::All(only) if only.live => LeaseDoubt::default(),
-            _ if action == JobAction::Release => queue.lease_doubt(session).await?,
-            _ => LeaseDoubt::default(),
-        };
+        let is_release = action == JobAction::Release;
+        let doubt = if is_release { queue.lease_doubt(session).await? } else { LeaseDoubt::default() };
         let now = queue::server_now(session).await?;
         let which = with_fixed_times(queue, asked, now)?;
         let scene = one_job::Scene { session, queue, action, doubt: &doubt, now };
-        let first_own_warning = preview.warnings.len();
-        let mut bounds = command::Bounds::default();
+        let goes_by_expiry = matches!(&which, Which::All(only) if !only.live);
+        let mut last_added = None;
         match &which {
             Which::Job(id) => one_job::preview(scene, &mut preview, id).await?,
             Which::Listed(only) => listed::preview(scene, &mut preview, only).await?,
-            Which::All(only) => {
-                bounds = matching::preview(scene, &mut preview, &surely_expired(only, &doubt)?).await?;
+            Which::All(only) if only.live => {
+                last_added = matching::preview(scene, &mut preview, only).await?
             }
-        }
-        if let Some(warning) = caveats::late_result(queue, action, &preview.jobs) {
-            preview.warnings.insert(first_own_warning, warning);
+            Which::All(only) => {
+                last_added = matching::preview(scene, &mut preview, &surely_expired(only, &doubt)?).await?;
+            }
         }
         if let Some(why) = &doubt.why {
             match &mut preview.refusal {
@@ -72,6 +58,10 @@ impl Operator {
         if preview.refusal.is_some() {
             return Ok(preview);
         }
+        if is_release {
+            release::add_warnings(scene, &mut preview, !goes_by_expiry).await?;
+        }
+        preview.warnings.extend(queue.case(case).warning.as_deref().map(clean));
         caveats::add_exceptions(session, queue, &mut preview, action, &which).await?;
         match queue.review_action(session, action).await? {
             Some(review) => {
@@ -80,18 +70,14 @@ impl Operator {
             }
             None => preview.warnings.extend(caveats::comparison(queue, action, &preview.jobs)),
         }
-        if let Some(assumption) = caveats::lease_assumption(queue, action, &preview) {
-            preview.warnings.insert(0, format!("The worker may still be running, because {assumption}."));
-        }
         if action == JobAction::GiveUp {
-            let is_many = which.filter().is_some();
-            undo::explain(queue, &mut preview, is_many && saves_ids);
-            if is_many {
-                let count = preview.jobs.len().to_string();
-                preview.typed_confirmation = Some(("the number of jobs".to_owned(), count));
+            preview.warnings.extend(caveats::result_after_give_up(queue, &preview.jobs));
+            preview.warnings.extend(undo::limit(queue, has_folder).map(|limit| caveats::sentence(&limit)));
+            if which.filter().is_some() {
+                preview.ask_to_type();
             }
         }
-        preview.command = command::of(action, &which, &preview, bounds) + &options;
+        preview.command = command::of(action, &which, &preview, last_added) + &options;
         Ok(preview)
     }
 
@@ -105,34 +91,33 @@ impl Operator {
         self.stopper.reset();
         let audit = Audit { operator: operator_name(), reason: self.reason.clone() };
         let (stopper, sink) = (self.stopper(), self.sink.clone());
-        let (options, audit_file) = ((self.options)(name), self.audit.clone());
+        let (options, has_folder) = ((self.options)(name), self.audit.is_some());
+        let mut saving = None;
+        if action == JobAction::GiveUp {
+            saving = self.begin_saving(name, preview).await?;
+        }
         let (session, queue) = self.open_queue(name).await?;
         let (many, is_audited) = (matches!(which, Which::All(_)), queue.audits(action));
         let change = Change { action, many, live: preview.takes_live_jobs, wake: true, audit: &audit };
-        if matches!(which, Which::All(only) if only.careful) {
+        if preview.is_careful() {
             let retried =
                 careful_retry::retry(session, queue, change, &preview.jobs, &stopper, &*sink).await;
             let ended = Ended { ok: retried.ok, text: retried.text, ..Ended::default() };
             return Ok(JobsChanged { ended, jobs: retried.jobs, is_audited });
         }
-        let mut saved = None;
-        if let Some(audit_file) = &audit_file
-            && action == JobAction::GiveUp
-            && which.filter().is_some()
-        {
-            saved = SavedIds::save(session, queue, &preview.jobs, audit_file).await?;
-        }
-        let assumption = caveats::lease_assumption(queue, action, preview);
+        let assumption = caveats::lease_assumption(preview);
         let assumption = assumption.map_or_else(String::new, |assumption| format!("; {assumption}"));
         let mut results = listed::Results::new(action, preview, &assumption);
         let after_batch = |jobs: &[ShownJob], tally: &Tally| results.add_batch(jobs, tally, &*sink);
-        let tally = change_all(session, queue, change, &preview.jobs, &stopper, &*sink, after_batch).await;
+        let batches = Batches { session, queue, stopper: &stopper, sink: &*sink };
+        let writer = saving.as_mut().map_or(Writer::Plain, Writer::Saving);
+        let mut tally = Tally::default();
+        batches.change(change, writer, &preview.jobs, &mut tally, after_batch).await;
         let mut ended = Ended { ok: tally.done == preview.jobs.len() as u64, ..Ended::default() };
-        ended.undo = saved.and_then(|saved| saved.command(&tally, &options));
         ended.text = match (which, &tally.trouble) {
             (_, Some(e)) if tally.done == 0 => format!("{}: {}", e.outcome("changed"), e.details()),
             (Which::Job(id), _) => one_job::result(session, queue, action, id, preview, &tally).await,
-            _ => tally.text(action, preview.jobs.len() as u64),
+            _ => tally.text(action.word(), action.done(), preview.jobs.len() as u64),
         };
         ended.text += tally.wake_up_text();
         if let Some(left_out) = &preview.left_out {
@@ -141,9 +126,29 @@ impl Operator {
         if tally.done > 0 {
             ended.text += &assumption;
         }
+        if let Some(saving) = saving {
+            saving.finish(&tally, &options, &mut ended);
+        }
+        if action == JobAction::GiveUp
+            && tally.done > 0
+            && let Some(limit) = undo::limit(queue, has_folder)
+        {
+            ended.text += &format!("; {limit}");
+        }
         ended.each = results.all;
         Ok(JobsChanged { ended, jobs: tally.done, is_audited })
     }
+}
+
+/// The first sentence, and the others.
+fn split_effect(effect: &str) -> (&str, &str) {
+    for (at, _) in effect.match_indices(". ") {
+        let rest = &effect[at + 2..];
+        if !rest.starts_with(char::is_lowercase) {
+            return (&effect[..=at], rest);
+        }
+    }
+    (effect, "")
 }
 
 /// Replaces times such as `15m` by the moments that they mean now.
@@ -154,9 +159,17 @@ fn with_fixed_times(queue: &Queue, which: &Which, now: DateTime<Utc>) -> Result<
             let why = "this table doesn't say when a job was added; choose jobs by type or id, or with --older-than";
             return Err(Error::NotApplicable(why.to_owned()));
         }
-        for moment in [&mut only.added_since, &mut only.added_before].into_iter().flatten() {
-            *moment = Moment::At(moment.at(now));
+        let since = only.added_since.map(|since| since.at(now));
+        let mut before = only.added_before.map(|before| before.at(now));
+        // A time of day lies in the past, unless it ends a range that's still going on.
+        if let (Some(Moment::Clock(_)), Some(since), Some(end)) = (only.added_before, since, &mut before)
+            && *end < since
+            && *end + TimeDelta::days(1) < now + TimeDelta::hours(1)
+        {
+            *end += TimeDelta::days(1);
         }
+        only.added_since = since.map(Moment::At);
+        only.added_before = before.map(Moment::At);
     }
     Ok(which)
 }

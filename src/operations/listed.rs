@@ -55,10 +55,6 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
         preview.warnings.push(
             "This doesn't stop the jobs that run. It only keeps them from starting again.".to_owned(),
         );
-    } else if preview.takes_live_jobs {
-        preview.warnings.push("If a worker still runs one of these jobs, that job runs twice.".to_owned());
-        preview.typed_confirmation =
-            Some(("the number of jobs".to_owned(), preview.jobs.len().to_string()));
     }
     if preview.jobs.is_empty() {
         preview.refusal = Some(format!("nothing to {}", action.word()));
@@ -87,8 +83,8 @@ fn refusal(scene: Scene<'_>, only: &JobMatch, facts: &JobFacts) -> Option<String
 async fn leave_out_skipped(scene: Scene<'_>, preview: &mut Preview) -> Result<(), Error> {
     let mut skipped = HashMap::new();
     for foreseen in scene.queue.foresee(scene.session, scene.action, &preview.jobs).await? {
-        if let Fate::Skipped(why) = foreseen.job.fate {
-            skipped.insert(foreseen.job.version, why);
+        if let Fate::Skipped(why) = foreseen.fate {
+            skipped.insert(foreseen.version, why);
         }
     }
     preview.jobs.retain(|job| !skipped.contains_key(&job.version));

@@ -3,27 +3,33 @@
 use chrono::{DateTime, Utc};
 
 use super::batches::NAMED;
-use super::command::Bounds;
+use super::caveats::sentence;
 use super::one_job::Scene;
-use super::{careful_retry, caveats, examples};
-use crate::model::{JobAction, JobMatch, JobState, Preview, ShownJob};
+use super::{careful_retry, caveats, examples, ids};
+use crate::model::{JobAction, JobMatch, JobState, Moment, Preview, ShownJob};
 use crate::postgres::{Error, Session};
+use crate::queue::Queue;
 use crate::queue::profile::ActionCase;
-use crate::queue::{Matched, Queue};
 use crate::text::{age, clean, count, counted, did_you_mean};
 
-const MAX_JOBS: i64 = 100_000;
+const MAX_JOBS: i64 = ids::MAX_JOBS as i64;
 
+/// For a give-up, returns when the last of the jobs was added.
 pub(super) async fn preview(
     scene: Scene<'_>,
     preview: &mut Preview,
     only: &JobMatch,
-) -> Result<Bounds, Error> {
+) -> Result<Option<DateTime<Utc>>, Error> {
     let Scene { session, queue, action, now, .. } = scene;
     let found = queue.matching_jobs(session, action, only, MAX_JOBS).await?;
-    preview.facts.extend(examples::facts(&found.jobs, only, now));
+    examples::add_facts(preview, &found.jobs, only, now);
     let more = found.more;
-    let bounds = bounds(scene, only, &found.jobs).await?;
+    let mut last_added = None;
+    if action != JobAction::GiveUp {
+        preview.burst = None;
+    } else if found.jobs.iter().all(|job| job.added.is_some()) {
+        last_added = found.jobs.iter().filter_map(|job| job.added).max();
+    }
     let jobs: Vec<ShownJob> = found.jobs.into_iter().map(|matched| matched.job).collect();
     let what = match action {
         JobAction::Release if only.ids.is_some() => "stuck job",
@@ -52,48 +58,30 @@ pub(super) async fn preview(
         let how = if is_same { String::new() } else { format!(" {effect}") };
         preview.warnings.push(format!("This includes {cancelled}.{how}"));
     }
-    let left_out = caveats::left_out(session, queue, action, only).await?;
+    let mut left_out = caveats::left_out(session, queue, action, only).await?;
     if only.careful {
-        preview.effect += &careful_retry::effect();
+        preview.facts.push(careful_retry::fact());
     }
     if jobs.is_empty() {
         let others = left_out.as_ref().map_or_else(String::new, |others| format!("; {others}"));
         let near = nearest_type(session, queue, action, only).await.unwrap_or_default();
         preview.refusal = Some(format!("{}: nothing to {}{others}{near}", preview.target, action.word()));
-    } else if more {
-        preview.warnings.push(format!(
-            "Only the first {} were searched. To reach the others, repeat this or choose a type.",
-            counted(MAX_JOBS.unsigned_abs(), "job")
-        ));
-    }
-    preview.takes_live_jobs = only.live && action == JobAction::Release;
-    if preview.takes_live_jobs && only.workers.is_none() {
-        preview.warnings.push("If a worker still runs one of these jobs, that job runs twice.".to_owned());
-        preview.typed_confirmation = Some(("the number of jobs".to_owned(), jobs.len().to_string()));
-    } else if preview.takes_live_jobs {
-        let names = only.workers.as_deref().unwrap_or_default().join(", ");
-        preview.warnings.push(format!(
-            "This includes leases that haven't expired. If {names} is still alive, its jobs run twice."
-        ));
-        preview.typed_confirmation = Some(("the worker's name".to_owned(), names));
     }
     preview.warnings.extend(left_out.iter().map(|others| format!("{others}.")));
+    if more {
+        // Jobs that don't match stay in front, so the same search would end at the same place.
+        let goes_by_error = only.error.is_some() || only.cause.is_some();
+        let advice = if goes_by_error { "choose a type or a time" } else { "repeat this" };
+        let searched = counted(MAX_JOBS.unsigned_abs(), "job");
+        let rest = format!(
+            "more may be left, because only the first {searched} were searched; to reach the others, {advice}"
+        );
+        preview.warnings.push(sentence(&rest));
+        left_out = Some(left_out.map_or_else(|| rest.clone(), |others| format!("{others}; {rest}")));
+    }
     preview.left_out = left_out;
     preview.jobs = jobs;
-    Ok(bounds)
-}
-
-async fn bounds(scene: Scene<'_>, only: &JobMatch, jobs: &[Matched]) -> Result<Bounds, Error> {
-    let mut bounds = Bounds::default();
-    if scene.action == JobAction::GiveUp && jobs.iter().all(|job| job.added.is_some()) {
-        bounds.last_added = jobs.iter().filter_map(|job| job.added).max();
-    }
-    if scene.action == JobAction::Release && only.live {
-        let only = JobMatch { live: false, ..only.clone() };
-        let expired = scene.queue.matching_jobs(scene.session, scene.action, &only, MAX_JOBS).await?;
-        bounds.are_all_expired = expired.jobs.len() >= jobs.len();
-    }
-    Ok(bounds)
+    Ok(last_added)
 }
 
 /// Suggests a similar type, if none of the jobs that the action is for has the chosen one.
@@ -134,12 +122,13 @@ fn describe_match(only: &JobMatch, now: DateTime<Utc>) -> String {
     if only.search.is_some() {
         text += " found by the search";
     }
-    let mut times = Vec::new();
-    times.extend(only.added_since.map(|since| format!("since {}", examples::clock(since.at(now), now))));
-    times
-        .extend(only.added_before.map(|before| format!("before {}", examples::clock(before.at(now), now))));
-    if !times.is_empty() {
-        text += &format!(", added {}", times.join(" and "));
+    let clock = |moment: Moment| examples::clock(moment.at(now), now);
+    match (only.added_since.map(clock), only.added_before.map(clock)) {
+        (Some(since), Some(before)) if since == before => text += &format!(", added at {since}"),
+        (Some(since), Some(before)) => text += &format!(", added from {since} to {before}"),
+        (Some(since), None) => text += &format!(", added since {since}"),
+        (None, Some(before)) => text += &format!(", added before {before}"),
+        (None, None) => {}
     }
     text
 }

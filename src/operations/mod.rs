@@ -8,19 +8,22 @@ mod caveats;
 mod command;
 mod examples;
 mod failed_preview;
+mod ids;
 mod jobs;
 mod listed;
 mod matching;
 mod one_job;
 mod pauses;
+mod release;
 mod sessions;
 mod undo;
+mod undo_file;
 
 use std::collections::HashMap;
 use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
@@ -33,45 +36,51 @@ use crate::text::clean;
 pub(crate) use audit::LocalAudit;
 use audit::{ChangedJobs, Line};
 pub use audit::{audit_path, operator_name, write_audit};
+use batches::JobsChanged;
 pub(crate) use command::parse_moment;
 pub(crate) use failed_preview::failed_preview;
-use jobs::JobsChanged;
+pub(crate) use ids::{ensure_few_enough, parse_ids, plain_id};
 pub(crate) use one_job::add_live;
+pub(crate) use release::note_dead_workers;
 pub use sessions::preview_end;
-pub(crate) use undo::{parse_ids, plain_id};
+pub(crate) use undo_file::UndoReader;
 
 /// Stops an operation on many jobs after the current batch.
 #[derive(Clone, Debug, Default)]
-pub struct Stopper(Arc<AtomicU8>);
+pub struct Stopper {
+    /// How often a stop was asked for.
+    stops: Arc<AtomicU64>,
+    /// That number when the current operation began.
+    at_start: Arc<AtomicU64>,
+}
 
-const RUNNING: u8 = 0;
-const STOPPED: u8 = 1;
-const STOPPED_FOR_GOOD: u8 = 2;
+const FOR_GOOD: u64 = u64::MAX;
 
 impl Stopper {
     /// Stops the current operation. The next one can run.
     pub fn stop(&self) {
-        self.0.fetch_max(STOPPED, Ordering::Relaxed);
+        let _ = self.stops.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |stops| stops.checked_add(1));
     }
 
     /// Stops the current operation and all later ones, so that nothing keeps running after the user quits.
     pub fn stop_for_good(&self) {
-        self.0.store(STOPPED_FOR_GOOD, Ordering::Relaxed);
+        self.stops.store(FOR_GOOD, Ordering::Relaxed);
     }
 
     fn reset(&self) {
-        let _ = self.0.compare_exchange(STOPPED, RUNNING, Ordering::Relaxed, Ordering::Relaxed);
+        self.at_start.store(self.stops.load(Ordering::Relaxed), Ordering::Relaxed);
     }
 
     pub fn is_stopped(&self) -> bool {
-        self.0.load(Ordering::Relaxed) != RUNNING
+        let stops = self.stops.load(Ordering::Relaxed);
+        stops == FOR_GOOD || stops != self.at_start.load(Ordering::Relaxed)
     }
 }
 
 const RECONNECT_PAUSE: Duration = Duration::from_secs(5);
 
 /// For the name of a queue, the options with which a command reaches it. Each begins with a space.
-type QueueOptions = Box<dyn Fn(&str) -> String + Send + Sync>;
+type QueueOptions = Arc<dyn Fn(&str) -> String + Send + Sync>;
 
 /// Runs the actions, on a session that stays open.
 pub struct Operator {
@@ -108,7 +117,7 @@ impl Operator {
             sink,
             stopper: Stopper::default(),
             slots: Slots::default(),
-            options: Box::new(|_| String::new()),
+            options: Arc::new(|_| String::new()),
             open: None,
         }
     }
@@ -120,7 +129,23 @@ impl Operator {
 
     /// Gives the commands in previews and results the options that reach a queue.
     pub(crate) fn suggesting(self, options: impl Fn(&str) -> String + Send + Sync + 'static) -> Self {
-        Self { options: Box::new(options), ..self }
+        Self { options: Arc::new(options), ..self }
+    }
+
+    /// An operator with a session of its own, for an operation beside this one's. A stop reaches both.
+    pub(crate) fn fork(&self) -> Self {
+        Self {
+            conninfo: self.conninfo.clone(),
+            profiles: self.profiles.clone(),
+            read_only: self.read_only.clone(),
+            reason: self.reason.clone(),
+            audit: self.audit.clone(),
+            sink: self.sink.clone(),
+            stopper: Stopper { stops: self.stopper.stops.clone(), at_start: Arc::default() },
+            slots: self.slots.clone(),
+            options: self.options.clone(),
+            open: None,
+        }
     }
 
     pub(crate) fn set_profiles(&mut self, profiles: Vec<Profile>) {
@@ -141,6 +166,7 @@ impl Operator {
             Operation::Jobs { queue, action, which } => self.preview_jobs(queue, *action, which).await,
             Operation::Wake { queue } => self.preview_wake(queue).await,
             Operation::Pause { queue, job_type, on } => self.preview_pause(queue, job_type, *on).await,
+            Operation::Undo { queue, file } => self.preview_undo(queue, file).await,
             Operation::End { .. } => Ok(preview_end(operation.clone())),
         };
         if matches!(&preview, Err(QueueError::Pg(e)) if e.is_session_lost()) {
@@ -155,6 +181,7 @@ impl Operator {
             Operation::Jobs { queue, action, .. } => (queue.as_str(), action.word()),
             Operation::Wake { queue } => (queue.as_str(), "wake-up"),
             Operation::Pause { queue, on, .. } => (queue.as_str(), if *on { "pause" } else { "resume" }),
+            Operation::Undo { queue, .. } => (queue.as_str(), "undo"),
             Operation::End { how, .. } => ("", how.word()),
         };
         let plain = |(ok, text): (bool, String)| JobsChanged {
@@ -166,6 +193,7 @@ impl Operator {
             Operation::Jobs { queue, action, which } => self.run_jobs(preview, queue, *action, which).await,
             Operation::Wake { queue } => self.wake(queue).await.map(plain),
             Operation::Pause { queue, job_type, on } => self.pause(queue, job_type, *on).await.map(plain),
+            Operation::Undo { queue, file } => self.run_undo(preview, queue, file).await,
             Operation::End { how, session, .. } => self.end_session(*how, session).await.map(plain),
         };
         self.write_audit(&self.audit_lines(

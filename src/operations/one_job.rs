@@ -109,10 +109,12 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, id: &str) -
         add("error", error);
     }
     preview.refusal = scene.action.refusal(facts.row.state);
-    if let Some(warning) = scene.live_warning(&facts) {
+    if scene.action == JobAction::GiveUp
+        && let Some(warning) = scene.live_warning(&facts)
+    {
         preview.warnings.push(warning);
         preview.takes_live_jobs = true;
-        preview.typed_confirmation = Some(("the job id".to_owned(), id.to_owned()));
+        preview.ask_to_type();
     }
     Ok(())
 }

@@ -1,125 +1,181 @@
-//! The way back from giving up many jobs: a file with their ids, and the command that retries them.
+//! The way back from a give-up: it saves each batch in a file, and an undo restores the jobs from there.
 
-use std::fs::File;
-use std::io::{self, Write};
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::{Path, PathBuf};
+use std::collections::HashSet;
+use std::path::Path;
 
-use chrono::Utc;
-
-use super::batches::Tally;
-use crate::config::open_private_log;
-use crate::model::{JobAction, JobState, Preview, ShownJob};
-use crate::postgres::{Error, Session};
+use super::audit::Line;
+use super::batches::{Batches, JobsChanged, Saving, Tally, Writer};
+use super::undo_file::{UndoHeader, UndoReader, UndoWriter};
+use super::{Operator, caveats, operator_name};
+use crate::model::{Ended, JobAction, Operation, Preview, ShownJob};
+use crate::postgres::Error;
 use crate::queue::profile::ActionCase;
-use crate::queue::{Fate, Foreseen, Queue};
-use crate::text::{clean, quote_shell};
+use crate::queue::{Audit, Change, Queue, QueueError, SavedBatch, SavedJob, TableIdentity};
+use crate::text::{ago, clean, counted, quote_shell};
 
-/// Why pgwake can't retry the jobs that it gives up in this queue.
-fn why_final(queue: &Queue) -> Option<String> {
-    let case =
-        if queue.has_state(JobState::Cancelled) { ActionCase::RetryCancelled } else { ActionCase::Retry };
-    queue.case(case).refusal().map(|why| clean(&why))
+/// What a person must know about the way back from a give-up. `None` if it's open for as long as they like.
+pub(super) fn limit(queue: &Queue, has_folder: bool) -> Option<String> {
+    if !queue.has_undo() {
+        return Some(format!(
+            "pgwake can't undo this in {}'s tables",
+            queue.profile().library_name().unwrap_or("the application")
+        ));
+    }
+    if !has_folder {
+        return Some("pgwake can't undo this, because it has no folder for its files".to_owned());
+    }
+    queue.undo_deadline().map(|deadline| format!("an undo must come in time: {deadline}"))
 }
 
-/// Adds to the preview of a give-up whether it can be undone.
-pub(super) fn explain(queue: &Queue, preview: &mut Preview, saves_ids: bool) {
-    if let Some(why) = why_final(queue) {
-        preview.warnings.push(format!("pgwake can't undo this: {why}."));
-    } else if saves_ids {
-        preview.effect += " The ids are saved, and the result has a command that undoes this.";
-        if preview.jobs.iter().any(|job| job.state == Some(JobState::Scheduled)) {
-            preview.effect += " That makes the scheduled jobs due at once.";
+impl Saving {
+    /// Adds the command that undoes the give-up to its result.
+    pub(super) fn finish(self, tally: &Tally, options: &str, ended: &mut Ended) {
+        let path = &self.file.path;
+        // Without an answer, one more batch may have been committed.
+        if tally.done == 0 && !tally.trouble.as_ref().is_some_and(Error::is_session_lost) {
+            let _ = std::fs::remove_file(path);
+        } else if path.is_file() {
+            ended.undo = Some(format!(
+                "pgwake job undo {} --yes{options}",
+                quote_shell(&path.display().to_string())
+            ));
+        } else {
+            ended.text += "; pgwake can't undo this, because its file was removed meanwhile";
         }
     }
 }
 
-pub(super) struct SavedIds {
-    path: PathBuf,
-    jobs: Vec<Foreseen>,
-    can_be_retried: bool,
-}
-
-impl SavedIds {
-    /// Writes the file beside the audit file, or else into the folder for temporary files. `None` if no job is left.
-    pub(super) async fn save(
-        session: &Session,
-        queue: &Queue,
-        jobs: &[ShownJob],
-        audit_file: &Path,
-    ) -> Result<Option<Self>, Error> {
-        let mut jobs = queue.foresee(session, JobAction::GiveUp, jobs).await?;
-        jobs.retain(|foreseen| matches!(foreseen.job.fate, Fate::Changed { .. }));
-        if jobs.is_empty() {
+impl Operator {
+    /// Creates the file of a give-up, and names it in the audit file. `None` if there's no way back.
+    pub(super) async fn begin_saving(
+        &mut self,
+        name: &str,
+        preview: &Preview,
+    ) -> Result<Option<Saving>, QueueError> {
+        let Some(audit_file) = self.audit.clone() else { return Ok(None) };
+        let address = self.conninfo.address();
+        let (session, queue) = self.open_queue(name).await?;
+        if !queue.has_undo() {
             return Ok(None);
         }
-        let name = format!("given-up-{}-{}.ids", Utc::now().format("%Y%m%d-%H%M%S%3f"), std::process::id());
-        let mut path = audit_file.with_file_name(&name);
-        if let Err(e) = open_private_log(&path).and_then(|file| write_ids(file, &jobs)) {
-            let why = format!(
-                "can't save the ids in {}: {e}; set XDG_STATE_HOME to another folder",
-                path.display()
-            );
-            path = std::env::temp_dir().join(format!("pgwake-{name}"));
-            create(&path)
-                .and_then(|file| write_ids(file, &jobs))
-                .map_err(|_| Error::NotApplicable(clean(&why)))?;
-        }
-        Ok(Some(Self { path, jobs, can_be_retried: why_final(queue).is_none() }))
+        let plan = queue.plan_undo(session).await?;
+        let header = UndoHeader::new(address, name, queue.identity(session).await?);
+        let file = UndoWriter::create(&audit_file, &header)?;
+        let mut line = Line::new(&header.address, name, JobAction::GiveUp.word());
+        line.what.clone_from(&preview.target);
+        line.outcome = format!("started; the jobs are saved in {}", file.path.display());
+        self.write_audit(&[line]);
+        Ok(Some(Saving { plan, file }))
     }
 
-    /// Leaves only the changed jobs in the file, and returns the command that retries them.
-    pub(super) fn command(mut self, tally: &Tally, options: &str) -> Option<String> {
-        let saved = self.jobs.len();
-        // Without an answer, one more batch may have been committed.
-        if !tally.trouble.as_ref().is_some_and(Error::is_session_lost) {
-            self.jobs.retain(|foreseen| tally.has_changed(&foreseen.job.version));
+    pub(super) async fn preview_undo(&mut self, name: &str, path: &Path) -> Result<Preview, QueueError> {
+        let mut file = UndoReader::open(path)?;
+        let address = self.conninfo.address();
+        let (session, queue) = self.open_queue(name).await?;
+        ensure_same_table(&file.header, &queue.identity(session).await?, &address)?;
+        if let Some(why) = queue
+            .case_refusal(ActionCase::GiveUp)
+            .or_else(|| limit(queue, true).filter(|_| !queue.has_undo()))
+        {
+            return Err(Error::NotApplicable(format!("can't do that here: {why}")).into());
         }
-        // If one of these fails, the file has too many ids, and the retry says which jobs it leaves alone.
-        if self.jobs.is_empty() {
-            let _ = std::fs::remove_file(&self.path);
-            return None;
+        let operation = Operation::Undo { queue: name.to_owned(), file: path.to_owned() };
+        let mut preview =
+            Preview::new(operation, "", "Each job gets back its state, due time, attempts and error.");
+        let mut saved = 0;
+        let mut were_running = 0;
+        while let Some(batch) = file.next_batch()? {
+            let Some(jobs) = queue.restorable(session, &batch).await? else { continue };
+            saved += batch.jobs.len();
+            if batch.were_running {
+                were_running += jobs.len() as u64;
+            }
+            preview.jobs.extend(jobs.into_iter().map(|job| as_shown(&batch, job)));
         }
-        if self.jobs.len() < saved {
-            let new = self.path.with_extension("new");
-            let written = create(&new).and_then(|file| write_ids(file, &self.jobs));
-            let _ = written.and_then(|()| std::fs::rename(&new, &self.path));
+        let since = ago((chrono::Utc::now() - file.header.at).as_seconds_f64());
+        let jobs = counted(preview.jobs.len() as u64, "job");
+        preview.target = format!("{jobs} that {} gave up {since}", clean(&file.header.operator));
+        preview.warnings = caveats::untrusted_code(session, queue).await?;
+        if were_running > 0 {
+            preview
+                .warnings
+                .push(format!("{} had started, and may run twice.", counted(were_running, "job")));
         }
-        let file = quote_shell(&self.path.display().to_string());
-        self.can_be_retried.then(|| format!("pgwake job retry - --yes{options} < {file}"))
+        let others = (saved - preview.jobs.len()) as u64;
+        if others > 0 {
+            let others = counted(others, "job");
+            preview.left_out = Some(format!("{others} left alone: changed or deleted since the give-up"));
+        }
+        if preview.jobs.is_empty() {
+            let why = preview.left_out.as_deref().unwrap_or("the give-up ended before it changed a job");
+            preview.refusal = Some(format!("nothing to restore; {why}"));
+        }
+        preview.warnings.extend(preview.left_out.iter().map(|others| format!("{others}.")));
+        Ok(preview)
+    }
+
+    pub(super) async fn run_undo(
+        &mut self,
+        preview: &Preview,
+        name: &str,
+        path: &Path,
+    ) -> Result<JobsChanged, QueueError> {
+        self.stopper.reset();
+        let mut file = UndoReader::open(path)?;
+        let audit = Audit { operator: operator_name(), reason: self.reason.clone() };
+        let (stopper, sink, address) = (self.stopper(), self.sink.clone(), self.conninfo.address());
+        let (session, queue) = self.open_queue(name).await?;
+        ensure_same_table(&file.header, &queue.identity(session).await?, &address)?;
+        let plan = queue.plan_undo(session).await?;
+        let change =
+            Change { action: JobAction::Retry, many: true, live: false, wake: true, audit: &audit };
+        let batches = Batches { session, queue, stopper: &stopper, sink: &*sink };
+        let mut shown: HashSet<&String> = preview.jobs.iter().map(|job| &job.version).collect();
+        let mut tally = Tally::default();
+        while !tally.has_ended_early() {
+            let batch = match file.next_batch() {
+                Ok(Some(batch)) => batch,
+                Ok(None) => break,
+                Err(e) => {
+                    tally.trouble = Some(e);
+                    break;
+                }
+            };
+            let mut jobs: Vec<ShownJob> = batch.jobs.iter().map(|job| as_shown(&batch, job)).collect();
+            jobs.retain(|job| shown.remove(&job.version));
+            batches.change(change, Writer::Restoring(&plan, &batch), &jobs, &mut tally, |_, _| ()).await;
+        }
+        let of = preview.jobs.len() as u64;
+        let mut text = tally.text("restore", "restored", of) + tally.wake_up_text();
+        if let Some(left_out) = &preview.left_out {
+            text += &format!("; {left_out}");
+        }
+        let ended = Ended { ok: tally.done == of && preview.left_out.is_none(), text, ..Ended::default() };
+        Ok(JobsChanged { ended, jobs: tally.done, is_audited: queue.audits(JobAction::Retry) })
     }
 }
 
-fn create(path: &Path) -> io::Result<File> {
-    File::options().write(true).create_new(true).mode(0o600).open(path)
+fn as_shown(batch: &SavedBatch, job: &SavedJob) -> ShownJob {
+    ShownJob { id: clean(&job.id), place: String::new(), version: batch.version_of(job), state: None }
 }
 
-/// One id on each line, in the form that [`parse_ids`] reads.
-fn write_ids(mut file: File, jobs: &[Foreseen]) -> io::Result<()> {
-    let mut text = String::new();
-    for Foreseen { id_after: id, .. } in jobs {
-        let is_plain =
-            !id.is_empty() && !id.starts_with(['"', '#']) && id.chars().all(|c| c.is_ascii_graphic());
-        text += &if is_plain { id.clone() } else { serde_json::to_string(id)? };
-        text.push('\n');
-    }
-    file.write_all(text.as_bytes())?;
-    file.sync_all()
-}
-
-/// Ids are separated by white space. A line that is a JSON string is one id, whatever it contains.
-pub(crate) fn parse_ids(text: &str) -> Vec<String> {
-    let mut ids = Vec::new();
-    for line in text.lines() {
-        match serde_json::from_str::<String>(line) {
-            Ok(id) => ids.push(id),
-            Err(_) => ids.extend(line.split_whitespace().map(|id| plain_id(id).to_owned())),
-        }
-    }
-    ids
-}
-
-/// People write `#12` for job 12.
-pub(crate) fn plain_id(id: &str) -> &str {
-    id.strip_prefix('#').filter(|number| number.parse::<u64>().is_ok()).unwrap_or(id)
+fn ensure_same_table(saved: &UndoHeader, here: &TableIdentity, address: &str) -> Result<(), Error> {
+    let was = &saved.identity;
+    let is_same_server = match (&was.server, &here.server) {
+        (Some(was), Some(is)) => was == is,
+        _ => saved.address == address,
+    };
+    let (what, advice) = if !is_same_server {
+        ("another server", "connect to that one")
+    } else if was.database != here.database {
+        ("another database", "name it with -d")
+    } else if was.table != here.table {
+        ("another table", "name it with --table")
+    } else {
+        return Ok(());
+    };
+    Err(Error::NotApplicable(clean(&format!(
+        "nothing was changed, because this file is from {what}: {} in {}; {advice}",
+        was.table, saved.address
+    ))))
 }

@@ -4,6 +4,7 @@
 //! moment, to finish a login or a statement. Whoever ends a runtime calls [`let_sessions_end`] first.
 
 use std::pin::Pin;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -40,6 +41,8 @@ pub(super) type Messages = Pin<Box<dyn Stream<Item = Result<AsyncMessage, tokio_
 /// Handle of the task. The session ends when this and its `Client` are dropped.
 pub(super) struct Connection {
     pub ended: watch::Receiver<Option<ErrorDetails>>,
+    /// Whether its only session has a transaction open.
+    pub is_reserved: AtomicBool,
     inbox: Arc<OnceLock<Arc<Inbox>>>,
     on_drop: Mutex<Option<oneshot::Sender<()>>>,
 }
@@ -53,7 +56,12 @@ impl Connection {
         let (on_drop, dropped) = oneshot::channel();
         let (report_login, logged_in) = oneshot::channel();
         let inbox = Arc::<OnceLock<Arc<Inbox>>>::default();
-        let connection = Self { ended, inbox: inbox.clone(), on_drop: Mutex::new(Some(on_drop)) };
+        let connection = Self {
+            ended,
+            is_reserved: AtomicBool::new(false),
+            inbox: inbox.clone(),
+            on_drop: Mutex::new(Some(on_drop)),
+        };
         let counted = CountedTask::new();
         // Boxed, so that its memory is freed after the login.
         let login = Box::pin(login);

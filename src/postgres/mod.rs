@@ -7,6 +7,7 @@ mod conninfo;
 mod doubts;
 mod error;
 mod index_paths;
+mod late_commit;
 mod listen;
 mod outages;
 mod owner_check;

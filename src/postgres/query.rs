@@ -100,7 +100,7 @@ impl Session {
         join!(biased; self.run_in_transaction(&as_text, None, sql, plan, params), self.plan(&check, &[])).0
     }
 
-    fn within<T>(
+    pub(super) fn within<T>(
         &self,
         deadline: Duration,
         run: impl Future<Output = Result<T, tokio_postgres::Error>>,
@@ -168,7 +168,7 @@ impl Session {
     }
 }
 
-fn first_row(rows: Vec<Row>) -> Result<Row, Error> {
+pub(super) fn first_row(rows: Vec<Row>) -> Result<Row, Error> {
     let no_row = || Error::Statement(ErrorDetails::new(Some("02000"), "no row came back"));
     rows.into_iter().next().ok_or_else(no_row)
 }

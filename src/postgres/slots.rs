@@ -3,6 +3,7 @@
 //! A *guest* is a session on another session's connection. As behind a pooler, each of its statements is a transaction with
 //! its own settings. All sessions must run on one thread, so that nothing gets between the messages of such a transaction.
 
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
@@ -46,6 +47,10 @@ struct Host {
 impl Host {
     fn is_open(&self) -> bool {
         self.connection.upgrade().is_some_and(|connection| connection.ended.borrow().is_none())
+    }
+
+    fn is_reserved(&self) -> bool {
+        self.connection.upgrade().is_some_and(|connection| connection.is_reserved.load(Ordering::Relaxed))
     }
 }
 
@@ -120,7 +125,7 @@ impl Slots {
     /// Chooses the newest connection, which is the least likely to carry the fast pass.
     fn guest(&self, purpose: Purpose) -> Option<Session> {
         let state = self.state.lock();
-        let host = state.hosts.iter().rfind(|host| host.is_open())?;
+        let host = state.hosts.iter().rfind(|host| host.is_open() && !host.is_reserved())?;
         let mut guest =
             Session::new(host.client.upgrade()?, host.connection.upgrade()?, host.place.clone(), purpose);
         guest.settings.is_guest = true;

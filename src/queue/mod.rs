@@ -18,7 +18,10 @@ use std::sync::Arc;
 
 #[doc(hidden)]
 pub use act::{Audit, Change, Changed, Outcomes};
-pub(crate) use act::{Exceptions, Fate, Foreseen, Matched, Spared, by_case};
+pub(crate) use act::{
+    Exceptions, Fate, FoundJobs, Matched, SavedBatch, SavedJob, Saver, Spared, TableIdentity, UndoPlan,
+    by_case,
+};
 pub(crate) use discover::{
     Candidates, CatalogStamp, ChannelSigns, Draft, Found, LeaseDoubt, Reach, SECOND_LOOK, Skipped,
     WriteReview, find_mistakes, find_queues, find_within, open_beyond_reach, open_named, release_warnings,

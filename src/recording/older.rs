@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use super::Recording;
 use crate::model::{
-    Attempts, Event, FailedJobs, JobShare, LastJobs, Link, Outcomes, Pace, Sample, Server, Surge,
+    Attempts, Backlog, Event, FailedJobs, JobShare, LastJobs, Link, Outcomes, Pace, Sample, Server, Surge,
     UnreadQueue,
 };
 
@@ -23,6 +23,9 @@ impl Recording {
             {
                 add_unread(server);
             }
+            if let Event::Backlog(backlog) = &mut stamped.event {
+                add_given_up(backlog);
+            }
             let Event::Sample(sample) = &mut stamped.event else { continue };
             if sample.clients.is_unread() {
                 forget_missed_jobs(sample);
@@ -34,6 +37,15 @@ impl Recording {
                 add_pace(sample, &mut paces);
             }
         }
+    }
+}
+
+/// Such a recording shows a give-up only by the note in the error, which some libraries have behind an exception's name.
+fn add_given_up(backlog: &mut Backlog) {
+    const NOTES: [&str; 3] =
+        ["given up by ", "GivenUp: given up by ", "GoodJob::Job::DiscardJobError: given up by "];
+    for cause in backlog.causes.current_mut().into_iter().flat_map(|found| &mut found.causes) {
+        cause.given_up.get_or_insert(NOTES.iter().any(|note| cause.cause.starts_with(note)));
     }
 }
 

@@ -25,8 +25,8 @@ pub use ident::{
     channel_problem, printable_sql, qualified, quote_conninfo, quote_ident, quote_literal, quote_shell,
 };
 pub use secret::{holds_secret, without_secrets};
-pub(crate) use statement::replace_first_parameter;
 pub use statement::without_literals;
+pub(crate) use statement::{assigned_columns, replace_first_parameter};
 pub(crate) use time::parse_long_time;
 pub use time::{keep_text, parse_keep, parse_time, time_text};
 pub use width::{fit, fit_middle, hang, pad_left, width, wrap};

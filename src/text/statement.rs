@@ -28,15 +28,50 @@ pub(crate) fn replace_first_parameter(sql: &str, expression: &str) -> String {
             (token, rest) = ("", after);
             continue;
         }
-        let after = match rest.strip_prefix('\'') {
-            // In our own sessions, a backslash escapes only after E.
-            Some(inside) => after_quote(inside, '\'', matches!(token, "e" | "E")).unwrap_or_default(),
-            None => next_token(rest, false).1,
-        };
-        (token, rest) = rest.split_at(rest.len() - after.len());
+        (token, rest) = next_own_token(rest, token);
         out += token;
     }
     out
+}
+
+/// The names of the columns that the SET list of an UPDATE assigns to.
+pub(crate) fn assigned_columns(set: &str) -> Vec<String> {
+    let mut columns = Vec::new();
+    let mut depth = 0;
+    let mut is_target = true;
+    let mut expects_name = true;
+    let (mut token, mut rest) = ("", set);
+    while !rest.is_empty() {
+        (token, rest) = next_own_token(rest, token);
+        match token {
+            "(" | "[" => depth += 1,
+            ")" | "]" => depth -= 1,
+            "=" if depth == 0 => is_target = false,
+            // A target may be a list of columns in parentheses.
+            "," if depth == 0 || is_target => {
+                is_target = true;
+                expects_name = true;
+            }
+            _ if expects_name && token.starts_with(|c| c == '"' || is_name(c)) => {
+                columns.push(match token.strip_prefix('"').and_then(|name| name.strip_suffix('"')) {
+                    Some(quoted) => quoted.replace("\"\"", "\""),
+                    None => token.to_ascii_lowercase(),
+                });
+                expects_name = false;
+            }
+            _ => {}
+        }
+    }
+    columns
+}
+
+/// Splits off the first token of SQL for our own sessions, where a backslash escapes only after E.
+fn next_own_token<'a>(sql: &'a str, previous: &str) -> (&'a str, &'a str) {
+    let after = match sql.strip_prefix('\'') {
+        Some(inside) => after_quote(inside, '\'', matches!(previous, "e" | "E")).unwrap_or_default(),
+        None => next_token(sql, false).1,
+    };
+    sql.split_at(sql.len() - after.len())
 }
 
 /// Returns the first token, redacted if necessary, and the rest of `sql`. Manual: "Lexical Structure".
@@ -102,4 +137,16 @@ fn dollar_tag(text: &str) -> Option<&str> {
     let (tag, _) = text.strip_prefix('$')?.split_once('$')?;
     let is_tag = tag.chars().all(is_name) && !tag.starts_with(|c: char| c.is_ascii_digit());
     is_tag.then(|| &text[..tag.len() + 2])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_set_list_names_its_columns_whatever_its_values_contain() {
+        let set = r#"State = 'a, b = c', "Run ""At""" = f(1, x = 2), -- y = 3, z
+            (tries, tags[1]) = (0, E'\', q = 1'), meta.note = array[1, 2], n = $$, m = 1$$"#;
+        assert_eq!(assigned_columns(set), ["state", "Run \"At\"", "tries", "tags", "meta", "n"]);
+    }
 }

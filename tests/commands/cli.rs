@@ -654,7 +654,10 @@ async fn a_lost_answer_is_reported_as_an_unknown_outcome() {
                   insert into pgwake.jobs (job_type) values ('t');
                   create trigger killer before insert or update on pgwake.jobs for each row execute function killer()";
     sql(&db.connect().await, killer).await;
-    let ran = run(&["give-up", "1", "--yes", "--queue", "jobs", "-d", db.conninfo()], &[], "");
+    let mut ran = run(&["give-up", "1", "--yes", "--queue", "jobs", "-d", db.conninfo()], &[], "");
+    let (undo, outcome) = ran.err.split_once('\n').unwrap();
+    assert!(undo.starts_with("to undo this: pgwake job undo "), "{ran:?}");
+    ran.err = outcome.to_owned();
     fails(&ran, 1, &["unknown whether anything was changed"]);
     let ran = run(&["enqueue", "t", "{}", "-d", db.conninfo()], &[], "");
     fails(&ran, 1, &["unknown whether anything was added"]);

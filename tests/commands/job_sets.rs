@@ -84,3 +84,26 @@ async fn a_running_job_is_given_up_by_its_id_only_with_live() {
     assert_eq!(job(&db, "give-up 254 --live --yes", "").code, 0);
     assert_eq!(ask(&client, status).await.unwrap(), "failed");
 }
+
+#[tokio::test]
+async fn piped_lines_with_a_second_column_and_lists_beyond_the_limit_change_nothing() {
+    let (db, client) = flooded().await;
+    let too_many: String = (1..=100_001).map(|id| format!("{id}\n")).collect();
+    for (input, why) in [(" 11 | 2\n 12 | 3\n", "line 1 has several words"), (&too_many, "at most 100,000")]
+    {
+        let ran = job(&db, "give-up - --yes", input);
+        assert!(ran.code == 2 && ran.err.contains(why), "{ran:?}");
+    }
+    assert_eq!(ready(&client).await, 254);
+    assert_eq!((job(&db, "give-up - --yes", "11 12\n").code, ready(&client).await), (0, 252));
+}
+
+#[tokio::test]
+async fn yes_prints_the_warnings_that_apply_and_no_others() {
+    let (db, client) = flooded().await;
+    run(&client, "update pgwake.jobs set locked_until = now() - interval '5 min' where id = 254").await;
+    let released = job(&db, "release --worker w --live --yes", "");
+    assert_eq!(released.err, "pgwake: warning: The job may run twice, if w is still running it.\n");
+    job(&db, "give-up 254 --yes", "");
+    assert_eq!(job(&db, "retry 254 --yes", "").err, "");
+}

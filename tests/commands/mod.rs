@@ -50,6 +50,7 @@ mod session_count;
 mod side_evidence;
 mod stuck_leases;
 mod time_zones;
+mod undo;
 mod unread;
 mod verdicts;
 mod whole_rows;

@@ -69,7 +69,7 @@ async fn a_and_enter_retry_a_failed_job_and_write_the_audit_log() {
         t.contains("Retry job 1")
             && t.contains("5 of 5")
             && t.contains("smtp is down")
-            && t.contains("one more is allowed")
+            && t.contains("It becomes ready and due now")
             && t.contains("Enter confirm")
             && !t.contains("update \"pgwake\"")
     });

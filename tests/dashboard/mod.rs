@@ -9,6 +9,7 @@ mod on_call;
 mod one_connection;
 mod one_job_first;
 mod one_watch;
+mod previews;
 mod replay;
 mod screen;
 mod shell;

@@ -90,7 +90,9 @@ async fn sizes(body: &'static str, large: &str, megabytes: u32) {
         let ran = on(&[args[0], args[1], "--yes"]).await.unwrap();
         assert!(ran.code == 0 || ran.err.contains("due"), "{ran:?}");
         let cost = meter.taken();
-        assert!(cost < LOOK, "{args:?}: {cost} bytes");
+        // The undo of a give-up needs the whole error.
+        let saved = if args[0] == "give-up" { 2_000_000 } else { 0 };
+        assert!(cost < LOOK + saved, "{args:?}: {cost} bytes");
     }
 }
 

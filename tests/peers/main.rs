@@ -18,6 +18,7 @@ mod older;
 #[path = "../support/program.rs"]
 mod program;
 mod rows;
+mod undo;
 mod wakeups;
 mod workers;
 
@@ -149,6 +150,9 @@ fn one(
     for version in if is_older && !is_only_watched(name) { &["current"] } else { actions::versions(name) } {
         let outcome = runtime.block_on(actions::compare(&driver, &databases, version));
         row.found.push(("actions as the library's own", outcome));
+    }
+    if undo::LIBRARIES.contains(&name) {
+        row.found.push(("jobs after an undo", runtime.block_on(undo::judge(name, &driver, &databases))));
     }
     if wanted.million && !is_older {
         row.found.push(("a million rows", runtime.block_on(million::judge(name, &conninfo))));

@@ -143,7 +143,7 @@ async fn graphile_jobs_come_back_to_their_place_with_their_error_unless_their_ke
     // This is what add_job does to a failed job when it adds another with that key.
     f.run("update graphile_worker._private_jobs set key = null where id = 3").await;
     let undone = undo(&said);
-    assert!(undone.code == 1 && undone.err.contains("job 3: left alone"), "{undone:?}");
+    assert!(undone.code == 1 && undone.err.contains("1 job left alone"), "{undone:?}");
     f.is(1, "is_available and run_at < now() - interval '10 min' and last_error is null").await;
     f.is(2, "is_available and last_error = 'boom'").await;
     f.is(3, "not is_available").await;
@@ -153,7 +153,8 @@ async fn graphile_jobs_come_back_to_their_place_with_their_error_unless_their_ke
 async fn pgmq_archives_messages_and_says_that_there_is_no_way_back() {
     let f = Fixture::of("pgmq", "pgmq.q_orders").await;
     assert!(f.act("give-up --all --dry-run").contains("pgwake can't undo this"));
-    assert!(!f.act("give-up --all").contains("to undo this"));
+    let said = f.act("give-up --all");
+    assert!(!said.contains("to undo this") && said.contains("; pgwake can't undo this"), "{said}");
     assert_eq!(list(&f, "msg_id", "pgmq.q_orders").await, "10 11");
     f.refuses("give-up 10", "--live").await;
     f.act("give-up 10 --live");
@@ -201,6 +202,11 @@ async fn a_solid_queue_job_passes_its_slot_to_the_next_blocked_job_or_gives_it_b
         assert_eq!(list(&f, "value", "solid_queue_semaphores").await, free);
     }
     assert_eq!(list(&f, "job_id", "solid_queue_failed_executions").await, "1 2 3 12 13 14");
+
+    // Jobs may be ready without a slot, as after their semaphore has expired. The limit may be 1.
+    f.run("update solid_queue_jobs set concurrency_key = 'one' where id in (4, 5)").await;
+    f.act("give-up 4 5");
+    assert_eq!(list(&f, "value", "solid_queue_semaphores").await, "1");
 }
 
 #[tokio::test]
@@ -209,4 +215,39 @@ async fn solid_queue_jobs_that_run_or_belong_to_a_batch_stay() {
     f.run("alter table solid_queue_jobs add batch_id bigint; update solid_queue_jobs set batch_id = 1 where id = 1").await;
     f.refuses("give-up 1", "SolidQueue::Job#discard").await;
     f.refuses("give-up 10 --live", "kill its worker process").await;
+}
+
+#[tokio::test]
+async fn a_unique_laravel_job_stays_whether_its_payload_or_the_cache_shows_its_lock() {
+    let f = Fixture::of("laravel", "jobs").await;
+    f.run(
+        r#"update jobs set payload = rtrim(payload, '}') || ',"illuminate:log:context":{"hidden":{"laravel_unique_job_key":"x"}}}'
+           where id = 1;
+           update jobs set payload = replace(payload, 'Mail', 'Sync') where id = 2;
+           create table cache_locks (key varchar primary key, owner varchar, expiration int);
+           insert into cache_locks values ('shop_laravel_unique_job:App\Jobs\Sync:7', 'a', extract(epoch from now()) + 86400)"#,
+    )
+    .await;
+    f.refuses("give-up 1", "unique job").await;
+    f.refuses("give-up 2", "unique job").await;
+    f.act("give-up 3");
+}
+
+#[tokio::test]
+async fn a_good_job_of_a_batch_stays() {
+    let f = Fixture::of("good-job", "good_jobs").await;
+    f.run("update good_jobs set batch_id = gen_random_uuid()").await;
+    f.refuses("give-up 00000000-0000-4000-8000-000000000001", "batch").await;
+}
+
+#[tokio::test]
+async fn a_job_counts_as_given_up_by_its_profile_and_not_by_the_words_of_its_error() {
+    let f = graphile().await;
+    f.run(
+        "select add_failed(2, 'mail', 'Manually marked as failed'); select add_failed(1, 'mail', 'boom')",
+    )
+    .await;
+    let found = f.pgwake("job failures --json");
+    let causes = |given_up: bool| found.out.matches(&format!("\"given_up\": {given_up}")).count();
+    assert_eq!((causes(true), causes(false)), (1, 1), "{found:?}");
 }

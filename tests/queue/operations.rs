@@ -121,7 +121,7 @@ async fn releasing_by_worker_releases_all_its_leases_and_no_others() {
     let (mut operator, _) = operator(&db);
     let only = JobMatch { workers: Some(vec!["dead".into()]), live: true, ..JobMatch::default() };
     let preview = look(&mut operator, JobAction::Release, Which::All(only)).await;
-    assert_eq!(preview.typed_confirmation, Some(("the worker's name".to_owned(), "dead".to_owned())));
+    assert_eq!(preview.typed_confirmation, Some(("the number of jobs".to_owned(), "5".to_owned())));
     let ended = operator.run(&preview).await.unwrap();
     assert_eq!(ended.text, "5 jobs released; a wake-up was sent");
     let left = "select string_agg(distinct locked_by, ' ') from pgwake.jobs where status = 'running'";

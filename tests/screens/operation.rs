@@ -190,9 +190,9 @@ fn the_result_of_giving_up_shows_the_command_that_undoes_it() {
     ask(&mut app, "2x", None, 230);
     keys(&mut app, "\n");
     let ActionEvent::Ended(mut result) = ended(true, "230 jobs given up") else { unreachable!() };
-    result.undo = Some("pgwake job retry - --yes < given-up.ids".into());
+    result.undo = Some("pgwake job undo given-up.undo --yes".into());
     act(&mut app, ActionEvent::Ended(result));
-    assert_shows(&app, (80, 24), &["230 jobs given up", "pgwake job retry - --yes < given-up.ids"]);
+    assert_shows(&app, (80, 24), &["230 jobs given up", "pgwake job undo given-up.undo --yes"]);
 }
 
 #[test]

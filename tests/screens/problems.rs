@@ -205,3 +205,31 @@ fn the_report_keeps_solved_problems_and_a_retry_that_stopped() {
     }
     assert!(done.contains("509 of 510 jobs retried") && !text.contains("mailbox full"), "{text}");
 }
+
+/// A backlog that has waited too long, although work gets done.
+fn backlog_of(types: &[(&str, u64, Option<f64>)]) -> App {
+    let mut app = connected(setup());
+    for second in END - 20..=END {
+        let mut backlog = no_backlog(second);
+        backlog.ready = looked(second, false, types);
+        let mut sample = flowing(second, 2.0, 4.0, types.iter().map(|(_, jobs, _)| jobs).sum());
+        sample.vitals.oldest_ready = Reading::exact(Some(90.0), sample.taken_at);
+        send(&mut app, second as f64, Event::Wake(pgwake::model::Wake::new("pgwake_work", 1)));
+        send(&mut app, second as f64, Event::Backlog(Box::new(backlog)));
+        send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+    }
+    app
+}
+
+#[test]
+fn the_headline_of_a_flood_offers_to_give_up_its_type() {
+    let mut app = backlog_of(&[("letter", 50_000, Some(90.0)), ("payment", 30, Some(60.0))]);
+    assert!(rows(&app, SMALL)[2].contains("x give up"), "{}", text(&app, SMALL));
+    let Operation::Jobs { action, which: Which::All(only), .. } = asked(&keys(&mut app, "x")) else {
+        panic!("no set")
+    };
+    assert_eq!((action, only.job_type.as_deref()), (JobAction::GiveUp, Some("letter")));
+
+    let app = backlog_of(&[("letter", 200, Some(90.0)), ("payment", 30, Some(60.0))]);
+    assert!(!rows(&app, SMALL)[2].contains("give up"), "{}", text(&app, SMALL));
+}

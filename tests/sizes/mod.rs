@@ -4,4 +4,5 @@ mod commands;
 mod every_profile;
 mod library_advice;
 mod table;
+mod undo;
 mod watching;

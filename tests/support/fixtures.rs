@@ -386,6 +386,7 @@ pub fn some_backlog(second: u64) -> Backlog {
     });
     let cause = |text: &str, jobs: u64, last: i64| Cause {
         is_estimate: false,
+        given_up: Some(false),
         retrying: 0,
         last_retry: None,
         cause: clean(text),

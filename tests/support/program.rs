@@ -297,12 +297,8 @@ impl Drop for Screen {
 pub fn undo(output: &str) -> Ran {
     let (_, command) =
         output.split_once("to undo this: pgwake ").unwrap_or_else(|| panic!("no way back: {output}"));
-    let (command, file) = command.lines().next().unwrap().rsplit_once(" < ").unwrap();
-    let words = |text: &str| {
-        let split =
-            std::process::Command::new("sh").args(["-c", &format!("printf '%s\\n' {text}")]).output();
-        String::from_utf8(split.unwrap().stdout).unwrap()
-    };
-    let ids = std::fs::read_to_string(words(file).trim_end()).unwrap();
-    run(&words(command).lines().collect::<Vec<_>>(), &[], &ids)
+    let script = format!("printf '%s\\n' {}", command.lines().next().unwrap());
+    let words =
+        String::from_utf8(Command::new("sh").args(["-c", &script]).output().unwrap().stdout).unwrap();
+    run(&words.lines().collect::<Vec<_>>(), &[], "")
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use futures_util::FutureExt;
+use futures_util::{FutureExt, StreamExt, stream};
 use tokio::sync::{Mutex, mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
@@ -16,7 +16,8 @@ use crate::cli::screen::event_loop::SuspendRequest;
 use crate::cli::work::REPEAT_STOP;
 use crate::demo::Demo;
 use crate::model::{
-    ActionEvent, DrainEvent, Ended, Event, Intent, Operation, Sink, TableEvent, TableIntent, WorkerEvent,
+    ActionEvent, DrainEvent, Ended, Event, Intent, Operation, Preview, Sink, TableEvent, TableIntent,
+    WorkerEvent,
 };
 use crate::operations::{Operator, Stopper, failed_preview};
 use crate::postgres::Listener;
@@ -92,7 +93,7 @@ impl RunningWorker {
 
 impl IntentRunner {
     /// Carries out intents in order until the screen closes, then stops the embedded worker gracefully. Operations wait
-    /// only for each other, and so do the intents for the worker and the demo. The rest don't wait.
+    /// only for each other, and so do the intents for the worker and the demo. Careful retries and the rest don't wait.
     pub(super) async fn run(
         self,
         mut intents: mpsc::Receiver<Intent>,
@@ -113,6 +114,8 @@ impl IntentRunner {
         let stopper = operator.stopper();
         let (actions, mut next_action) = mpsc::channel::<Intent>(16);
         let (others, mut next_other) = mpsc::channel::<Intent>(16);
+        let (retries, mut next_retry) = mpsc::channel::<Intent>(16);
+        let template = operator.fork();
         let recounts = reads.clone();
         let stop_current = stopper.clone();
         let refusals = worker.sink.clone();
@@ -147,6 +150,7 @@ impl IntentRunner {
                         continue;
                     }
                     Intent::Jobs { .. } | Intent::Job { .. } => &reads,
+                    Intent::Run(ref preview) if preview.is_careful() => &retries,
                     Intent::Preview(_) | Intent::Run(_) => &actions,
                     _ => &others,
                 };
@@ -164,16 +168,18 @@ impl IntentRunner {
                     never = operator.stay_connected() => match never {},
                 };
                 let Some(intent) = intent else { break };
-                let operate = async |intent| {
-                    let recount = recount_after(&intent);
-                    operate(&mut operator, &last_action, &worker, intent).await;
-                    if let Some(recount) = recount {
-                        let _ = recounts.try_send(recount);
-                    }
-                };
+                let operate =
+                    async |intent| operate(&mut operator, &last_action, &worker, &recounts, intent).await;
                 in_turn(intent, &mut next_action, operate).await;
             }
         };
+        // A careful retry may wait minutes for its jobs, so each has a session of its own.
+        let run_retries =
+            stream::poll_fn(|cx| next_retry.poll_recv(cx)).for_each_concurrent(None, |intent| async {
+                let mut own = template.fork();
+                own.set_profiles(worker.parts.profiles.borrow().clone());
+                operate(&mut own, &last_action, &worker, &recounts, intent).await;
+            });
         // A careful retry may wait for the very worker that these start.
         let run_others = async {
             while let Some(intent) = next_other.recv().await {
@@ -185,7 +191,7 @@ impl IntentRunner {
         };
         let work = async {
             tokio::select! {
-                _ = async { tokio::join!(dispatch, run_actions, run_others) } => {}
+                _ = async { tokio::join!(dispatch, run_actions, run_retries, run_others) } => {}
                 () = worker.follow_suspends(&mut suspends, &stopper) => {}
             }
         };
@@ -195,13 +201,12 @@ impl IntentRunner {
     }
 }
 
-/// What the sampler has to read again once this intent was carried out.
-fn recount_after(intent: &Intent) -> Option<Intent> {
-    let Intent::Run(preview) = intent else { return None };
-    Some(match &preview.operation {
+/// What the sampler has to read again once this operation was carried out.
+fn recount_after(preview: &Preview) -> Intent {
+    match &preview.operation {
         Operation::Jobs { queue, .. } => recount(queue, preview.jobs.len() as u64),
         _ => Intent::Recount { outdated: None },
-    })
+    }
 }
 
 /// The same once an action has changed this many jobs of a queue.
@@ -360,6 +365,7 @@ async fn operate(
     operator: &mut Operator,
     last_action: &LastAction,
     worker: &EmbeddedWorker,
+    recounts: &mpsc::Sender<Intent>,
     intent: Intent,
 ) {
     let sink = worker.sink.as_ref();
@@ -385,6 +391,7 @@ async fn operate(
             });
             last_action.end(&ended);
             sink.emit(Event::Action(ActionEvent::Ended(ended)));
+            let _ = recounts.try_send(recount_after(preview));
         }
         _ => {}
     }

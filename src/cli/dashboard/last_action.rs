@@ -20,9 +20,10 @@ pub(in crate::cli) struct LastAction {
 
 #[derive(Default)]
 struct State {
-    running: Option<Running>,
-    /// The result, if it's of many jobs or came after the screen had closed.
-    result: Option<String>,
+    /// Careful retries run beside each other, and beside one other action.
+    running: Vec<Running>,
+    /// The last result that's of many jobs, and those that came after the screen had closed.
+    results: Vec<String>,
     is_closed: bool,
     /// The screen that followed the dashboard.
     next_screen: Option<Arc<dyn Sink>>,
@@ -32,6 +33,7 @@ struct Running {
     target: String,
     jobs: u64,
     is_bulk: bool,
+    is_careful: bool,
     handled: u64,
     /// The progress of a careful retry.
     step: Option<String>,
@@ -41,7 +43,7 @@ impl Running {
     fn so_far(&self) -> String {
         match &self.step {
             Some(step) => step.clone(),
-            None if self.is_bulk => {
+            None if self.is_bulk && !self.is_careful => {
                 format!("{} of {} handled", count(self.handled), counted(self.jobs, "job"))
             }
             None => self.target.clone(),
@@ -51,10 +53,11 @@ impl Running {
 
 impl LastAction {
     pub(in crate::cli) fn begin(&self, preview: &Preview) {
-        self.state.lock().running = Some(Running {
+        self.state.lock().running.push(Running {
             target: preview.target.clone(),
             jobs: preview.jobs.len() as u64,
             is_bulk: preview.can_be_stopped(),
+            is_careful: preview.is_careful(),
             handled: 0,
             step: None,
         });
@@ -63,19 +66,29 @@ impl LastAction {
     pub(in crate::cli) fn note(&self, event: &Event) {
         let Event::Action(event) = event else { return };
         let mut state = self.state.lock();
-        match (event, &mut state.running) {
-            (ActionEvent::Progress(jobs), Some(running)) => running.handled = *jobs,
-            (ActionEvent::Step(text), Some(running)) => running.step = Some(text.clone()),
-            _ => {}
+        let retries = state.running.iter().filter(|running| running.is_careful).count();
+        for running in &mut state.running {
+            match event {
+                ActionEvent::Progress(jobs) if !running.is_careful => running.handled = *jobs,
+                // A step doesn't say which retry it's about.
+                ActionEvent::Step(text) if running.is_careful && retries == 1 => {
+                    running.step = Some(text.clone())
+                }
+                _ => {}
+            }
         }
     }
 
     pub(in crate::cli) fn end(&self, ended: &Ended) {
         let mut state = self.state.lock();
-        let is_bulk = state.running.take().is_some_and(|running| running.is_bulk);
+        let at = state.running.iter().position(|running| running.target == ended.target);
+        let is_bulk = at.is_some_and(|at| state.running.remove(at).is_bulk);
         if is_bulk || state.is_closed {
+            if !state.is_closed {
+                state.results.clear();
+            }
             let queue = if ended.queue.is_empty() { &ended.target } else { &ended.queue };
-            state.result = Some(format!("{queue}: {}", ended.text_with_undo()));
+            state.results.push(format!("{queue}: {}", ended.text_with_undo()));
         }
         if let Some(screen) = &state.next_screen {
             screen.emit(Event::Action(ActionEvent::Ended(ended.clone())));
@@ -87,20 +100,23 @@ impl LastAction {
     pub(in crate::cli) fn close(&self, next_screen: Option<Arc<dyn Sink>>) {
         let mut state = self.state.lock();
         state.is_closed = true;
+        if !state.running.is_empty() {
+            state.results.clear();
+        }
         state.next_screen = next_screen;
     }
 
     /// Waits for an action that is still running, and prints the result. No screen may be open.
     pub(in crate::cli) fn report(&self) {
         let mut state = self.state.lock();
-        if let Some(running) = &state.running {
+        for running in &state.running {
             print_err(format_args!("pgwake: stopping: {}; waiting for the server", running.so_far()));
-            self.ended.wait_while_for(&mut state, |state| state.running.is_some(), BATCH_END);
         }
-        if let Some(result) = state.result.take() {
+        self.ended.wait_while_for(&mut state, |state| !state.running.is_empty(), BATCH_END);
+        for result in state.results.drain(..) {
             print_err(format_args!("pgwake: {result}"));
         }
-        if let Some(running) = state.running.take() {
+        for running in state.running.drain(..) {
             let so_far = running.so_far();
             print_err(format_args!("pgwake: {so_far}; the server didn't answer, so more may have changed"));
         }

@@ -1,5 +1,6 @@
 //! The options of the commands that change jobs, and the set of jobs that they choose.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
@@ -7,12 +8,12 @@ use clap::builder::NonEmptyStringValueParser;
 
 use crate::cli::Failure;
 use crate::model::{JobAction, JobMatch, Moment, Which};
-use crate::operations::{parse_ids, parse_moment, plain_id};
+use crate::operations::{ensure_few_enough, parse_ids, parse_moment, plain_id};
 use crate::text::parse_long_time;
 
 #[derive(Debug, Default, Args)]
 pub struct OperationArgs {
-    /// Ids of the jobs. "-" reads them from standard input.
+    /// Ids of the jobs. "-" reads up to 100,000 from standard input, one on each line.
     #[arg(value_name = "ID", conflicts_with_all = ["all", "expired", "job_type", "worker", "error", "cause", "search", "older_than"])]
     pub ids: Vec<String>,
     /// All eligible jobs: failed (retry), waiting (give-up), scheduled (run-now), or with an expired lease (release).
@@ -58,7 +59,7 @@ pub struct OperationArgs {
     /// Print what would be done, and change nothing.
     #[arg(long)]
     pub dry_run: bool,
-    /// Don't ask for confirmation.
+    /// Don't ask for confirmation. Warnings are still printed.
     #[arg(long)]
     pub yes: bool,
     /// Reason, for the audit log.
@@ -82,6 +83,22 @@ pub struct PauseArgs {
     pub yes: bool,
 }
 
+#[derive(Debug, Args)]
+pub struct UndoArgs {
+    /// The file that the give-up printed.
+    #[arg(value_name = "FILE")]
+    pub(super) file: PathBuf,
+    /// Print what would be done, and change nothing.
+    #[arg(long)]
+    pub(super) dry_run: bool,
+    /// Don't ask for confirmation.
+    #[arg(long)]
+    pub(super) yes: bool,
+    /// Reason, for the audit log.
+    #[arg(long, default_value = "undo of a give-up")]
+    pub(super) reason: String,
+}
+
 impl OperationArgs {
     /// Reads the ids from standard input, if they come from there.
     pub(super) fn complete_ids(&mut self, command: &str) -> Result<(), Failure> {
@@ -90,7 +107,7 @@ impl OperationArgs {
         } else {
             self.ids.iter().map(|id| plain_id(id).to_owned()).collect()
         };
-        Ok(())
+        ensure_few_enough(&self.ids).map_err(|why| Failure::usage(format!("{command}: {why}")))
     }
 
     pub(super) fn which(&self, command: &str, action: JobAction) -> Result<Which, Failure> {
@@ -147,7 +164,9 @@ impl OperationArgs {
 }
 
 fn read_ids() -> Result<Vec<String>, String> {
-    let text = crate::config::read_all_text(std::io::stdin()).map_err(|e| e.to_string())?;
-    let ids = parse_ids(&text);
+    /// Enough for the most ids, each of the greatest length.
+    const MAX_MIB: u64 = 128;
+    let text = crate::config::read_all_text(std::io::stdin(), MAX_MIB).map_err(|e| e.to_string())?;
+    let ids = parse_ids(&text)?;
     if ids.is_empty() { Err("it has no ids".to_owned()) } else { Ok(ids) }
 }

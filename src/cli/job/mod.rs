@@ -53,6 +53,8 @@ pub enum JobCommand {
     Pause(operation::PauseArgs),
     /// Let workers claim the jobs of a paused type or queue again.
     Resume(operation::PauseArgs),
+    /// Put back the jobs of a give-up as they were, unless they have changed since.
+    Undo(arguments::UndoArgs),
 }
 
 /// Hides a `pgwake job` subcommand at the top level, where it used to live and still works.
@@ -71,6 +73,7 @@ pub(super) async fn run_command(connect: &Connect, command: JobCommand) -> Outco
         JobCommand::RunNow(args) => operation::run(connect, JobAction::RunNow, args).await,
         JobCommand::Pause(args) => operation::pause(connect, true, args).await,
         JobCommand::Resume(args) => operation::pause(connect, false, args).await,
+        JobCommand::Undo(args) => operation::undo(connect, args).await,
     }
 }
 

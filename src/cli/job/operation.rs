@@ -1,17 +1,20 @@
-//! `pgwake job release`, `retry`, `give-up`, `run-now`, `pause` and `resume`, with the dashboard's safeguards.
+//! `pgwake job release`, `retry`, `give-up`, `undo`, `run-now`, `pause` and `resume`, with the dashboard's safeguards.
 
 use std::io::{BufRead, IsTerminal, Write};
 use std::sync::{Arc, OnceLock};
 
+use chrono::SecondsFormat;
+
+use super::arguments::UndoArgs;
 pub use super::arguments::{OperationArgs, PauseArgs};
 use super::progress_line::ProgressLine;
-use super::queue_of_jobs::{CHOOSE, find_queue_with_jobs, queue_names};
+use super::queue_of_jobs::{CHOOSE, find_queue_of_give_up, find_queue_with_jobs, queue_names};
 use super::same_ids::SameIds;
 use crate::cli::options::hints::same_queue;
 use crate::cli::signals::QuitSignals;
 use crate::cli::{Connect, Failure, Options, Outcome, open_queues, print, print_err, print_warnings};
 use crate::model::{ActionEvent, Ended, Event, JobAction, Operation, Preview, Sink, Which};
-use crate::operations::{Operator, add_live, audit_path, failed_preview};
+use crate::operations::{Operator, UndoReader, add_live, audit_path, failed_preview};
 use crate::postgres::{Purpose, Slots};
 use crate::queue::Reach;
 use crate::text::{clean, count, counted};
@@ -21,14 +24,14 @@ pub(in crate::cli) async fn run(connect: &Connect, action: JobAction, mut args: 
     args.complete_ids(&command)?;
     let which = args.which(&command, action)?;
     let operation = |queue: &str| Operation::Jobs { queue: queue.to_owned(), action, which: which.clone() };
-    run_each(connect, action.word(), &args, &args.ids, operation).await
+    run_each(connect, action.word(), &args, Queues::With(&args.ids), operation).await
 }
 
 pub(in crate::cli) async fn pause(connect: &Connect, on: bool, args: PauseArgs) -> Outcome {
     let word = if on { "pause" } else { "resume" };
     let (types, job_type) = (Vec::from_iter(args.job_type.clone()), args.job_type.unwrap_or_default());
     let args = OperationArgs { dry_run: args.dry_run, yes: args.yes, ..OperationArgs::default() };
-    run_each(connect, word, &args, &types, |queue| Operation::Pause {
+    run_each(connect, word, &args, Queues::With(&types), |queue| Operation::Pause {
         queue: queue.to_owned(),
         job_type: job_type.clone(),
         on,
@@ -36,12 +39,27 @@ pub(in crate::cli) async fn pause(connect: &Connect, on: bool, args: PauseArgs) 
     .await
 }
 
-/// Runs the operation on the queue that contains `jobs` (ids or types), or on each queue in turn if `jobs` is empty.
+pub(super) async fn undo(connect: &Connect, args: UndoArgs) -> Outcome {
+    let UndoArgs { file, dry_run, yes, reason } = args;
+    let saved = UndoReader::open(&file).map_err(Failure::usage)?;
+    let args = OperationArgs { dry_run, yes, reason, ..OperationArgs::default() };
+    let operation = |queue: &str| Operation::Undo { queue: queue.to_owned(), file: file.clone() };
+    run_each(connect, "undo", &args, Queues::OfGiveUp(&saved), operation).await
+}
+
+/// The queues on which an operation runs.
+#[derive(Clone, Copy)]
+enum Queues<'a> {
+    /// The one that has these ids or types. Without any, each queue in turn.
+    With(&'a [String]),
+    OfGiveUp(&'a UndoReader),
+}
+
 async fn run_each(
     connect: &Connect,
     word: &str,
     args: &OperationArgs,
-    jobs: &[String],
+    wanted: Queues<'_>,
     operation: impl Fn(&str) -> Operation,
 ) -> Outcome {
     let command = word.replace(' ', "-");
@@ -55,7 +73,12 @@ async fn run_each(
     let slots = Slots::default();
     let session = slots.connect(&conninfo, Purpose::Command).await?;
     let profiles = options.profiles()?;
-    let queues = open_queues(&conninfo, &session, &profiles, Reach::Change).await?;
+    let (queues, jobs) = match wanted {
+        Queues::With(jobs) => (open_queues(&conninfo, &session, &profiles, Reach::Change).await?, jobs),
+        Queues::OfGiveUp(saved) => {
+            (vec![find_queue_of_give_up(&conninfo, &session, &profiles, saved).await?], &[][..])
+        }
+    };
     let same_ids = Box::pin(SameIds::find(&session, &profiles, &queues, &args.ids)).await?;
     let queues = match queues.as_slice() {
         several if several.len() > 1 && jobs.is_empty() && args.yes && !args.dry_run => {
@@ -78,6 +101,7 @@ async fn run_each(
             .sharing(slots)
             .suggesting(move |queue| same_queue(&connect, &settings, queue));
     // Installing signal handlers disables the default exit for good, so every wait below must check `signals`.
+    let word = if matches!(wanted, Queues::OfGiveUp(_)) { "restore" } else { word };
     let mut dialogue = Dialogue { operator, signals: QuitSignals::new()?, output: &output, word, args };
     let mut failures = Vec::new();
     for (done, queue) in queues.iter().enumerate() {
@@ -180,6 +204,14 @@ impl Output {
 type Step = Result<(), Option<String>>;
 
 fn fail_with(failures: Vec<String>) -> Step {
+    /// More failures than this get a line each.
+    const IN_ONE_LINE: usize = 10;
+    if failures.len() > IN_ONE_LINE {
+        for failure in &failures {
+            print_err(format_args!("pgwake: {failure}"));
+        }
+        return Err(Some("not all jobs were changed; the lines above say why".to_owned()));
+    }
     if failures.is_empty() { Ok(()) } else { Err(Some(failures.join("; "))) }
 }
 
@@ -214,7 +246,7 @@ impl Dialogue<'_> {
         };
         if let Some(why) = &preview.refusal {
             self.output.refusals(&preview)?;
-            if matches!(operation, Operation::Jobs { which: Which::Job(_), .. }) {
+            if matches!(operation, Operation::Jobs { which: Which::Job(_), .. } | Operation::Undo { .. }) {
                 return Err(Some(why.clone()));
             }
             // Unless a job was named, having nothing to do isn't a failure.
@@ -238,7 +270,7 @@ impl Dialogue<'_> {
         {
             return Err(Some(format!("{} {}", preview.warnings.join(" "), add_live(*action))));
         } else {
-            print_warnings(&preview.differences);
+            print_warnings(&preview.warnings);
         }
         self.carry_out(&preview, wording).await
     }
@@ -252,15 +284,16 @@ impl Dialogue<'_> {
             let which = self.output.same_ids.which_job(&self.output.first_queue, &job.id);
             text += &format!("would {} {}{which}\n", self.word, job.target);
         }
-        format!("{text}{} {}\n{}", preview.effect, preview.warnings.join(" "), examples(preview))
+        let effect = format!("{} {}", preview.effect, preview.details);
+        format!("{text}{}\n{}{}", effect.trim_end(), examples(preview), warning_lines(preview))
     }
 
     async fn ask(&mut self, preview: &Preview, Wording { place, which }: Wording<'_>) -> Step {
         let what = preview.typed_confirmation.as_ref().map_or("yes", |(what, _)| what);
         let (word, target, effect) = (self.word, &preview.target, &preview.effect);
-        let (warnings, examples) = (preview.warnings.join(" "), examples(preview));
+        let (warnings, examples) = (warning_lines(preview), examples(preview));
         let question = format!(
-            "{place}{word} {target}{which}? {effect} {warnings}\n{examples}Type {what} to confirm: "
+            "{place}{word} {target}{which}? {effect}\n{examples}{warnings}Type {what} to confirm: "
         );
         let asked = tokio::task::spawn_blocking(move || ask_line(&question));
         let given = tokio::select! {
@@ -317,6 +350,22 @@ fn examples(preview: &Preview) -> String {
         for (name, value) in preview.facts.iter().filter(|(name, _)| name != "queue") {
             text += &format!("  {name:<8} {value}\n");
         }
+    }
+    if let Some(burst) = preview.burst {
+        let [since, before] =
+            [burst.since, burst.before].map(|at| at.to_rfc3339_opts(SecondsFormat::Micros, true));
+        text += &format!(
+            "  burst    to take only those {}, add --added-since {since} --added-before {before}\n",
+            count(burst.jobs)
+        );
+    }
+    text
+}
+
+fn warning_lines(preview: &Preview) -> String {
+    let mut text = String::new();
+    for warning in &preview.warnings {
+        text += &format!("warning: {warning}\n");
     }
     text
 }

@@ -2,9 +2,11 @@
 
 use std::collections::HashSet;
 
-use crate::cli::Failure;
-use crate::postgres::{Error, Session};
-use crate::queue::Queue;
+use crate::cli::{Failure, open_queues};
+use crate::operations::UndoReader;
+use crate::postgres::{Conninfo, Error, Session};
+use crate::queue::profile::Profile;
+use crate::queue::{self, Queue, Reach};
 use crate::text::clean;
 
 pub(super) const CHOOSE: &str = "choose one with --queue, or with --profile for a library's queue";
@@ -63,6 +65,23 @@ pub(super) async fn find_queue_with_jobs(
         return Err(Failure::usage(format!("{command}: {why}; {CHOOSE}")));
     }
     chosen.ok_or_else(|| Failure::usage(format!("{command}: give job ids")))
+}
+
+/// Finds the queue in whose table the jobs were given up. If there's none, it returns another, which the undo refuses.
+pub(super) async fn find_queue_of_give_up(
+    conninfo: &Conninfo,
+    session: &Session,
+    profiles: &[Profile],
+    saved: &UndoReader,
+) -> Result<Queue, Failure> {
+    let is_it = |queue: &Queue| queue.profile().relation() == saved.header.identity.table;
+    // A name finds a queue even beyond the limit of the list, but it may have passed to another table.
+    let named = queue::open_named(session, profiles, std::slice::from_ref(&saved.header.queue)).await;
+    if let Some(queue) = named.unwrap_or_default().into_iter().find(is_it) {
+        return Ok(queue);
+    }
+    let mut all = open_queues(conninfo, session, profiles, Reach::Read).await?;
+    Ok(all.swap_remove(all.iter().position(is_it).unwrap_or(0)))
 }
 
 /// The indexes of the ids that this queue has. A single one may also be a type.

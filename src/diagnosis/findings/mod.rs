@@ -153,6 +153,14 @@ pub(super) fn calm(queue: &str) -> crate::model::Sample {
     s
 }
 
+impl Finding {
+    /// Whether all that it says is that many jobs wait, or that they wait for long.
+    pub(crate) fn is_about_backlog(&self) -> bool {
+        [falling_behind::FINDING, oldest_ready::FINDING, very_late::FINDING, type_waits::FINDING]
+            .contains(self)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

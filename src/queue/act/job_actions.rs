@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, HashSet};
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
+use super::saved::Saver;
 use crate::model::{JobAction, ShownJob};
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::queue::profile::{ActionCase, ActionSql};
@@ -91,11 +92,11 @@ pub(crate) struct Found {
     pub fate: Fate,
 }
 
-#[derive(Clone, Debug)]
-pub(crate) struct Foreseen {
-    pub job: Found,
-    /// The exact id that finds the job after the action.
-    pub id_after: String,
+/// The result of one batch.
+#[derive(Debug, Default)]
+pub(crate) struct FoundJobs {
+    pub changed: Changed,
+    pub jobs: Vec<Found>,
 }
 
 /// Reads the three arrays that start at column `at`: versions, and indexes of skip rules and of outcome rules.
@@ -124,7 +125,8 @@ impl Queue {
     /// The parts of a library's actions that may write to other tables, as one text.
     pub(crate) fn action_statements(&self) -> String {
         let actions = ActionCase::ALL.into_iter().filter_map(|case| self.case(case).with_list.as_deref());
-        actions.collect::<Vec<_>>().join("\n")
+        let undo = self.inner.library.undo.as_ref().map(|undo| undo.with_list.as_str());
+        actions.chain(undo).collect::<Vec<_>>().join("\n")
     }
 
     pub fn action_refusal(&self, action: JobAction) -> Option<String> {
@@ -150,7 +152,10 @@ impl Queue {
     }
 
     pub fn effect(&self, action: JobAction) -> String {
-        self.inner.library.action(action).effect.clone().unwrap_or_default()
+        let action = self.inner.library.action(action);
+        let sentences: Vec<&str> =
+            action.effect.iter().chain(&action.warning).map(String::as_str).collect();
+        sentences.join(" ")
     }
 
     pub fn change_sql(&self, action: JobAction) -> &str {
@@ -181,7 +186,7 @@ impl Queue {
         session: &Session,
         action: JobAction,
         jobs: &[ShownJob],
-    ) -> Result<Vec<Foreseen>, Error> {
+    ) -> Result<Vec<Found>, Error> {
         let mut all = Vec::new();
         for jobs in by_case(action, jobs).flat_map(|run| run.chunks(FORESEEN_AT_ONCE)) {
             let case = case_of(action, jobs);
@@ -192,9 +197,7 @@ impl Queue {
             let (places, versions) = places_and_versions(jobs);
             let params: [Param<'_>; 2] = [(&places, Type::TEXT_ARRAY), (&versions, Type::TEXT_ARRAY)];
             let row = session.query_one(sql, &params).await?;
-            for (job, id_after) in read_found(&row, 0, self.case(case))?.into_iter().zip(row.texts(3)?) {
-                all.push(Foreseen { job, id_after });
-            }
+            all.extend(read_found(&row, 0, self.case(case))?);
         }
         Ok(all)
     }
@@ -214,7 +217,7 @@ impl Queue {
     ) -> Result<Changed, Error> {
         let mut all = Changed::default();
         for jobs in by_case(change.action, jobs) {
-            let (changed, _) = self.change_batch(session, change, jobs).await?;
+            let changed = self.change_batch(session, change, jobs, None).await?.changed;
             all.jobs += changed.jobs;
             all.found += changed.found;
             all.wakeups += changed.wakeups;
@@ -228,7 +231,8 @@ impl Queue {
         session: &Session,
         change: Change<'_>,
         jobs: &[ShownJob],
-    ) -> Result<(Changed, Vec<Found>), Error> {
+        saver: Option<Saver<'_>>,
+    ) -> Result<FoundJobs, Error> {
         let case = case_of(change.action, jobs);
         let sql = self.case_sql(case);
         if sql.is_empty() {
@@ -251,9 +255,11 @@ impl Queue {
             (&change.audit.reason, Type::TEXT),
             (&name, Type::TEXT),
         ];
-        let row = session.query_one(sql, used_params(sql, &params)).await?;
-        let number = |at| Ok::<_, Error>(u64::try_from(row.field::<i64>(at)?).unwrap_or(0));
-        let changed = Changed { jobs: number(0)?, found: number(1)?, wakeups: number(2)? };
+        let row = match saver {
+            Some(saver) => self.give_up_saving(session, case, &params, saver).await?,
+            None => session.query_one(sql, used_params(sql, &params)).await?,
+        };
+        let changed = read_counts(&row)?;
         let mut found = read_found(&row, 3, self.case(case))?;
         let mut tried: Vec<&mut Found> =
             found.iter_mut().filter(|job| matches!(job.fate, Fate::Changed { .. })).collect();
@@ -262,13 +268,19 @@ impl Queue {
         } else if changed.jobs < tried.len() as u64 {
             // The statement only counts its changes. They are committed, so an error here must not look like a failure.
             let left = self.foresee(session, change.action, jobs).await.unwrap_or_default();
-            let left: HashSet<String> = left.into_iter().map(|left| left.job.version).collect();
+            let left: HashSet<String> = left.into_iter().map(|left| left.version).collect();
             for job in tried.into_iter().filter(|job| left.contains(&job.version)) {
                 job.fate = Fate::Declined;
             }
         }
-        Ok((changed, found))
+        Ok(FoundJobs { changed, jobs: found })
     }
+}
+
+/// Reads the three counts with which the result of a change begins.
+pub(super) fn read_counts(row: &Row) -> Result<Changed, Error> {
+    let number = |at| Ok::<_, Error>(u64::try_from(row.field::<i64>(at)?).unwrap_or(0));
+    Ok(Changed { jobs: number(0)?, found: number(1)?, wakeups: number(2)? })
 }
 
 fn case_of(action: JobAction, jobs: &[ShownJob]) -> ActionCase {

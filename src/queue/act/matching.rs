@@ -73,7 +73,11 @@ impl Queue {
             }
             _ => {}
         }
-        self.find_matches(session, &statements, only, limit).await
+        let mut found = self.find_matches(session, &statements, only, limit).await?;
+        let most = usize::try_from(limit).unwrap_or(usize::MAX);
+        found.more |= found.jobs.len() > most;
+        found.jobs.truncate(most);
+        Ok(found)
     }
 
     /// Finds the matching jobs among the first `limit` of this kind.

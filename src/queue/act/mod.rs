@@ -1,11 +1,16 @@
-//! Changes that a person asks for: release, retry, give up, run now, pause and resume.
+//! Changes that a person asks for: release, retry, give up and its undo, run now, pause and resume.
 
 mod by_id;
 mod job_actions;
 mod matching;
 mod pause;
+mod saved;
 mod sql;
+mod undo;
+mod undo_sql;
 
 pub use job_actions::{Audit, Change, Changed, Outcomes};
-pub(crate) use job_actions::{Exceptions, Fate, Foreseen, by_case};
+pub(crate) use job_actions::{Exceptions, Fate, FoundJobs, by_case};
 pub(crate) use matching::{Matched, Spared};
+pub(crate) use saved::{SavedBatch, SavedJob, Saver, UndoPlan};
+pub(crate) use undo::TableIdentity;

@@ -70,7 +70,7 @@ impl LibraryBuilder<'_> {
         missing: &MissingFigures,
     ) -> Statements {
         Statements {
-            change: ActionCase::ALL.map(|case| self.change(case)),
+            change: ActionCase::ALL.map(|case| self.change(case, "")),
             foresee: ActionCase::ALL.map(|case| self.foresee(case)),
             matching: ActionCase::ALL.map(|case| self.matching(case, missing)),
             match_given_up: self.match_given_up(missing),
@@ -93,7 +93,7 @@ impl LibraryBuilder<'_> {
     }
 
     /// The CTEs that change the jobs. `freed` returns one row per changed job.
-    fn apply(&self, action: &ActionSql) -> String {
+    pub(super) fn apply(&self, action: &ActionSql) -> String {
         match (&action.set, &action.with_list) {
             (Some(set), _) => format!(
                 "freed as (\n  update {} t set {set}\n  from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part\n  \
@@ -106,7 +106,7 @@ impl LibraryBuilder<'_> {
     }
 
     /// A CTE that records the changes in the audit table, if there is one.
-    fn note(&self, case: ActionCase) -> String {
+    pub(super) fn note(&self, case: ActionCase, sql: &ActionSql) -> String {
         let action = case.action();
         let (has_table, columns, values) = match action {
             JobAction::Release => (
@@ -131,7 +131,7 @@ impl LibraryBuilder<'_> {
         if !has_table {
             return String::new();
         }
-        let changed = match self.l.case(case).set {
+        let changed = match sql.set {
             Some(_) => "g.pgwake_id in (select id from freed)",
             None => "exists (select from freed)",
         };
@@ -141,7 +141,7 @@ impl LibraryBuilder<'_> {
     }
 
     /// Sends one wake-up for each queue in which a job became ready.
-    fn wake(&self, action: JobAction) -> String {
+    pub(super) fn wake_ups(&self, action: JobAction) -> String {
         let channel = self.l.wake_on.clone().or_else(|| self.p.wake_channel_sql());
         // In a library without queue names, each job type may have its own workers.
         let is_by_type = self.p.library.is_some() && self.l.job.queue.is_none();
@@ -160,10 +160,28 @@ impl LibraryBuilder<'_> {
         }
     }
 
+    /// The columns of `target`: the job's row, and what the audit and the wake-up need.
+    pub(super) fn target_columns(&self) -> String {
+        format!(
+            "t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, {id} as pgwake_id, {token} as pgwake_token, \
+             ({holder})::text as pgwake_holder,\n         \
+             {until} as pgwake_until, {due} as pgwake_due, {attempts} as pgwake_attempts, \
+             {kind} as pgwake_kind, {queue} as pgwake_queue",
+            id = self.id(),
+            token = self.token(),
+            holder = self.l.lease.holder,
+            until = self.l.to_timestamptz(&self.l.lease.until),
+            due = self.finite(Some(&self.l.job.run_at)),
+            attempts = Self::whole(self.l.job.attempts.as_ref()),
+            kind = self.kind(),
+            queue = self.queue(),
+        )
+    }
+
     /// $1 ctids and $2 versions of the jobs, $3 whether to release unexpired leases, $4 whether to send a wake-up. For
     /// the audit: $5 how, $6 operator, $7 reason, $8 queue. Returns three counts: jobs changed, jobs that were still as
-    /// shown and not locked, and wake-ups sent. [`RULES`] follow.
-    fn change(&self, case: ActionCase) -> String {
+    /// shown and not locked, and wake-ups sent. [`RULES`] follow, and then the columns in `more`.
+    pub(super) fn change(&self, case: ActionCase, more: &str) -> String {
         let (action, sql) = (case.action(), self.l.case(case));
         let shown = self.shown_rows(case);
         if shown.is_empty() {
@@ -173,22 +191,7 @@ impl LibraryBuilder<'_> {
             JobAction::Release => format!(" and ($3::bool or {})", self.is_expired()),
             _ => String::new(),
         };
-        let columns = format!(
-            "t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, {id} as pgwake_id, {token} as pgwake_token, \
-             ({holder})::text as pgwake_holder,\n         \
-             {until} as pgwake_until, {due} as pgwake_due, {attempts} as pgwake_attempts, \
-             {kind} as pgwake_kind, {queue} as pgwake_queue,\n         \
-             {rules}",
-            id = self.id(),
-            token = self.token(),
-            holder = self.l.lease.holder,
-            until = self.l.to_timestamptz(&self.l.lease.until),
-            due = self.finite(Some(&self.l.job.run_at)),
-            attempts = Self::whole(self.l.job.attempts.as_ref()),
-            kind = self.kind(),
-            queue = self.queue(),
-            rules = self.matched_rules(sql),
-        );
+        let columns = format!("{},\n         {}", self.target_columns(), self.matched_rules(sql));
         let locked = sql.locks.as_ref().map_or_else(|| "t".to_owned(), |other| format!("t, {other}"));
         let select = |rows: &String| {
             format!("select {columns}\n  from {rows}{also}\n  for update of {locked} skip locked")
@@ -197,26 +200,25 @@ impl LibraryBuilder<'_> {
             "with {found}, target as materialized (\n  select * from pgwake_found where pgwake_skip is null\n\
              ), {apply}{note}, {woke}\n\
              select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),\n       \
-             {RULES}\nwhere {path}",
+             {RULES}{more}\nwhere {path}",
             found = found(&Vec::from_iter(shown.iter().map(select))),
             path = self.library_path(),
             apply = self.apply(sql),
-            note = self.note(case),
-            woke = self.wake(action),
+            note = self.note(case, sql),
+            woke = self.wake_ups(action),
         )
     }
 
-    /// $1 ctids and $2 versions of the jobs. Returns [`RULES`] and the ids after the action, and changes nothing.
+    /// $1 ctids and $2 versions of the jobs. Returns [`RULES`], and changes nothing.
     fn foresee(&self, case: ActionCase) -> String {
         let (sql, shown) = (self.l.case(case), self.shown_rows(case));
         if shown.is_empty() {
             return String::new();
         }
-        let id = self.text(Some(sql.id_after.as_ref().unwrap_or(&self.l.job.id)), ID);
         let rules = self.matched_rules(sql);
-        let select = |rows: &String| format!("select {id} as pgwake_id, {rules}\n  from {rows}");
+        let select = |rows: &String| format!("select {rules}\n  from {rows}");
         let found = found(&Vec::from_iter(shown.iter().map(select)));
-        format!("with {found}\nselect {RULES}, array(select pgwake_id from pgwake_found)")
+        format!("with {found}\nselect {RULES}")
     }
 
     /// FROM and WHERE for the jobs with ctids $1 and versions $2, for each table that holds such jobs. Empty if the case

@@ -7,7 +7,7 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use crate::model::{Cause, Causes, JobState};
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Fields, Session, column};
 use crate::queue::Queue;
 use crate::text::error::{GAP, PYTHON_FRAME, cause_of, in_full};
 
@@ -23,6 +23,7 @@ pub(in crate::queue) struct Failure {
     error: String,
     ended: Option<DateTime<Utc>>,
     waits: bool,
+    is_given_up: bool,
 }
 
 impl Failure {
@@ -33,6 +34,7 @@ impl Failure {
             error: row.text(2)?.unwrap_or_default(),
             ended: row.field(3)?,
             waits: row.field(4)?,
+            is_given_up: column(row, "is_given_up")?,
         })
     }
 
@@ -132,6 +134,7 @@ fn sum_up<'a>(cause: String, jobs: &[&'a Failure]) -> Option<Group<'a>> {
         first: described.iter().filter_map(|job| job.ended).min(),
         last: example.ended,
         is_estimate: false,
+        given_up: Some(jobs.iter().all(|job| job.is_given_up)),
     };
     Some(Group { cause, example })
 }

@@ -75,9 +75,12 @@ pub struct ActionSql {
     pub with_list: Option<String>,
     /// A table of the states' `from` whose row is locked along with `t`, because the library's workers lock only that.
     pub locks: Option<String>,
-    /// The id under which a retry finds a job that was given up, if that changes: an expression over `t`, before the change.
+    /// The id under which an undo finds a job that was given up, if that changes: an expression over `t`, before the change.
     pub id_after: Option<String>,
+    /// A preview shows the first sentence, and the others on request.
     pub effect: Option<String>,
+    /// A danger for every job, which a preview always shows.
+    pub(crate) warning: Option<String>,
     pub refuse: Option<String>,
     /// `None`: the action was compared with nothing.
     pub compared: Option<Compared>,
@@ -90,6 +93,22 @@ pub struct ActionSql {
     /// A condition on the catalog. Where it's false, `otherwise` replaces this section.
     pub only_if: Option<String>,
     pub otherwise: Option<Box<ActionSql>>,
+}
+
+/// The way back from a give-up that moves jobs to the failed ones. A give-up with `set` needs none.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::queue) struct UndoSql {
+    /// What the way back needs, as JSON: an expression over `t`, before the give-up.
+    pub save: String,
+    /// CTEs that read the failed jobs from `target g`, and what was saved from `g.pgwake_was`. One must be named `freed`.
+    #[serde(rename = "with")]
+    pub with_list: String,
+    /// The table of the failed state's `from` whose row the give-up has written, if that isn't `t`.
+    pub locks: Option<String>,
+    /// A condition on the catalog. Where it's false, `otherwise` replaces this section.
+    pub only_if: Option<String>,
+    pub otherwise: Option<Box<UndoSql>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -180,6 +199,7 @@ impl Library {
     pub(crate) fn reading_sql(&self) -> String {
         let mut library = self.clone();
         library.actions_mut().for_each(|action| *action = ActionSql::default());
+        library.undo = None;
         library.sql.retain(|_, piece| piece.contains("has_table_privilege"));
         let all = RefCell::new(String::new());
         library.with_texts(&|text| {

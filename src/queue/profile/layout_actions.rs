@@ -191,11 +191,13 @@ impl<'a> LayoutSql<'a> {
             Err(why) => return refuse(why),
         };
         effect += &self.goes_ahead();
+        let mut action = update.into_action(&effect, "no column marks failed jobs");
         if self.give_up().is_offered() && !self.shows_stops() {
-            effect +=
-                " The table doesn't show which failed jobs somebody gave up, so none is left out for that.";
+            let warning =
+                "The table doesn't show which failed jobs somebody gave up, so none is left out for that.";
+            action.warning = Some(warning.to_owned());
         }
-        update.into_action(&effect, "no column marks failed jobs")
+        action
     }
 
     fn give_up(self) -> ActionSql {

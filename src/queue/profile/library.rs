@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::sections::{BlockedSql, HistorySql, JobLogSql, LookupSql, PollSql, SessionsSql, WorkersSql};
-use super::{ActionSql, Partner};
+use super::{ActionSql, Partner, UndoSql};
 use crate::model::{Counting, Fencing, JobState, Rescue, Trouble};
 use crate::text::{clean, quote_literal};
 
@@ -133,6 +133,9 @@ pub struct Library {
     pub give_up_blocked: Option<ActionSql>,
     /// Gives up a running job. `None`: that's refused.
     pub give_up_running: Option<ActionSql>,
+    pub(in crate::queue) undo: Option<UndoSql>,
+    /// When the library deletes jobs that were given up, as a sentence without its full stop.
+    pub(in crate::queue) deletes_given_up: Option<String>,
     /// Functions of the library that the actions call, with the types of their arguments.
     #[serde(default)]
     pub calls: Vec<String>,

@@ -39,9 +39,10 @@ fn expand(mut own: Spanned<DeTable<'_>>) -> Result<Spanned<DeTable<'_>>, Error> 
     if merged.contains_key("like") {
         own.get_mut().remove("like");
     }
-    // Who changes how jobs are given up doesn't want the built-in way for running ones.
+    // Who changes how jobs are given up doesn't want the built-in way for running ones, or its way back.
     if own.get_ref().contains_key("give_up") {
         merged.remove("give_up_running");
+        merged.remove("undo");
     }
     let span = own.span();
     for (key, mut value) in own.into_inner() {

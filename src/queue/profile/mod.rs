@@ -36,6 +36,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::{Fencing, JobState};
 use crate::text::{clean, quote_literal, sql_name, time_text};
 
+pub(in crate::queue) use action::UndoSql;
 #[doc(hidden)]
 pub use action::{ActionCase, ActionSql, Compared, OutcomeRule, SkipRule};
 pub use builtin::builtin;

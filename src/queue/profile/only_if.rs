@@ -22,6 +22,8 @@ impl Library {
             let alternatives = std::iter::successors(first.as_ref(), |lookup| lookup.otherwise.as_deref());
             all.extend(alternatives.map(|lookup| &lookup.only_if));
         }
+        let undos = std::iter::successors(self.undo.as_ref(), |undo| undo.otherwise.as_deref());
+        all.extend(undos.map(|undo| &undo.only_if));
         for first in ActionCase::ALL.map(|case| self.case(case)) {
             for action in std::iter::successors(Some(first), |action| action.otherwise.as_deref()) {
                 all.push(&action.only_if);
@@ -52,6 +54,9 @@ impl Library {
             while let Some(unfit) = lookup.take_if(|lookup| !fits(&lookup.only_if)) {
                 *lookup = unfit.otherwise.map(|other| *other);
             }
+        }
+        while let Some(unfit) = self.undo.take_if(|undo| !fits(&undo.only_if)) {
+            self.undo = unfit.otherwise.map(|other| *other);
         }
         for action in self.actions_mut() {
             while !fits(&action.only_if) {

@@ -125,6 +125,11 @@ impl<'a> LibraryBuilder<'a> {
         format!("({time}) > '-infinity' and ({time}) < '10000-01-01'")
     }
 
+    /// Whether a failed job was given up by a person. It's never null.
+    pub(in crate::queue) fn is_given_up(&self) -> String {
+        self.l.job.given_up.as_ref().map_or_else(|| "false".to_owned(), |sql| format!("(({sql}) is true)"))
+    }
+
     pub(in crate::queue) fn is_expired(&self) -> String {
         format!("({}) <= {}", self.l.lease.until, self.l.now())
     }

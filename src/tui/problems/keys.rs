@@ -11,6 +11,7 @@ use crate::tui::state::{aim_of, can_work_here};
 use crate::tui::{Role, Ui};
 
 const RELEASE: Action = Action::Job(JobAction::Release);
+const GIVE_UP: Action = Action::Job(JobAction::GiveUp);
 
 #[derive(Clone, Copy)]
 pub(super) struct Offer {
@@ -49,6 +50,10 @@ fn works_here(ui: Ui<'_>, action: Action) -> bool {
 pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Option<Offer> {
     if row.stage == Stage::Recovering {
         return None;
+    }
+    let is_target = ui.app.problem_for(JobAction::GiveUp).is_some_and(|target| target.key() == row.key());
+    if row.summary.step == Step::Show && is_target && ui.app.is_flood(row) && works_here(ui, GIVE_UP) {
+        return Some(Offer::new(GIVE_UP, JobAction::GiveUp.word()));
     }
     if ui.app.list() != List::Problems {
         return from_anywhere(ui, row).or_else(|| toward_culprit(ui, row));

@@ -1,4 +1,4 @@
-//! An action on many jobs, which runs behind the screen.
+//! Actions on many jobs, which run behind the screen: any number of careful retries, and one other.
 
 use super::dialogs::dialog::Dialog;
 use super::dialogs::operation_popup::{Phase, Popup};
@@ -20,12 +20,16 @@ impl LongAction {
             _ => "action",
         }
     }
+
+    fn is_careful(&self) -> bool {
+        self.popup.preview.as_ref().is_some_and(Preview::is_careful)
+    }
 }
 
 impl App {
-    /// The progress of the action behind the screen, in one line.
+    /// The progress of the newest action behind the screen, in one line.
     pub(crate) fn long_action_text(&self) -> Option<String> {
-        let running = self.long_action.as_ref()?;
+        let running = self.long_actions.last()?;
         let all = running.popup.preview.as_ref().map_or(0, |preview| preview.jobs.len() as u64);
         let Phase::Running { jobs, stopping } = running.popup.phase else { return None };
         let mut progress = running.popup.step.clone();
@@ -33,15 +37,17 @@ impl App {
             progress = format!("{} of {}", count(jobs), counted(all, "job"));
         }
         let word = if stopping { "stopping after this batch" } else { running.word() };
-        Some(format!("{word}: {progress}"))
+        match self.long_actions.len() {
+            1 => Some(format!("{word}: {progress}")),
+            actions => Some(format!("{actions} actions run; {word}: {progress}")),
+        }
     }
 
-    /// One session runs all actions, so the next one would only wait.
+    /// One session runs all actions but careful retries, so the next one would only wait.
     pub(super) fn why_busy(&self) -> Option<String> {
+        let running = self.long_actions.iter().find(|running| !running.is_careful())?;
         let key = self.keys().key_text(Action::StopAction);
-        self.long_action
-            .as_ref()
-            .map(|running| format!("the last action ({}) still runs; {key} stops it", running.word()))
+        Some(format!("the last action ({}) still runs; {key} stops it", running.word()))
     }
 }
 
@@ -50,37 +56,44 @@ pub(super) fn begin(app: &mut App, preview: &Preview) {
     if preview.can_be_stopped()
         && let Some(Dialog::Operation(popup)) = app.dialog.take()
     {
-        app.long_action = Some(LongAction { popup });
+        app.long_actions.push(LongAction { popup });
     }
 }
 
+/// Stops all of them.
 pub(super) fn stop(app: &mut App, now: Now) -> Option<Intent> {
-    let Some(running) = &mut app.long_action else {
+    if app.long_actions.is_empty() {
         notice(app, "no action is running", now);
         return None;
-    };
-    if let Phase::Running { stopping, .. } = &mut running.popup.phase {
-        *stopping = true;
+    }
+    for running in &mut app.long_actions {
+        if let Phase::Running { stopping, .. } = &mut running.popup.phase {
+            *stopping = true;
+        }
     }
     Some(Intent::Stop)
 }
 
-/// Returns whether the event was about the action behind the screen.
+/// Returns whether the event was about an action behind the screen.
 pub(super) fn on_event(app: &mut App, event: &ActionEvent, now: Now) -> bool {
-    let Some(running) = &mut app.long_action else { return false };
-    let target = running.popup.preview.as_ref().map(|preview| &preview.target);
-    match event {
-        ActionEvent::Progress(_) | ActionEvent::Step(_) => running.popup.answer(event),
-        ActionEvent::Ended(ended) if Some(&ended.target) == target => {
-            running.popup.answer(event);
-            let popup = app.long_action.take().map(|running| running.popup);
-            if app.dialog.is_none() && !app.typing {
-                app.dialog = popup.map(Dialog::Operation);
-            } else {
-                notice(app, ended.text_with_undo(), now);
-            }
+    let at = match event {
+        ActionEvent::Progress(_) => app.long_actions.iter().position(|running| !running.is_careful()),
+        // A step doesn't say which retry it's about, and only the newest action is shown.
+        ActionEvent::Step(_) => app.long_actions.iter().rposition(LongAction::is_careful),
+        ActionEvent::Ended(ended) => app.long_actions.iter().position(|running| {
+            running.popup.preview.as_ref().is_some_and(|preview| preview.target == ended.target)
+        }),
+        _ => None,
+    };
+    let Some(at) = at else { return false };
+    app.long_actions[at].popup.answer(event);
+    if let ActionEvent::Ended(ended) = event {
+        let popup = app.long_actions.remove(at).popup;
+        if app.dialog.is_none() && !app.typing {
+            app.dialog = Some(Dialog::Operation(popup));
+        } else {
+            notice(app, ended.text_with_undo(), now);
         }
-        _ => return false,
     }
     true
 }

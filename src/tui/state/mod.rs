@@ -125,8 +125,8 @@ pub struct App {
     screen: Screen,
     size: (u16, u16),
     dialog: Option<Dialog>,
-    /// The action on many jobs that runs behind the screen.
-    long_action: Option<long_action::LongAction>,
+    /// The actions on many jobs that run behind the screen.
+    long_actions: Vec<long_action::LongAction>,
     /// Whether the worker has stopped since the last key.
     pub(in crate::tui) has_worker_just_stopped: bool,
     /// Message in the footer, and when it appeared (monotonic).
@@ -285,7 +285,7 @@ impl App {
         match scope {
             Scope::Everywhere => true,
             Scope::Replay => self.playing.is_some(),
-            Scope::LongAction => self.long_action.is_some(),
+            Scope::LongAction => !self.long_actions.is_empty(),
             _ if self.board.is_open => false,
             Scope::Types if self.list() == List::Problems => true,
             Scope::Leases => {

@@ -35,9 +35,28 @@ impl App {
         let offers = |row: &Problem| match action {
             JobAction::Release => row.summary.stuck.is_some() && !row.is_quiet(),
             JobAction::Retry => row.summary.step == Step::Retry,
-            JobAction::GiveUp | JobAction::RunNow => false,
+            JobAction::GiveUp => self.screen == Screen::Overview && self.is_flood(row),
+            JobAction::RunNow => false,
         };
         self.top_problem().is_some_and(offers) && !self.row_has(action)
+    }
+
+    /// Whether the problem is about a backlog of very many jobs, most of them of the type that it blames.
+    pub(crate) fn is_flood(&self, row: &Problem) -> bool {
+        const FLOOD: u64 = 1_000;
+        let Some(blamed) = blamed_jobs(row).filter(|_| row.finding.is_about_backlog()) else {
+            return false;
+        };
+        let mut all = 0;
+        let mut of_type = 0;
+        for line in &self.types {
+            let [ready, ..] = line.jobs;
+            all += ready.unwrap_or(0);
+            if line.job_type == blamed.type_title {
+                of_type += ready.unwrap_or(0);
+            }
+        }
+        of_type >= FLOOD && of_type * 2 > all
     }
 
     /// The session that the problem under the cursor offers to end. On other lists than the sessions, that of the top one.

@@ -149,7 +149,10 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
             }
             on_worker(&mut app.world, event);
         }
-        Event::Action(event) => {
+        Event::Action(mut event) => {
+            if let ActionEvent::Preview(preview) = &mut event {
+                start_operation::add_known_deaths(app, preview, now);
+            }
             on_operation_event(app, &event, now);
             // refresh the list of jobs at once
             let acted = matches!(&event, ActionEvent::Ended(ended) if !ended.queue.is_empty());

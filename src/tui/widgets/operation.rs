@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::lease::{held_and_usual, held_text, last_claim_text, worker_state};
 use super::rows::{Rows, field, key_hints, plain_text, push_field, push_wrapped};
 use crate::model::{JobAction, JobMatch, Operation, Preview, Which};
-use crate::text::fit;
+use crate::text::{counted, fit};
 use crate::tui::state::operation_popup::{Phase, Popup};
 use crate::tui::{Role, Ui};
 
@@ -22,6 +22,9 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
         }
         rows.push(Vec::new());
         if popup.shows_sql {
+            if !p.details.is_empty() {
+                push_wrapped(ui, &mut rows, &p.details, Role::Text, cells);
+            }
             push_wrapped(ui, &mut rows, &p.sql, Role::Accent, cells);
         } else {
             if popup.phase == Phase::Asking
@@ -54,6 +57,10 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
         if popup.phase == Phase::Asking && popup.narrowing.is_none() {
             for warning in &p.warnings {
                 push_wrapped(ui, &mut question, &format!("▲ {warning}"), Role::Warn, cells);
+            }
+            if let Some(burst) = popup.burst() {
+                let only = format!("takes only the {} of the burst", counted(burst.jobs, "job"));
+                question.push(key_hints(ui, &[("b", &only)]));
             }
             if let Some((what, text)) = &p.typed_confirmation {
                 let short = if Popup::is_long(text) { ", or its first letter and →" } else { "" };

@@ -100,18 +100,20 @@ impl LibraryBuilder<'_> {
             return String::new();
         }
         let (id, kind, error) = (self.id(), self.kind(), self.error());
+        let given_up = self.is_given_up();
         let failed = self.select_each(JobState::Failed, "\nunion all\n", |source| {
             let (rows, ended) = (self.rows(source), self.finite(self.l.job.finished_at.as_ref()));
             let order = self.order_by(source, JobState::Failed, missing);
-            format!("(select {id}, {kind}, ({error})::text, {ended}, false from {rows}{order} limit $1)")
+            format!("(select {id}, {kind}, ({error})::text, {ended}, false, {given_up} from {rows}{order} limit $1)")
         });
         let mut sources = vec![failed];
         let ended = self.finite(self.failed_at());
         for rows in self.retried_rows("$1", missing) {
-            sources.push(format!("(select {id}, {kind}, ({error})::text, {ended}, true from {rows})"));
+            sources
+                .push(format!("(select {id}, {kind}, ({error})::text, {ended}, true, false from {rows})"));
         }
         format!(
-            "select {}, {}, {}, f.ended, f.waits\nfrom (\n{}\n) f(id, kind, error, ended, waits)",
+            "select {}, {}, {}, f.ended, f.waits, f.is_given_up\nfrom (\n{}\n) f(id, kind, error, ended, waits, is_given_up)",
             self.types.excerpt("f.id", ID),
             self.types.excerpt("f.kind", NAME),
             self.types.error_excerpt("f.error"),

@@ -135,11 +135,12 @@ impl LibraryBuilder<'_> {
     pub(in crate::queue) fn failures_on_pages(&self, sources: &[&StateSource]) -> String {
         let (id, kind, error) = (self.id(), self.kind(), self.error());
         let ended = self.finite(self.l.job.finished_at.as_ref());
+        let given_up = self.is_given_up();
         let mut selects = Vec::new();
         for StateSource { source, .. } in sources {
             let rows = self.rows_in_range(source, "1");
             selects.push(format!(
-                "(select {id}, {kind}, ({error})::text, {ended} from {rows} and hashtid(t.ctid) % $2 = 0 offset 0)"
+                "(select {id}, {kind}, ({error})::text, {ended}, {given_up} from {rows} and hashtid(t.ctid) % $2 = 0 offset 0)"
             ));
         }
         fill(

@@ -1,8 +1,12 @@
 //! The popup for operations on jobs or sessions. It shows a preview, asks for confirmation, and reports the result.
 
+use chrono::TimeDelta;
+
 use super::outcome::{Outcome, close_on_any_leave};
 use crate::config::keys::Key;
-use crate::model::{ActionEvent, Ending, Intent, JobAction, JobMatch, Operation, Preview, Which};
+use crate::model::{
+    ActionEvent, Burst, Ending, Intent, JobAction, JobMatch, Moment, Operation, Preview, Which,
+};
 use crate::operations::parse_moment;
 
 /// Long enough for any id.
@@ -81,6 +85,7 @@ impl Popup {
                 format!("Cancel the statement: pid {}", session.pid)
             }
             Operation::End { session, .. } => format!("Terminate the session: pid {}", session.pid),
+            Operation::Undo { .. } => "Undo a give-up".to_owned(),
             Operation::Wake { .. } => "Send a wake-up".to_owned(),
             Operation::Pause { on: true, .. } => "Pause".to_owned(),
             Operation::Pause { .. } => "Resume".to_owned(),
@@ -122,6 +127,11 @@ impl Popup {
         let knows_times =
             only.goes_by_time_added() || preview.facts.iter().any(|(name, _)| name == "added");
         is_open && knows_times && self.typed.is_empty() && self.narrowing.is_none()
+    }
+
+    /// The burst that `b` narrows the jobs to.
+    pub(in crate::tui) fn burst(&self) -> Option<Burst> {
+        self.preview.as_ref()?.burst.filter(|_| self.can_narrow())
     }
 
     fn preview_again(&mut self) -> Outcome {
@@ -179,6 +189,14 @@ impl Popup {
         if key == Key::Char('/') && self.can_narrow() {
             self.narrowing = Some(String::new());
             return Outcome::Stay;
+        }
+        if key == Key::Char('b')
+            && let Some(burst) = self.burst()
+            && let Operation::Jobs { which: Which::All(only), .. } = &mut self.operation
+        {
+            only.added_since = Some(Moment::At(burst.since));
+            only.added_before = Some(Moment::At(burst.before));
+            return self.preview_again();
         }
         if let Some(rest) = self.completion().filter(|_| key == Key::Right).map(str::to_owned) {
             self.typed += &rest;
@@ -239,10 +257,38 @@ impl Popup {
     }
 }
 
-/// Sets the times at which the jobs were added, from `SINCE`, `SINCE..BEFORE` or `..BEFORE`.
+/// Sets the times at which the jobs were added, from `FIRST`, `FIRST..LAST` or `..LAST`.
 fn narrow(only: &mut JobMatch, text: &str) -> Result<(), String> {
-    let (since, before) = text.split_once("..").unwrap_or((text, ""));
+    let (first, last) = text.split_once("..").unwrap_or((text, ""));
     let parse = |text: &str| (!text.trim().is_empty()).then(|| parse_moment(text)).transpose();
-    (only.added_since, only.added_before) = (parse(since)?, parse(before)?);
+    let (since, before) = (parse(first)?, parse(last)?);
+    // A preview names times to the second, so a range includes its last second. One from a minute to itself is that minute.
+    let included = match last.matches(':').count() {
+        2.. if !last.contains('.') => TimeDelta::seconds(1),
+        1 if since == before => TimeDelta::minutes(1),
+        _ => TimeDelta::zero(),
+    };
+    only.added_since = since;
+    only.added_before = before.map(|moment| match moment {
+        Moment::Clock(time) => Moment::Clock(time + included),
+        Moment::At(at) => Moment::At(at + included),
+        Moment::SecondsAgo(_) => moment,
+    });
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_range_includes_the_second_that_ends_it() {
+        for (text, before) in
+            [("08:43:26..08:43:26", "08:43:27"), ("08:43..08:43", "08:44:00"), ("08:40..08:43", "08:43:00")]
+        {
+            let mut only = JobMatch::default();
+            narrow(&mut only, text).unwrap();
+            assert_eq!(only.added_before, Some(Moment::Clock(before.parse().unwrap())), "{text}");
+        }
+    }
 }

@@ -1,9 +1,12 @@
 //! Starts operations: finds their target on the screen, and opens the popup.
 
+use std::collections::HashMap;
+
 use super::dialog::{Dialog, JobView};
 use super::operation_popup::Popup;
-use crate::model::{Ending, Intent, JobAction, Now, Operation, session_name};
-use crate::operations::preview_end;
+use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
+use crate::model::{Ending, Intent, JobAction, Now, Operation, Preview, session_name};
+use crate::operations::{note_dead_workers, preview_end};
 use crate::tui::state::job_sets::{Chosen, one_job};
 use crate::tui::state::listing::lists::List;
 use crate::tui::state::listing::sessions::Held;
@@ -61,6 +64,27 @@ pub(in crate::tui::state) fn on_job(
         Ok(which) => open(app, Operation::Jobs { queue: view.queue, action, which }),
         Err(_) => on_jobs(app, action, chosen, now),
     }
+}
+
+/// Tells the preview of a release which workers are dead. That takes a watch, which the preview's session doesn't have.
+pub(in crate::tui::state) fn add_known_deaths(app: &App, preview: &mut Preview, now: Now) {
+    let Operation::Jobs { queue, action: JobAction::Release, .. } = &preview.operation else { return };
+    let facts = app.live().queue(queue).and_then(|queue| queue.facts(app.setup(), now.mono));
+    let Some(facts) = facts else { return };
+    let mut judge = LeaseJudge::new(facts);
+    let mut orphans = HashMap::new();
+    for lease in facts.sample.leases.current().into_iter().flatten() {
+        if matches!(judge.standing(lease), Standing::Orphaned(_)) {
+            orphans.insert(&lease.id, lease);
+        }
+    }
+    // Another worker may have claimed the job since the sample, and a worker that renews its lease is alive.
+    note_dead_workers(preview, |held| {
+        let orphan = orphans.get(&held.id);
+        orphan.is_some_and(|lease| {
+            held.holder.as_ref() == Some(&lease.holder) && held.expires == lease.expires
+        })
+    });
 }
 
 /// Asks whether to pause the selected type, or to resume it or its queue.

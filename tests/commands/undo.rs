@@ -1,0 +1,215 @@
+//! `pgwake job undo`: which jobs it restores, which it refuses, and its file.
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::PathBuf;
+use std::process::Command;
+
+use tokio_postgres::Client;
+
+use crate::program::{self, Ran, Screen, undo};
+use crate::support::library::fixture;
+use crate::support::queue::{ask, migrated, number, run};
+use crate::support::{DEADLINE, Db, copy_of, database, server, wait_until};
+
+struct Scene {
+    db: Db,
+    client: Client,
+    state: tempfile::TempDir,
+}
+
+impl Scene {
+    async fn of(db: Db, sql: &str) -> Self {
+        let client = db.connect().await;
+        run(&client, sql).await;
+        Self { db, client, state: tempfile::tempdir().unwrap() }
+    }
+
+    async fn with_jobs(jobs: u32) -> Self {
+        let fill =
+            format!("insert into pgwake.jobs (job_type) select 'mail' from generate_series(1, {jobs})");
+        Self::of(migrated().await, &fill).await
+    }
+
+    fn env(&self) -> [(&str, &str); 1] {
+        [("XDG_STATE_HOME", self.state.path().to_str().unwrap())]
+    }
+
+    fn job(&self, command: &str) -> Ran {
+        let args: Vec<&str> =
+            ["job"].into_iter().chain(command.split(' ')).chain(["-d", self.db.conninfo()]).collect();
+        program::run(&args, &self.env(), "")
+    }
+
+    /// The file of the first give-up.
+    fn file(&self) -> PathBuf {
+        let files =
+            std::fs::read_dir(self.state.path().join("pgwake")).unwrap().map(|file| file.unwrap().path());
+        files.filter(|path| path.extension().is_some_and(|it| it == "undo")).min().unwrap()
+    }
+
+    fn undo_first(&self, options: &str) -> Ran {
+        self.job(&format!("undo {} {options}", self.file().display()))
+    }
+
+    async fn failed(&self) -> String {
+        let ids = "select string_agg(id::text, ' ' order by id) from pgwake.jobs where status = 'failed'";
+        ask(&self.client, ids).await.unwrap_or_default()
+    }
+
+    async fn wait_for_sessions(&self, sessions: i64, condition: &str) {
+        let sql = format!(
+            "select count(*) from pg_stat_activity where datname = current_database() and {condition}"
+        );
+        wait_until(condition, DEADLINE, async || {
+            (number(&self.client, &sql).await == sessions).then_some(())
+        })
+        .await;
+    }
+}
+
+#[tokio::test]
+async fn only_jobs_that_are_as_this_give_up_left_them_come_back() {
+    let scene = Scene::with_jobs(5).await;
+    let said = scene.job("give-up --queue jobs --all --yes").err;
+    scene.job("retry --queue jobs 2 --yes");
+    scene.job("give-up --queue jobs 2 --yes");
+    run(&scene.client, "delete from pgwake.jobs where id = 3").await;
+    assert!(scene.undo_first("--dry-run").out.contains("would restore 3 jobs"));
+    assert_eq!(scene.failed().await, "1 2 4 5");
+
+    let first = undo(&said);
+    assert!(
+        first.code == 1 && first.err.contains("3 jobs restored") && first.err.contains("2 jobs left alone"),
+        "{first:?}"
+    );
+    assert_eq!(scene.failed().await, "2");
+
+    scene.job("give-up --queue jobs --all --yes");
+    let second = undo(&said);
+    assert!(second.code == 1 && second.err.contains("5 jobs left alone"), "{second:?}");
+    assert_eq!(scene.failed().await, "1 2 4 5");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_copy_of_the_database_is_refused() {
+    let scene = Scene::with_jobs(2).await;
+    scene.job("give-up --queue jobs --all --yes");
+    scene.wait_for_sessions(1, "backend_type = 'client backend'").await;
+    let Scene { db, client, state } = scene;
+    drop(client);
+    let copy = copy_of(&db.name, server()).await;
+    let scene = Scene { client: copy.connect().await, db: copy, state };
+    let refused = scene.undo_first("--yes");
+    assert!(refused.code == 1 && refused.err.contains("another database"), "{refused:?}");
+    assert_eq!(scene.failed().await, "1 2");
+}
+
+#[tokio::test]
+async fn of_two_tenants_only_the_one_of_the_give_up_gets_jobs_back() {
+    let tenant =
+        |name: &str| format!("create schema {name}; set search_path = {name}; {}", fixture("oban"));
+    let scene = Scene::of(database().await, &(tenant("a") + &tenant("b"))).await;
+    let given_up = scene.job("give-up --table b.oban_jobs --all --yes");
+    assert!(given_up.out.contains("60 s") && given_up.err.contains("60 s"), "{given_up:?}");
+    scene.job("give-up --table a.oban_jobs --all --yes");
+    let refused = scene.undo_first("--yes --table a.oban_jobs");
+    assert!(refused.code == 1 && refused.err.contains("another table"), "{refused:?}");
+    assert_eq!(scene.undo_first("--yes").code, 0);
+    for (schema, ready) in [("a", 0), ("b", 5)] {
+        let sql = format!("select count(*) from {schema}.oban_jobs where state = 'available'");
+        assert_eq!(number(&scene.client, &sql).await, ready, "{schema}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_killed_give_up_has_a_private_file_that_the_log_names() {
+    let scene = Scene::with_jobs(250).await;
+    let hold_the_second_batch = r#"
+        update pgwake.jobs set payload = '{"card": "secret"}';
+        create table public.gate ();
+        create function public.hold() returns trigger language plpgsql as
+          'begin while not exists (select from public.gate) loop perform pg_sleep(0.05); end loop; return null; end';
+        create trigger hold after update on pgwake.jobs for each row when (new.id = 150) execute function public.hold()"#;
+    run(&scene.client, hold_the_second_batch).await;
+    let args = ["job", "give-up", "--queue", "jobs", "--all", "--yes", "-d", scene.db.conninfo()];
+    let mut screen = Screen::start(&args, &scene.env(), (80, 24));
+    scene.wait_for_sessions(1, "wait_event = 'PgSleep'").await;
+    Command::new("kill").args(["-KILL", &screen.pid().to_string()]).status().unwrap();
+    screen.end();
+    run(&scene.client, "insert into public.gate default values").await;
+    scene.wait_for_sessions(0, "application_name like '%/operator'").await;
+
+    let file = scene.file();
+    let log = std::fs::read_to_string(file.with_file_name("releases.log")).unwrap();
+    assert!(log.contains(file.to_str().unwrap()), "{log}");
+    assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
+    let text = std::fs::read_to_string(&file).unwrap();
+    assert!(!text.contains("secret"));
+    // A kill may also come in the middle of a line.
+    std::fs::write(&file, text + r#"{"transaction":12"#).unwrap();
+    scene.job("give-up --queue jobs 150 --yes");
+    let undone = scene.undo_first("--yes");
+    assert!(undone.code == 0 && undone.out.contains("100 jobs restored"), "{undone:?}");
+    assert_eq!(scene.failed().await, "150");
+}
+
+#[tokio::test]
+async fn a_batch_that_was_saved_and_not_committed_counts_for_nothing() {
+    let scene = Scene::with_jobs(3).await;
+    let refuse_at_commit = "
+        create function public.refuse() returns trigger language plpgsql as 'begin raise ''no''; end';
+        create constraint trigger refuse after update on pgwake.jobs initially deferred for each row when (new.id = 2)
+        execute function public.refuse()";
+    run(&scene.client, refuse_at_commit).await;
+    let said = scene.job("give-up --queue jobs --all --yes").err;
+    assert_eq!(scene.failed().await, "1 3");
+    let undone = undo(&said);
+    assert!(undone.code == 0 && undone.out.contains("2 jobs restored"), "{undone:?}");
+}
+
+#[tokio::test]
+async fn a_file_that_cannot_be_used_gets_one_line_and_changes_nothing() {
+    let scene = Scene::with_jobs(2).await;
+    scene.job("give-up --queue jobs --all --yes");
+    let whole = std::fs::read_to_string(scene.file()).unwrap();
+    for (name, text, code, advice) in [
+        ("old.ids", "1\n2\n".to_owned(), 2, "pgwake job retry - --yes <"),
+        ("empty", String::new(), 2, "isn't the file of a give-up"),
+        ("newer", whole.replace("\"pgwake_undo\":1", "\"pgwake_undo\":2"), 2, "newer pgwake"),
+        ("damaged", whole.clone() + "nonsense\n", 1, "line 3"),
+    ] {
+        let path = scene.state.path().join(name);
+        std::fs::write(&path, text).unwrap();
+        let ran = scene.job(&format!("undo {} --yes", path.display()));
+        assert!(
+            ran.code == code && ran.err.contains(advice) && ran.err.lines().count() == 1,
+            "{name}: {ran:?}"
+        );
+    }
+    assert_eq!(scene.undo_first("--reason x").code, 2, "it can't ask");
+    assert_eq!(scene.failed().await, "1 2");
+    std::fs::write(scene.file(), format!("\u{feff}{}", whole.replace('\n', "\r\n"))).unwrap();
+    assert_eq!((scene.undo_first("--yes").code, scene.failed().await.as_str()), (0, ""));
+}
+
+#[tokio::test]
+async fn a_hand_written_table_gets_its_own_words_and_types_back() {
+    let table = r#"
+        create type "Phase" as enum ('pending', 'running', 'done', 'failed', 'cancelled');
+        create table tasks (id uuid primary key default gen_random_uuid(), status "Phase" not null default 'pending',
+          run_at timestamptz not null default now() + '30 days', attempts int not null default 1, "lastError" json,
+          locked_by text, locked_until timestamptz, finished_at timestamptz, updated_at timestamptz default '2026-02-03 04:05:06.789');
+        insert into tasks ("lastError") values (null), ('null'), ('{"b": 1,  "a": 1e400}'), ('["first"]')"#;
+    let scene = Scene::of(database().await, table).await;
+    let profile = scene.state.path().join("tasks.toml");
+    let suggested = program::run(&["profile", "suggest", "tasks", "-d", scene.db.conninfo()], &[], "");
+    std::fs::write(&profile, &suggested.out).unwrap();
+    let rows = "select string_agg(t::text, ' ' order by id) from tasks t";
+    let before = ask(&scene.client, rows).await;
+    run(&scene.client, &format!("alter database {} set datestyle = 'SQL, DMY'", scene.db.name)).await;
+    let given_up = scene.job(&format!("give-up --all --yes --profile {}", profile.display()));
+    assert!(given_up.out.contains("4 jobs given up"), "{given_up:?}\n{suggested:?}");
+    run(&scene.client, &format!("alter database {} set datestyle = 'SQL, MDY'", scene.db.name)).await;
+    let undone = undo(&given_up.err);
+    assert_eq!((undone.code, ask(&scene.client, rows).await), (0, before), "{undone:?}");
+}
