@@ -23,15 +23,14 @@ class Step:
 
 STEPS = (
     Step("give up all", ("give-up", "--all")),
-    Step("undo: retry by piped ids", ("retry", "-"), leaves_jobs=True),
+    Step("undo", ("undo",), leaves_jobs=True),
     Step("give up by piped ids", ("give-up", "-")),
 )
 
 
-def time_command(database: Database, command: list[str], ids: Path) -> float:
+def time_command(database: Database, command: list[str], ids: Path, state: str) -> float:
     began = time.monotonic()
-    # pgwake writes its audit file only into a folder of its own user.
-    with ids.open() as piped, TemporaryDirectory() as state:
+    with ids.open() as piped:
         process = database.start("pgwake", command, variables={"XDG_STATE_HOME": state}, stdin=piped)
         if process.popen.wait() != 0:
             raise process.failure("failed")
@@ -44,12 +43,15 @@ def measure(drain: Drain, program: Path, jobs: int) -> Row:
     ids = database.folder / "ids"
     ids.write_text(database.sql(f"select id from {library.table}"))
     row = {"library": library.name, "program": str(program)}
-    for step in STEPS:
-        seconds = time_command(database, [str(program), "job", *step.words, "--yes"], ids)
-        ready = drain.count()[0]
-        if ready != (jobs if step.leaves_jobs else 0):
-            raise BrokenRun(f"{ready:,} jobs of {library.name} wait after: {step.name}")
-        row[step.name] = f"{seconds:.1f} s"
+    # pgwake writes its files only into a folder of its own user.
+    with TemporaryDirectory() as state:
+        for step in STEPS:
+            files = [str(file) for file in Path(state).glob("pgwake/*.undo")] if step.leaves_jobs else []
+            seconds = time_command(database, [str(program), "job", *step.words, *files, "--yes"], ids, state)
+            ready = drain.count()[0]
+            if ready != (jobs if step.leaves_jobs else 0):
+                raise BrokenRun(f"{ready:,} jobs of {library.name} wait after: {step.name}")
+            row[step.name] = f"{seconds:.1f} s"
     return row
 
 
