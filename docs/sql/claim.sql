@@ -7,7 +7,7 @@ with due as materialized (
            (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
            (t."status" = 'running') as expired,
            (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-           (t."status" = 'running') and (t."attempts" >= t."max_attempts") as exhausted,
+           (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
            coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
            t."locked_until" as lease_end
     from "pgwake"."jobs" t
@@ -25,7 +25,7 @@ with due as materialized (
              (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
              (t."status" = 'running') as expired,
              (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-             (t."status" = 'running') and (t."attempts" >= t."max_attempts") as exhausted,
+             (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
              coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
              t."locked_until" as lease_end
       from "pgwake"."jobs" t
@@ -40,11 +40,11 @@ with due as materialized (
   ) r order by r.due, r.id limit $1
 ), taken as (
   update "pgwake"."jobs" t
-  set "status" = 'running'::text,
-      "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'running'::text,
       "started_at" = now(),
+      "locked_by" = $2,
+      "lease_token" = (select $5::uuid),
       "attempts" = t."attempts" + 1
   from due d
   where t.ctid = d.at and t."id" = d.id and not d.exhausted and not d.suspect
@@ -58,11 +58,11 @@ with due as materialized (
 ), gave_up as (
   update "pgwake"."jobs" t
   set "status" = 'failed'::text,
+      "finished_at" = now(),
       "locked_by" = null,
       "locked_until" = null,
       "lease_token" = null,
-      "last_error" = concat('lease expired on the last attempt', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text),
-      "finished_at" = now()
+      "last_error" = concat('lease expired on the last attempt', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text)
   from due d
   where t.ctid = d.at and t."id" = d.id and d.exhausted
   returning 1

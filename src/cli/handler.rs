@@ -90,9 +90,29 @@ impl HandlerSource {
         let settings = settings::load(&self.0)?.settings;
         Ok(JobHandler::find(None, &[], None, &settings.handling)?.map(|handler| {
             let (name, runs) = (handler.name().to_owned(), handler.exec().map(Exec::command_line));
-            let found = FoundHandler { name, runs, queues: configured_queues(&self.0, &settings.handling) };
+            let found = FoundHandler {
+                name,
+                runs,
+                queues: configured_queues(&self.0, &settings.handling),
+                typed: None,
+            };
             (handler, settings.worker, found)
         }))
+    }
+
+    /// The handler for a command that a person has typed, with the file's other settings.
+    pub(super) fn typed(&self, line: &str) -> Result<(JobHandler, WorkerSettings, FoundHandler), Failure> {
+        let settings = settings::load(&self.0)?.settings;
+        let exec = exec_handler(&words_of(line), None, &settings.handling)?;
+        let runs = Some(exec.command_line());
+        let handler = JobHandler { work: Work::Exec(exec), types: settings.handling.types, log: None };
+        let found = FoundHandler {
+            name: handler.name().to_owned(),
+            runs,
+            queues: Vec::new(),
+            typed: Some(line.to_owned()),
+        };
+        Ok((handler, settings.worker, found))
     }
 }
 

@@ -140,7 +140,7 @@ async fn check(connect: &Connect, args: ProfileArgs) -> Outcome {
     if is_refused { Err(Failure::failed("the server refuses a statement")) } else { Ok(()) }
 }
 
-/// What the rows say against the writes of a worker, a release and a retry.
+/// What the rows say against the writes of a worker and of the actions.
 async fn write_warnings(session: &Session, queue: &Queue) -> Result<WriteReview, Failure> {
     let mut all = WriteReview::default();
     if queue.work_refusal().is_none()
@@ -153,7 +153,8 @@ async fn write_warnings(session: &Session, queue: &Queue) -> Result<WriteReview,
     for action in JobAction::ALL.into_iter().filter(|action| queue.action_refusal(*action).is_none()) {
         let review = queue.review_action(session, action).await?.unwrap_or_default();
         all.unchecked = all.unchecked.or(review.unchecked);
-        for warning in review.warnings {
+        let refusal = review.refusal.map(|why| format!("pgwake can't {}: {why}.", action.word()));
+        for warning in refusal.into_iter().chain(review.warnings) {
             if !all.warnings.contains(&warning) {
                 all.warnings.push(warning);
             }

@@ -254,7 +254,7 @@ impl Worker {
         mut stopped: watch::Receiver<bool>,
         was_suspended: bool,
     ) -> Result<Summary, WorkerError> {
-        let scope = worker::Scope { names: &self.queues, is_trial: false };
+        let scope = worker::Scope { names: &self.queues, ..worker::Scope::default() };
         let mut backoff = Backoff::default();
         loop {
             let (setup, handler, sink) = (self.setup.clone(), self.handler.clone(), self.sink.clone());

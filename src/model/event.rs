@@ -250,7 +250,7 @@ pub enum Event {
     Plan(serde_json::Value),
 }
 
-/// A handler that the configuration file names.
+/// A handler that the configuration file names, or that a person has typed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct FoundHandler {
     pub name: String,
@@ -259,6 +259,9 @@ pub struct FoundHandler {
     pub runs: Option<String>,
     #[serde(skip)]
     pub queues: Vec<String>,
+    /// The command, if a person has typed it into the dashboard.
+    #[serde(skip)]
+    pub typed: Option<String>,
 }
 
 /// An event with the time it arrived, as in a recording.

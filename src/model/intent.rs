@@ -59,6 +59,8 @@ pub enum Intent {
     Leases(LeaseDetail),
     /// Read the configuration file again, which may name a handler by now.
     FindHandler,
+    /// Gives the dashboard's worker this command, unless it has one from a flag or the configuration.
+    UseCommand(String),
     Table(TableIntent),
     /// In a fleet: open the dashboard of a member, or stop opening it.
     Open(Option<Place>),

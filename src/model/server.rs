@@ -50,6 +50,9 @@ pub struct QueueFacts {
     /// Whether pgwake has guessed how to read the table.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_guessed: bool,
+    /// The writes for which the profile leaves something open. Only a live dashboard needs that.
+    #[serde(skip)]
+    pub asks_before: Vec<super::WriteNeed>,
     /// Whether the channel is only a default, which nothing shows to be in use.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_channel_assumed: bool,

@@ -2,7 +2,17 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::JobState;
+use super::{JobAction, JobState};
+
+/// The writes that a person wants.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum WriteNeed {
+    Action(JobAction),
+    /// A worker's claims and successes.
+    Work,
+    /// Its failures, too.
+    Failures,
+}
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -14,6 +24,9 @@ pub struct TableReading {
     pub lines: Vec<ReadingLine>,
     /// Whether it's a guess, or has changes that aren't saved.
     pub is_unsaved: bool,
+    /// After [`TableIntent::Prepare`]: the line whose question must be answered next.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub needed: Option<usize>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,6 +75,11 @@ pub struct Offer {
 pub enum TableIntent {
     Explain {
         queue: String,
+    },
+    /// Like `Explain`, before these writes.
+    Prepare {
+        queue: String,
+        need: WriteNeed,
     },
     /// Answers the question of a line of the queue's [`TableReading`].
     Answer {

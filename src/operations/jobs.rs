@@ -2,14 +2,14 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use super::batches::{Batches, JobsChanged, Tally, Writer};
+use super::batches::{Batches, JobsChanged, NAMED, Tally, Writer};
 use super::{
     Operator, careful_retry, caveats, command, listed, matching, one_job, operator_name, release, undo,
 };
 use crate::model::{Ended, JobAction, JobMatch, JobState, Moment, Operation, Preview, ShownJob, Which};
 use crate::postgres::{Error, Session};
 use crate::queue::profile::ActionCase;
-use crate::queue::{self, Audit, Change, LeaseDoubt, Queue, QueueError};
+use crate::queue::{self, Audit, Change, LeaseDoubt, Queue, QueueError, WriteReview};
 use crate::text::{clean, clean_block};
 
 impl Operator {
@@ -22,7 +22,12 @@ impl Operator {
         let (options, has_folder) = ((self.options)(name), self.audit.is_some());
         let (session, queue) = self.open_queue(name).await?;
         let case = find_case(session, queue, action, asked).await?;
-        if let Some(why) = queue.case_refusal(case) {
+        if let Some(mut why) = queue.case_refusal(case) {
+            if action == JobAction::GiveUp
+                && let Some(sql) = queue.removal(&named_ids(asked))
+            {
+                why += &format!("; this removes a job for good: {sql}");
+            }
             return Err(Error::NotApplicable(format!("can't do that here: {why}")).into());
         }
         let operation = Operation::Jobs { queue: name.to_owned(), action, which: asked.clone() };
@@ -64,6 +69,9 @@ impl Operator {
         preview.warnings.extend(queue.case(case).warning.as_deref().map(clean));
         caveats::add_exceptions(session, queue, &mut preview, action, &which).await?;
         match queue.review_action(session, action).await? {
+            Some(WriteReview { refusal: Some(why), .. }) => {
+                return Err(Error::NotApplicable(format!("can't {} yet: {why}", action.word())).into());
+            }
             Some(review) => {
                 preview.differences.clone_from(&review.warnings);
                 preview.warnings.extend(review.warnings.into_iter().chain(review.unchecked));
@@ -137,6 +145,15 @@ impl Operator {
         }
         ended.each = results.all;
         Ok(JobsChanged { ended, jobs: tally.done, is_audited })
+    }
+}
+
+/// The ids for a statement that's printed. A placeholder stands for a filter or a long list.
+fn named_ids(which: &Which) -> Vec<String> {
+    match which {
+        Which::Job(id) => vec![id.clone()],
+        Which::Listed(JobMatch { ids: Some(ids), .. }) if ids.len() <= NAMED => ids.clone(),
+        _ => vec!["ID".to_owned()],
     }
 }
 

@@ -5,6 +5,7 @@
 mod act;
 mod discover;
 mod faults;
+mod local_reports;
 mod mark;
 mod observe;
 mod own_schema;
@@ -32,10 +33,12 @@ pub use discover::{CheckedStatement, open_all, read_table_shape};
 pub use discover::{Problem, QueueError};
 #[doc(hidden)]
 pub use faults::*;
+pub(crate) use local_reports::{LocalReport, LocalReports};
 #[doc(hidden)]
 pub use mark::Mark;
 #[cfg(test)]
 pub(crate) use observe::JobEnd;
+pub(crate) use observe::ReportedReconnect;
 pub(crate) use observe::{
     ActivityPlan, AuditTrail, Bucket, Connected, EndedJobs, EndsOfType, Extent, FailedIds, FirstJob,
     FoundJob, HistoryPoint, HistoryWatch, JobResult, LeaseSummary, PageTally, Places, Scan, StatePlaces,
@@ -63,7 +66,7 @@ pub(crate) use work::{
     ClaimedRow, HeartbeatAnswer, NumberedOutage, RowExcerpt, write_heartbeat, write_reconnects,
 };
 
-use crate::model::QueueFacts;
+use crate::model::{JobAction, QueueFacts, WriteNeed};
 use crate::postgres::Param;
 use crate::text::clean;
 use profile::{Doubt, Library, Profile};
@@ -258,8 +261,20 @@ impl Queue {
             library: p.library_name().map(str::to_owned),
             work: self.work_facts(),
             is_guessed: p.is_guessed(),
+            asks_before: self.asks_before(),
             is_channel_assumed: self.inner.completed.is_channel_assumed,
         }
+    }
+
+    /// The writes for which the profile leaves something open.
+    fn asks_before(&self) -> Vec<WriteNeed> {
+        let Some(layout) = self.profile().layout.as_ref().filter(|_| self.profile().is_hand_written())
+        else {
+            return Vec::new();
+        };
+        let all =
+            JobAction::ALL.map(WriteNeed::Action).into_iter().chain([WriteNeed::Work, WriteNeed::Failures]);
+        all.filter(|need| !layout.unknowns(*need).is_empty()).collect()
     }
 
     /// Whether only a change in the catalog can change how it's read. Channels and time zones may show in the rows.
@@ -292,6 +307,14 @@ impl Queue {
     /// Whether both take the same rows for the same states and times, so that their figures can be compared.
     pub(crate) fn means_the_same_as(&self, other: &Self) -> bool {
         self.inner.library == other.inner.library
+    }
+
+    /// Whether both read the same columns as the same times, so that what was seen of single jobs stays true.
+    pub(crate) fn has_times_of(&self, other: &Self) -> bool {
+        let (Some(a), Some(b)) = (&self.profile().layout, &other.profile().layout) else { return false };
+        let have_same_clocks =
+            a.times.iter().all(|(name, how)| b.times.get(name).is_none_or(|other| other == how));
+        have_same_clocks && a.zone == b.zone && a.all(profile::Role::RunAt) == b.all(profile::Role::RunAt)
     }
 
     /// Whether a table is this queue's own, or another one of its library.

@@ -166,7 +166,7 @@ pub(super) async fn run_pass(
     let change = rewinds.watch.update(point.unwrap_or_default(), &queues);
     rewinds.notes.extend(change.notes);
     let mut samples = Vec::with_capacity(queues.len());
-    for (i, (queue, answers)) in queues.iter().zip(answers).enumerate() {
+    for (i, (queue, mut answers)) in queues.iter().zip(answers).enumerate() {
         let history = histories.entry(queue.name().to_owned()).or_default();
         if queue.is_copy_of(&opened[i]) {
             move_mark(queue, history, &answers.jobs, clock.now, probe_timeout);
@@ -180,6 +180,7 @@ pub(super) async fn run_pass(
         if !are_known[i] {
             history.keep_lists(&answers, pass.first_leases, clock.now);
         }
+        rewinds.clients.local.add_to(queue.name(), &mut answers.others.workers);
         let is_outdated = pass.surveys.take_outdated(queue.name());
         let is_rewound = is_outdated || change.queues.contains(&i);
         if is_rewound {

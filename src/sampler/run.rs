@@ -104,6 +104,11 @@ impl Sampler {
         self.slots.clone()
     }
 
+    /// For a worker in the same process.
+    pub(crate) fn local_reports(&self) -> queue::LocalReports {
+        self.passes.rewinds.clients.local.clone()
+    }
+
     pub fn server(&self) -> &Server {
         &self.open.known.server
     }
@@ -340,13 +345,21 @@ impl Sampler {
             None => self.replace_session().await?,
         };
         for old in before.queues {
-            let is_same = |new: &Queue| {
-                new.name() == old.name()
-                    && new.profile().relation() == old.profile().relation()
-                    && new.means_the_same_as(&old)
+            let is_it = |new: &&Queue| {
+                new.name() == old.name() && new.profile().relation() == old.profile().relation()
             };
+            let new = self.open.known.queues.iter().find(is_it);
+            if new.is_some_and(|new| new.means_the_same_as(&old)) {
+                continue;
+            }
             // Another reading of a table has other counts, which aren't jobs that came or went.
-            if old.profile().is_guessed() || !self.open.known.queues.iter().any(is_same) {
+            if new.is_some_and(|new| {
+                (old.profile().is_guessed() || new.profile().is_guessed()) && new.has_times_of(&old)
+            }) {
+                if let Some(history) = self.passes.histories.get_mut(old.name()) {
+                    history.estimator.forget_counts();
+                }
+            } else {
                 self.passes.histories.remove(old.name());
                 self.passes.rewinds.clients.forget(old.name());
                 self.passes.activity.forget(old.name());

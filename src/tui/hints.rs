@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use super::paint::{self, Piece, shorten};
 use super::state::lists::List;
-use super::state::{Msg, Screen, WorkerSetup, can_work_here, start_operation};
+use super::state::{Msg, Screen, WorkerSetup, can_work_here, may_ask, start_operation};
 use super::widgets::rows::key_hints;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Binding, Key};
@@ -90,8 +90,14 @@ pub(super) fn is_here(ui: Ui<'_>, binding: &Binding) -> bool {
 pub(super) fn is_allowed(ui: Ui<'_>, binding: &Binding) -> bool {
     match binding.action {
         Action::CancelQuery | Action::Terminate => ui.app.setup().read_only.is_none(),
+        Action::Job(_) | Action::Worker if is_guess(ui) => true,
         action => !action.changes() || ui.app.read_only().is_none(),
     }
+}
+
+/// Whether the keys that write lead to a profile first.
+fn is_guess(ui: Ui<'_>) -> bool {
+    may_ask(ui.app) && ui.app.facts().is_some_and(|facts| facts.is_guessed)
 }
 
 fn can_start_worker(ui: Ui<'_>) -> bool {
@@ -207,10 +213,7 @@ pub(super) fn draw_footer(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         .filter(|b| is_offered(ui, b, area.width))
         .map(|b| footer_hint(ui, b))
         .collect();
-    let why = ui.app.read_only().map(|why| {
-        let is_guess = ui.app.setup().read_only.is_none() && ui.app.facts().is_some_and(|f| f.is_guessed);
-        let key = ui.app.keys().key_text(Action::Table);
-        let why = if is_guess { format!("guessed; {key} saves a profile") } else { why };
+    let why = ui.app.read_only().filter(|_| !is_guess(ui)).map(|why| {
         // the reason must leave room for the keys
         let why = shorten(&why, usize::from(area.width / 3));
         ui.piece(format!("read only: {why}  "), Role::Warn)

@@ -99,7 +99,11 @@ impl Run {
         let s = self.setup.settings;
         let stock = 2 * s.batch * self.sessions.slots.len();
         let time = AHEAD.min(s.lease / AHEAD_OF_LEASE);
-        let ahead = self.pace.begun_within(time, s.concurrency).min(stock);
+        let mut ahead = self.pace.begun_within(time, s.concurrency).min(stock);
+        // An application may take a job back at some time after its claim that only its code knows.
+        if self.has_hand_written {
+            ahead = 0;
+        }
         let at_work = self.tasks.len() + self.inflight.waiting();
         let room = (s.concurrency + ahead).saturating_sub(at_work);
         let most = s.concurrency + ahead + 2 * stock;
@@ -180,8 +184,12 @@ impl Run {
         }
         served.claim_limit = served.claim_limit.saturating_add(1);
         served.claims_refused = false;
+        served.refused_since = None;
         served.locked_until = None;
         let queue = served.queue.name().to_owned();
+        if !claim.refused.is_empty() {
+            self.suspect_change(sent.queue);
+        }
         for (id, mut loss) in claim.refused.iter().cloned() {
             loss.message = crate::text::clean(&format!("{}; job {id} is skipped", loss.message));
             self.note_for_trial(&loss);
@@ -411,6 +419,7 @@ impl Run {
             served.postpone_scan(next);
         }
         self.note_for_trial(error);
+        self.note_claim_error(at, error);
         self.report_claim(at, ClaimOutcome::Error, 0, took);
         let queue = self.served[at].queue.name().to_owned();
         self.emit(WorkerEvent::ClaimFailed { queue, loss: error.details() });

@@ -2,12 +2,13 @@
 
 use std::time::Instant;
 
+use chrono::{DateTime, Utc};
 use futures_util::future::join_all;
 
 use super::sessions::Outcome;
 use crate::model::{TimedStep, WorkerRow};
 use crate::postgres::{Error, Session};
-use crate::queue::{self, HeartbeatAnswer, NumberedOutage, Queue, ServerClock};
+use crate::queue::{self, HeartbeatAnswer, LocalReports, NumberedOutage, Queue, ServerClock};
 
 pub(super) struct Heartbeat {
     pub at: Instant,
@@ -16,6 +17,9 @@ pub(super) struct Heartbeat {
     /// The server's clock, while a dashboard shows the steps of workers.
     pub watched: Option<ServerClock>,
     pub is_in_flight: bool,
+    /// Where it reports instead, and when it first did, by the server's clock.
+    pub local: Option<LocalReports>,
+    pub started_at: Option<DateTime<Utc>>,
     /// Whether there's a row to write or a table of pauses to read.
     is_needed: bool,
 }
@@ -25,7 +29,20 @@ impl Heartbeat {
         // A schema may have no table of workers, or the role may not write it. The worker then runs without a row.
         let reports = queue::has_workers(session).await.unwrap_or(false);
         let is_needed = reports || queues.iter().any(|queue| queue.pauses_table().is_some());
-        Self { at: Instant::now(), reports, watched: None, is_in_flight: false, is_needed }
+        Self {
+            at: Instant::now(),
+            reports,
+            watched: None,
+            is_in_flight: false,
+            local: None,
+            started_at: None,
+            is_needed,
+        }
+    }
+
+    pub(super) fn report_locally(&mut self, local: Option<&LocalReports>) {
+        self.local = local.filter(|_| !self.reports).cloned();
+        self.is_needed |= self.local.is_some();
     }
 
     /// When the next heartbeat is due. Only one runs at a time: it may wait for a lock, and results queue up behind it.
@@ -47,11 +64,18 @@ pub(super) struct Beat {
     pub reconnects: Option<Vec<NumberedOutage>>,
     /// Whether the worker may write its rows.
     pub reports: bool,
+    /// It reports through memory, and needs only the server's clock.
+    pub is_local: bool,
 }
 
 impl Beat {
     /// Usually sends one statement for each queue. If the table of workers or that of pauses fails, the other is still used.
     pub(super) async fn send(&self, session: &Session) -> Outcome {
+        if self.is_local {
+            let (clock, paused) =
+                tokio::join!(ServerClock::read(session), read_paused(&self.queues, session));
+            return Outcome::Reported(clock.map(Some), paused);
+        }
         if !self.reports {
             let (watched, paused) =
                 tokio::join!(queue::ask_for_watchers(session), read_paused(&self.queues, session));

@@ -14,6 +14,7 @@
 #[cfg(test)]
 mod bookkeeping_test;
 mod budget;
+mod catalog_check;
 mod claim;
 mod claim_suspect;
 mod debounce;
@@ -42,6 +43,7 @@ mod shutdown;
 mod stats;
 mod steps;
 mod suspects;
+mod table_changes;
 mod trial;
 mod wakeups;
 
@@ -116,7 +118,7 @@ impl Summary {
     }
 }
 
-/// The reason why a worker could not start.
+/// The reason why a worker could not start or go on.
 #[derive(Debug, thiserror::Error)]
 pub enum WorkerError {
     /// The connection failed, or PostgreSQL refused a statement.
@@ -217,7 +219,8 @@ async fn describe_work(setup: &Setup, session: &Session, queues: &[Queue], types
 /// opens its own. Once it has started, the worker survives restarts of PostgreSQL and lost connections.
 ///
 /// # Errors
-/// Only at the start: if it can't connect, if a queue doesn't fit, or if a practice handler gets real jobs.
+/// At the start: if it can't connect, if a queue doesn't fit, or if a practice handler gets real jobs. Later, only on a
+/// hand-written table: if that no longer fits, or if a job fails and the profile doesn't say what becomes of it.
 pub async fn run(
     setup: Setup,
     handler: impl Handler,
@@ -235,7 +238,7 @@ pub(crate) async fn review(
     handler: &impl Handler,
 ) -> Result<Vec<WorkReview>, WorkerError> {
     let session = connect(setup).await?;
-    let scope = Scope { names, is_trial: false };
+    let scope = Scope { names, ..Scope::default() };
     Ok(Box::pin(open(&session, setup, scope, handler, &|_: Event| {})).await?.reviews)
 }
 
@@ -267,6 +270,7 @@ async fn run_any(
             return Ok(Summary::default());
         }
     };
+    let changes = catalog_check::CatalogCheck::before_opening(&session).await;
     let Opened { queues, reviews } =
         Box::pin(open(&session, &setup, scope, handler.as_ref(), sink.as_ref())).await?;
     let text = describe_work(&setup, &session, &queues, handler.types()).await;
@@ -294,6 +298,9 @@ async fn run_any(
     let setup = Setup { until_empty: setup.until_empty || scope.is_trial, ..setup };
     let mut run = run::Run::prepare(setup, handler, session, queues, listener, sink, stop).await;
     run.trial = scope.is_trial.then(trial::Trial::default);
+    run.changes = changes;
+    run.heartbeat.report_locally(scope.local);
     let summary = run.run().await;
-    Ok(Summary { pruned: pruner.stop().await, ..summary })
+    let pruned = pruner.stop().await;
+    Ok(Summary { pruned, ..summary? })
 }

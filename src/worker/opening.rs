@@ -9,7 +9,7 @@ use super::{Setup, WorkerError, row_file};
 use crate::model::{Event, Note, Sink, WorkReview};
 use crate::postgres::{Session, Used};
 use crate::queue::profile::Profile;
-use crate::queue::{self, Queue, QueueError, SentRows};
+use crate::queue::{self, LocalReports, Queue, QueueError, SentRows};
 use crate::text::clean;
 
 /// Which jobs a worker runs.
@@ -19,6 +19,8 @@ pub(crate) struct Scope<'a> {
     pub names: &'a [String],
     /// It stops after one job, and reports that job's row.
     pub is_trial: bool,
+    /// Where it reports if the database has no table for that.
+    pub local: Option<&'a LocalReports>,
 }
 
 pub(super) struct Opened {
@@ -30,7 +32,7 @@ pub(super) struct Opened {
 pub(super) async fn open(
     session: &Session,
     setup: &Setup,
-    Scope { names, is_trial }: Scope<'_>,
+    Scope { names, is_trial, .. }: Scope<'_>,
     handler: &dyn AnyHandler,
     sink: &dyn Sink,
 ) -> Result<Opened, WorkerError> {
@@ -55,20 +57,20 @@ pub(super) async fn open(
     }
     let mut reviews = Vec::new();
     for queue in queues.iter_mut().filter(|queue| queue.profile().is_hand_written()) {
-        let no_file = if handler.runs_command() { row_file::create().err() } else { None };
-        *queue = queue.sending_rows(SentRows {
-            claimed: handler.runs_command() && no_file.is_none(),
-            before: is_trial,
-        });
+        if handler.runs_command()
+            && let Err(error) = row_file::create()
+        {
+            let why = format!(
+                "the command can't get a job's row: {error}; set TMPDIR to a folder that you can write"
+            );
+            return Err(WorkerError::UnfitQueue(queue.name().to_owned(), clean(&why)));
+        }
+        *queue = queue.sending_rows(SentRows { claimed: handler.runs_command(), before: is_trial });
         let Some(mut review) = queue.review_work(session).await? else { continue };
         if let Some(why) = review.refusal {
             return Err(WorkerError::UnfitQueue(review.queue, why));
         }
-        if let Some(error) = no_file {
-            review.warnings.push(clean(&format!(
-                "The command doesn't get the whole row: {error}. Set TMPDIR to a folder for it."
-            )));
-        } else if handler.runs_command() {
+        if handler.runs_command() {
             review.gives += &format!(", and the whole row as JSON in the file ${}", row_file::VARIABLE);
         } else {
             review.gives.clear();

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use crate::postgres::{Listener, Outage, Outages};
-use crate::queue::NumberedOutage;
+use crate::queue::{NumberedOutage, ReportedReconnect, ServerClock};
 
 const KEEP: usize = 10;
 /// Outages of the listen session and of the work sessions that are this close have one cause, and count once.
@@ -59,6 +59,20 @@ impl Reconnects {
     /// The number of all reconnects, given that of the listen session.
     pub(super) fn count(&self, of_listener: i64) -> i64 {
         (of_listener + self.of_work_only).max(self.listed())
+    }
+
+    pub(super) fn dated(&self, clock: ServerClock) -> Vec<ReportedReconnect> {
+        let mut all = Vec::new();
+        for NumberedOutage { number, outage } in &self.last {
+            all.push(ReportedReconnect {
+                number: *number,
+                at: clock.at(outage.back_at),
+                away_ms: Some((outage.back_at - outage.lost_at).as_secs_f64() * 1e3),
+                reason: Some(crate::text::clean(&outage.loss.to_string())),
+                backend: None,
+            });
+        }
+        all
     }
 
     fn listed(&self) -> i64 {

@@ -11,7 +11,7 @@ use super::results::{JobResults, Kind, retry_delay};
 use super::run::{HandlerResult, Run};
 use super::served_queue::ServedQueue;
 use super::sessions::{Outcome, SessionId};
-use crate::model::WorkerEvent;
+use crate::model::{Trouble, WorkerEvent};
 use crate::postgres::Error;
 use crate::queue::{self, Failure, Finished};
 
@@ -156,6 +156,15 @@ impl Run {
                 counters.jobs_failed += gave_up;
             }
         }
+        if results.kind == Kind::Failed
+            && let Some(id) = finished.recorded.first()
+            && let Some(doubt) = self.served[at].queue.failure_doubt()
+        {
+            self.stop_with_error(at, &format!("job {id} failed and waits again, and {doubt}"));
+        }
+        if !finished.refused.is_empty() {
+            self.suspect_change(at);
+        }
         // A retry may be due before the next fallback scan.
         if matches!(results.kind, Kind::Failed | Kind::Deferred) && self.served[at].scan.is_none() {
             self.served[at].scan_by(Instant::now() + self.setup.settings.backoff);
@@ -213,6 +222,9 @@ impl Run {
                 self.emit(WorkerEvent::PruneFailed { queue, loss });
             }
         } else {
+            if error.trouble() != Trouble::NoPrivilege {
+                self.suspect_change(at);
+            }
             self.warn(at, format!("can't record the results of jobs: {}; trying again", error.details()));
         }
         for Failure { id, token, .. } in &results.all {

@@ -8,9 +8,9 @@ use super::run::Run;
 use super::served_queue::ServedQueue;
 use super::sessions::SessionId;
 use super::stats::{CLAIMS_WINDOW, RECOVERY_WINDOW};
-use crate::model::{Pause, VERSION, WorkerRow};
+use crate::model::{Event, Moments, Pause, VERSION, Who, WorkerRow};
 use crate::postgres::{Backoff, Error};
-use crate::queue::ServerClock;
+use crate::queue::{LocalReport, LocalReports, ServerClock};
 
 /// Heartbeat interval while a dashboard shows the workers' steps.
 const WATCHED_HEARTBEAT: Duration = Duration::from_millis(500);
@@ -39,13 +39,18 @@ impl Run {
         let Listening { listener, is_lost, last_reconnects, .. } = &mut self.listening;
         let reconnects = last_reconnects.update(listener, *is_lost, &self.sessions.outages);
         let rows: Vec<WorkerRow> = self.served.iter().map(|served| self.worker_row(served)).collect();
-        let moments = self
-            .served
-            .iter_mut()
-            .map(|s| self.heartbeat.watched.and_then(|clock| s.moments.report(clock)));
-        let moments = moments.collect();
-        let beat =
-            Beat { queues: self.queues(), rows, moments, reconnects, reports: self.heartbeat.reports };
+        let is_local = self.heartbeat.local.is_some();
+        let watched = self.heartbeat.watched.filter(|_| !is_local);
+        let moments =
+            self.served.iter_mut().map(|s| watched.and_then(|clock| s.moments.report(clock))).collect();
+        let beat = Beat {
+            queues: self.queues(),
+            rows,
+            moments,
+            reconnects,
+            reports: self.heartbeat.reports,
+            is_local,
+        };
         self.sessions.slots[id.slot].recording += 1;
         self.sessions.answers.add(id, async move { beat.send(&session).await });
     }
@@ -93,7 +98,12 @@ impl Run {
                 }
                 self.heartbeat.watched =
                     clock.map(|new| better_clock(self.heartbeat.watched, new, Instant::now()));
-                if clock.is_some() {
+                let mut is_watched = clock.is_some();
+                if let Some((local, clock)) = self.heartbeat.local.clone().zip(self.heartbeat.watched) {
+                    self.report_locally(&local, clock);
+                    is_watched = local.is_watched();
+                }
+                if is_watched {
                     self.heartbeat.at = self.heartbeat.at.min(Instant::now() + WATCHED_HEARTBEAT);
                 }
             }
@@ -105,6 +115,25 @@ impl Run {
                     // Wait a full interval: the heartbeat may have been stuck on a lock and held up claims.
                     self.heartbeat.at = Instant::now() + self.setup.settings.heartbeat;
                 }
+            }
+        }
+    }
+
+    /// Gives the dashboard in this process what it would otherwise read from `pgwake.workers`.
+    fn report_locally(&mut self, local: &LocalReports, clock: ServerClock) {
+        let seen_at = clock.at(Instant::now());
+        let started_at = *self.heartbeat.started_at.get_or_insert(seen_at);
+        let reconnects = self.listening.last_reconnects.dated(clock);
+        let mut reports = Vec::new();
+        for served in &self.served {
+            let row = WorkerRow { started_at, seen_at, ..self.worker_row(served) };
+            reports.push(LocalReport { row, reconnects: reconnects.clone() });
+        }
+        local.set(reports);
+        for served in self.served.iter_mut().filter(|_| local.is_watched()) {
+            if let Some(moments) = served.moments.report(clock) {
+                let (queue, who) = (served.queue.name().to_owned(), Who::Worker(self.setup.name.clone()));
+                self.sink.emit(Event::Moments(Moments { queue, who, moments }));
             }
         }
     }

@@ -15,6 +15,7 @@ use tokio::task::{JoinError, JoinSet};
 use tokio::time::{sleep, sleep_until};
 
 use super::budget::Budget;
+use super::catalog_check::CatalogCheck;
 use super::debounce::Debounce;
 use super::handler::{AnyHandler, HandlerError};
 use super::heartbeat::{Heartbeat, read_paused};
@@ -27,10 +28,11 @@ use super::sessions::{Answer, Outcome, Sessions, stop_patience};
 use super::stats::Pace;
 use super::suspects::Suspects;
 use super::trial::Trial;
-use super::{Setup, Summary};
+use super::{Setup, Summary, WorkerError};
 use crate::model::{DrainEvent, Event, Note, Sink, TableEvent, WorkerEvent};
 use crate::postgres::{Listener, Session};
 use crate::queue::Queue;
+use crate::text::counted;
 
 /// Pause before rescanning a queue whose table or due jobs were locked by other sessions.
 pub(super) const CONTENDED_PAUSE: Duration = Duration::from_secs(1);
@@ -59,6 +61,7 @@ pub(super) struct Run {
     pub(super) heartbeat: Heartbeat,
     pub(super) history: HistoryCheck,
     pub(super) served: Vec<ServedQueue>,
+    pub(super) has_hand_written: bool,
     /// The queue that may claim next.
     pub(super) turn: usize,
     pub(super) budget: Budget,
@@ -73,6 +76,9 @@ pub(super) struct Run {
     pub(super) asleep: Duration,
     /// If it runs only one job.
     pub(super) trial: Option<Trial>,
+    pub(super) changes: CatalogCheck,
+    /// Why the worker can't go on.
+    trouble: Option<WorkerError>,
 }
 
 impl Run {
@@ -105,6 +111,7 @@ impl Run {
             listening: Listening::new(listener, s.fallback, now),
             heartbeat,
             history: HistoryCheck { is_due: true, ..HistoryCheck::default() },
+            has_hand_written: queues.iter().any(|queue| queue.profile().is_hand_written()),
             served: queues.into_iter().zip(paused).map(serve).collect(),
             turn: 0,
             budget: Budget::new(s.budget, s.budget_window, now),
@@ -116,10 +123,12 @@ impl Run {
             unrecorded: 0,
             asleep: time_asleep(),
             trial: None,
+            changes: CatalogCheck::default(),
+            trouble: None,
         }
     }
 
-    pub(super) async fn run(mut self) -> Summary {
+    pub(super) async fn run(mut self) -> Result<Summary, WorkerError> {
         let drained = AssertUnwindSafe(self.work()).catch_unwind().await;
         // Shut down even after a panic, because handlers are still running and leases are still held.
         let mut summary = self.shut_down().await;
@@ -136,7 +145,15 @@ impl Run {
             self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Tried(report))));
         }
         self.sessions.close().await;
-        summary
+        self.trouble.map_or(Ok(summary), Err)
+    }
+
+    /// Makes the worker stop in an orderly way, and end with an error.
+    pub(super) fn stop_with_error(&mut self, at: usize, why: &str) {
+        let served = &self.served[at];
+        let done = counted(served.stats.counters.jobs_done.unsigned_abs(), "done job");
+        let why = crate::text::clean(&format!("the worker stopped after {done}, because {why}"));
+        self.trouble.get_or_insert(WorkerError::UnfitQueue(served.queue.name().to_owned(), why));
     }
 
     pub(super) fn note_for_trial(&mut self, error: &dyn Display) {
@@ -160,7 +177,7 @@ impl Run {
     /// Works until the worker is asked to stop or, with `until_empty`, until no job is due.
     async fn work(&mut self) {
         self.emit(WorkerEvent::Started { name: self.setup.name.clone() });
-        while !self.is_stopping() {
+        while !self.is_stopping() && self.trouble.is_none() {
             self.stop_overdue();
             let (stop, end) = (self.stop.clone(), self.inflight.first_stop);
             let grace = self.setup.settings.grace;
@@ -169,6 +186,9 @@ impl Run {
                 () = self.step(Instant::now()) => {}
                 () = stop_timeout(stop, grace) => self.sessions.drop_all(),
                 () = sleep_until(end.unwrap_or_else(Instant::now).into()), if end.is_some() => self.sessions.drop_all(),
+            }
+            if self.trouble.is_some() {
+                break;
             }
             if self.setup.until_empty && (self.served.iter().all(|s| s.claims_refused) || self.is_empty()) {
                 break;
@@ -208,6 +228,7 @@ impl Run {
     async fn step(&mut self, now: Instant) {
         self.sessions.connect_missing(&self.setup, now);
         self.check_history();
+        self.follow_tables(now).await;
         // Record results first. After an outage their leases may have expired, so the jobs could be claimed again.
         self.record_results(now);
         self.start_handlers();

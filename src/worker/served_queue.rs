@@ -71,6 +71,8 @@ pub(super) struct ServedQueue {
     pub locked_until: Option<Instant>,
     /// PostgreSQL refuses claims with an error that retrying won't fix.
     pub claims_refused: bool,
+    /// Since when the server refuses claims for another reason than a missing grant.
+    pub refused_since: Option<Instant>,
     /// Whether to delete jobs as soon as they are done. Turned off if PostgreSQL refuses the delete.
     pub deletes_done: bool,
     mark: Mark,
@@ -103,6 +105,7 @@ impl ServedQueue {
             is_failing: false,
             locked_until: None,
             claims_refused: false,
+            refused_since: None,
             deletes_done,
             mark: Mark::HEAD,
             lookbacks: Lookbacks::new(Instant::now()),

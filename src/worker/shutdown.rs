@@ -37,6 +37,9 @@ impl Run {
             let deleted = queue::delete_worker(&session, &self.setup.name, &host, pid);
             let _ = timeout(stop_patience(self.setup.settings.grace), deleted).await;
         }
+        if let Some(local) = &self.heartbeat.local {
+            local.set(Vec::new());
+        }
         self.emit(WorkerEvent::Stopped { given_back, trouble: None });
         let mut summary = Summary { given_back, unrecorded, ..Summary::default() };
         for served in &self.served {
@@ -151,7 +154,9 @@ impl Run {
             let jobs = self.inflight.in_queue(at).filter(|(_, job)| which(&job.stage));
             let rest: Vec<Giveback> = jobs
                 .map(|(id, job)| {
-                    let started = !job.stage.is_unstarted();
+                    // If it was the last attempt and counted, an application's workers might never take the job.
+                    let started =
+                        !job.stage.is_unstarted() && !self.served[at].queue.profile().is_hand_written();
                     Giveback { id: id.to_owned(), token: job.token.clone(), started }
                 })
                 .collect();

@@ -1,5 +1,6 @@
 //! Subcommands: what they print, and their exit codes.
 
+mod assumed;
 mod assumed_leases;
 mod cancelled;
 mod choosing_queues;

@@ -247,7 +247,9 @@ async fn the_tables_of_tutorials_are_watched_released_and_worked() {
     ] {
         let file = program::state_dir().with_file_name(format!("described-{table}.toml"));
         std::fs::create_dir_all(file.parent().unwrap()).unwrap();
-        std::fs::write(&file, ok(&["profile", "suggest", "-d", db.conninfo(), table])).unwrap();
+        // The table is empty, so a person confirms the words.
+        let suggested = ok(&["profile", "suggest", "-d", db.conninfo(), table]);
+        std::fs::write(&file, suggested.split("[assumed]").next().unwrap()).unwrap();
         let file = file.display().to_string();
         ok(&["profile", "check", "-d", db.conninfo(), &file]);
         let fill = format!(

@@ -138,7 +138,7 @@ async fn a_standby_shows_live_rows_but_no_primary_figures_and_refuses_changes() 
         let ran = program::run(&args, &[], "");
         assert_eq!(ran.code, 1, "{args:?}: {}", ran.err);
         assert!(ran.err.contains("read-only") || ran.err.contains("standby"), "{args:?}: {}", ran.err);
-        assert_eq!(ran.err.trim_end().lines().count(), 1, "{}", ran.err);
+        assert_eq!(ran.err.lines().filter(|line| !line.contains("warning:")).count(), 1, "{}", ran.err);
     }
 }
 

@@ -68,7 +68,7 @@ fn save(screen: &mut Screen) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stuck_lease_is_released_with_five_keys() {
+async fn a_stuck_lease_is_released_with_three_keys() {
     let released = [
         (JOBS, "(select status = 'ready' and locked_by is null from jobs where id = 1)"),
         (OUTBOX, "(select bool_and(status = 'PENDING' and lease_token is null) from outbox_message)"),
@@ -76,11 +76,10 @@ async fn a_stuck_lease_is_released_with_five_keys() {
     for (table, is_released) in released {
         let scene = Scene::new(support::database().await, table).await;
         let mut screen = scene.screen();
-        explain(&mut screen);
-        save(&mut screen);
-        screen.press("3");
-        screen.wait("the lease", |text| text.contains("Leases · 1 running") && text.contains("✖ expired"));
+        screen.wait_for("r release");
         screen.press("r");
+        screen.wait_for("save, then preview");
+        screen.press("\r");
         screen.wait_for("Enter confirm");
         screen.press("\r");
         scene.until(is_released).await;
@@ -106,13 +105,22 @@ async fn an_answer_about_a_state_is_saved_for_other_commands() {
     assert_ne!(status["queues"][0]["guessed"], true);
 }
 
+/// Presses `w`, and answers all that comes before the question for the command.
+fn until_command(screen: &mut Screen) {
+    screen.wait_for("(guessed, watching only)");
+    screen.press("w");
+    screen.wait_for("Which word means done?");
+    screen.press("over\r");
+    screen.wait_for("save, then preview");
+    screen.press("\r");
+    screen.wait_for("Which command runs one job?");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn the_worker_key_reads_the_configuration_again() {
     let scene = Scene::new(support::database().await, JOBS).await;
     let mut screen = scene.screen();
-    explain(&mut screen);
-    save(&mut screen);
-    screen.press("w");
+    until_command(&mut screen);
     screen.wait("the lines to add", |text| {
         ["[worker]", "config.toml", "--handler"].iter().all(|part| text.contains(part))
     });
@@ -122,7 +130,46 @@ async fn the_worker_key_reads_the_configuration_again() {
     screen.press("w");
     screen.wait_for("one job first");
     screen.press("a");
-    scene.until("(select bool_and(status = 'done') from jobs)").await;
+    scene.until("(select bool_and(status = 'over') from jobs)").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_typed_command_runs_the_jobs_and_its_worker_feeds_the_figures() {
+    let scene = Scene::new(support::database().await, JOBS).await;
+    let mut screen = scene.screen();
+    until_command(&mut screen);
+    screen.press("./absent\r");
+    screen.wait_for("no such program");
+    screen.press("\u{15}true --typed\r");
+    screen.wait_for("one job first");
+    screen.press("a");
+    screen.wait("its claims", |text| {
+        text.contains("100.0% succeed") && text.contains("only pgwake's worker")
+    });
+    screen.press("6");
+    screen.wait_for("claims job");
+    let client = scene.db.connect().await;
+    let others = "select pg_terminate_backend(pid) from pg_stat_activity
+                  where datname = current_database() and application_name like 'pgwake%work%'";
+    client.batch_execute(others).await.unwrap();
+    screen.press("1");
+    screen.wait_for("the last at ");
+    scene.until("to_regnamespace('pgwake') is null").await;
+    for file in ["config.toml", "profiles/public.jobs.toml"] {
+        assert!(
+            !fs::read_to_string(scene.home.join(".config/pgwake").join(file)).unwrap().contains("--typed")
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_read_only_dashboard_asks_nothing() {
+    let scene = Scene::new(support::database().await, JOBS).await;
+    let home = [("HOME", scene.home.to_str().unwrap())];
+    let mut screen = Screen::start(&[scene.db.conninfo(), "--read-only"], &home, (140, 42));
+    screen.wait_for("(guessed, watching only)");
+    screen.press("w");
+    screen.wait_for("can't start a worker: --read-only");
 }
 
 #[tokio::test(flavor = "multi_thread")]

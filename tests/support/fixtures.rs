@@ -129,6 +129,7 @@ pub fn asked(intents: &[Intent]) -> Operation {
 
 pub fn server() -> Server {
     let queue = |name: &str, channel: &str| QueueFacts {
+        asks_before: Vec::new(),
         is_guessed: false,
         is_channel_assumed: false,
         name: name.into(),

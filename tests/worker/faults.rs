@@ -279,7 +279,7 @@ async fn an_error_too_long_for_its_column_is_truncated() {
     bench.run("insert into pgwake.jobs (job_type, max_attempts) values ('t', 1)").await;
     let fail = Do(|_| std::future::ready(Err(HandlerError::new("x".repeat(1900)))));
     let _worker = bench.start(settings(), fail).await;
-    let failed = "select count(*) from pgwake.jobs where status = 'failed' and length(last_error) = 200";
+    let failed = "select count(*) from pgwake.jobs where status = 'failed' and length(last_error) = 255";
     bench.until(1, "the job has failed", failed).await;
 }
 

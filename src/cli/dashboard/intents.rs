@@ -1,8 +1,8 @@
 //! Carries out the intents of the screen: actions on queues, the embedded worker and the demo's faults.
 
 use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures_util::{FutureExt, StreamExt, stream};
@@ -21,8 +21,8 @@ use crate::model::{
 };
 use crate::operations::{Operator, Stopper, failed_preview};
 use crate::postgres::Listener;
-use crate::queue::QueueError;
 use crate::queue::profile::Profile;
+use crate::queue::{LocalReports, QueueError};
 use crate::sampler::Shown;
 use crate::worker::{self, Exec, Stop};
 
@@ -51,6 +51,8 @@ pub(super) struct EmbeddedWorker {
     parts: WorkerParts,
     /// `None` while no handler is configured.
     setup: parking_lot::Mutex<Option<(worker::Setup, JobHandler)>>,
+    /// Whether a person has typed its command, and so may change it.
+    is_typed: AtomicBool,
     listener: Arc<Listener>,
     sink: Arc<dyn Sink>,
     running: Mutex<Option<RunningWorker>>,
@@ -64,13 +66,14 @@ pub(super) struct WorkerParts {
     pub profiles: watch::Receiver<Vec<Profile>>,
     pub source: Option<HandlerSource>,
     pub status: Arc<WorkerStatus>,
+    pub reports: LocalReports,
 }
 
 /// What a dashboard that quits needs to know about its worker.
 #[derive(Default)]
 pub(in crate::cli) struct WorkerStatus {
     pub is_running: AtomicBool,
-    pub commands: OnceLock<Exec>,
+    pub commands: parking_lot::Mutex<Option<Exec>>,
 }
 
 struct RunningWorker {
@@ -119,6 +122,7 @@ impl IntentRunner {
         let recounts = reads.clone();
         let stop_current = stopper.clone();
         let refusals = worker.sink.clone();
+        let reports = worker.parts.reports.clone();
         let dispatch = async move {
             while let Some(intent) = intents.recv().await {
                 let channel = match intent {
@@ -141,6 +145,7 @@ impl IntentRunner {
                     }
                     Intent::Watch { on } => {
                         watching.send_replace(on || always_watch);
+                        reports.set_watched(on || always_watch);
                         continue;
                     }
                     Intent::Table(intent) => {
@@ -217,14 +222,33 @@ pub(super) fn recount(queue: &str, jobs: u64) -> Intent {
 
 impl EmbeddedWorker {
     pub(super) fn new(parts: WorkerParts, listener: Arc<Listener>, sink: Arc<dyn Sink>) -> Self {
-        let (setup, running, queues) = Default::default();
-        Self { parts, setup, listener, sink, running, queues }
+        let (setup, is_typed, running, queues) = Default::default();
+        Self { parts, setup, is_typed, listener, sink, running, queues }
+    }
+
+    pub(super) fn set_watched(&self, is_watched: bool) {
+        self.parts.reports.set_watched(is_watched);
+    }
+
+    fn use_command(&self, line: &str) {
+        let may_change = self.setup.lock().is_none() || self.is_typed.load(Ordering::Relaxed);
+        match self.parts.source.as_ref().filter(|_| may_change).map(|source| source.typed(line)) {
+            Some(Ok((handler, settings, found))) => {
+                self.set_handler(handler, settings);
+                self.is_typed.store(true, Ordering::Relaxed);
+                self.sink.emit(Event::Handler(found));
+            }
+            Some(Err(failure)) => refuse(self.sink.as_ref(), "start the worker", &failure.line),
+            None => refuse(
+                self.sink.as_ref(),
+                "change the command",
+                "it comes from a flag or the configuration",
+            ),
+        }
     }
 
     pub(super) fn set_handler(&self, handler: JobHandler, settings: crate::config::WorkerSettings) {
-        if let Some(exec) = handler.exec() {
-            self.parts.status.commands.get_or_init(|| exec.clone());
-        }
+        *self.parts.status.commands.lock() = handler.exec().cloned();
         let setup = worker::Setup {
             name: worker::unique_name(),
             conninfo: self.parts.conninfo.clone(),
@@ -327,10 +351,10 @@ impl EmbeddedWorker {
         setup.profiles = self.parts.profiles.borrow().clone();
         let (stop, stopped) = Stop::new();
         let (listener, sink) = (Some(self.listener.clone()), self.sink.clone());
-        let status = self.parts.status.clone();
+        let (status, reports) = (self.parts.status.clone(), self.parts.reports.clone());
         status.is_running.store(true, Ordering::Relaxed);
         let task = tokio::spawn(async move {
-            let scope = worker::Scope { names: &queues, is_trial };
+            let scope = worker::Scope { names: &queues, is_trial, local: Some(&reports) };
             let ended = worker::run_on(setup, scope, handler, listener, sink.clone(), stopped).await;
             status.is_running.store(false, Ordering::Relaxed);
             if let Err(error) = ended {
@@ -401,6 +425,7 @@ async fn carry_out(worker: &EmbeddedWorker, demo: Option<&Arc<Demo>>, intent: In
     let sink = worker.sink.as_ref();
     match &intent {
         Intent::FindHandler => worker.find_handler(),
+        Intent::UseCommand(line) => worker.use_command(line),
         Intent::StartWorker { queues } => worker.start(queues.clone(), false).await,
         Intent::TryOneJob { queues } => worker.start(queues.clone(), true).await,
         Intent::ReviewWork { queues } => worker.review(queues.clone()).await,

@@ -116,6 +116,7 @@ pub(super) fn prepare(
     setup.show_payloads = args.show_payloads || found.settings.show_payloads;
     setup.thresholds = sampler.thresholds;
     setup.fallback_s = found.settings.worker.fallback.as_secs_f64();
+    setup.asks_for_command = handler.is_none() && why_none.is_none() && setup.read_only.is_none();
     setup.worker = match &handler {
         Some(handler) => state::WorkerSetup::Available { handler: handler.name().to_owned() },
         None => {
@@ -144,8 +145,8 @@ fn how_to_configure(found: &settings::LoadedSettings) -> String {
     let file =
         found.path.as_ref().map_or("the configuration file".to_owned(), |path| path.display().to_string());
     format!(
-        "Start pgwake again as you did, and add the command that runs one job:\n\npgwake … --command './job --flag'\n\n\
-         Or add these lines to {}, then press w again:\n\n[worker]\ncommand = [\"./job\", \"--flag\"]\n\n\
+        "To keep a command, start pgwake with --command './job --flag', or add these lines to {}:\n\n\
+         [worker]\ncommand = [\"./job\", \"--flag\"]\n\n\
          For practice: start pgwake with --handler simulate or noop, on a queue marked as scratch.",
         crate::text::clean(&file)
     )
@@ -227,7 +228,7 @@ pub(super) fn show(
         print_err("pgwake: waiting for the worker to stop");
         let _ = ended.recv_timeout(WORKER_END);
     }
-    if let Some(commands) = worker.commands.get() {
+    if let Some(commands) = worker.commands.lock().as_ref() {
         commands.kill_all();
     }
     result.unwrap_or(Ok(Err(ScreenError::Panicked)))?.map_err(Failure::failed)?;

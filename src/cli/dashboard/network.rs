@@ -146,6 +146,7 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
         profiles: profiles.subscribe(),
         source: options.as_ref().map(|options| HandlerSource(options.connect.clone())),
         status,
+        reports: watcher.sampler.local_reports(),
     };
     let worker = EmbeddedWorker::new(parts, watcher.listener.clone(), sink.clone());
     network.handler.into_iter().for_each(|handler| worker.set_handler(handler, network.worker));
@@ -166,6 +167,7 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
     let guide = Box::pin(guide.run(beside, about_tables));
     let (interval, intervals) = watch::channel(setup.sampling.interval);
     let (watching, is_watching) = watch::channel(network.watch);
+    worker.set_watched(network.watch);
     let steps = sampler::watch(setup.conninfo.clone(), sink.clone(), is_watching);
     let (reads, to_read) = mpsc::channel(16);
     let local_audit = follow_local_audit(setup.conninfo.address(), sink.clone(), reads.clone());

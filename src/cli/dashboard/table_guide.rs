@@ -11,7 +11,7 @@ use tokio::sync::{mpsc, watch};
 
 use crate::cli::{Failure, first_contact, load_profile};
 use crate::config::create_file;
-use crate::model::{Event, Offer, Sink, TableEvent, TableIntent, TableReading};
+use crate::model::{Event, Offer, Sink, TableEvent, TableIntent, TableReading, WriteNeed};
 use crate::postgres::{Conninfo, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Draft, Queue};
@@ -32,6 +32,8 @@ pub(super) struct TableGuide {
     drafts: Vec<(String, Draft)>,
     /// Queues that were opened by their table. Their saved profile may have another name.
     by_table: Vec<String>,
+    /// The writes for which the open dialog asks.
+    need: Option<WriteNeed>,
     sink: Arc<dyn Sink>,
 }
 
@@ -55,6 +57,7 @@ impl TableGuide {
             offered: Vec::new(),
             drafts: Vec::new(),
             by_table,
+            need: None,
             sink,
         }
     }
@@ -112,7 +115,14 @@ impl TableGuide {
 
     async fn carry_out(&mut self, intent: TableIntent) -> Result<TableEvent, Failure> {
         match intent {
-            TableIntent::Explain { queue } => self.explain(queue).await,
+            TableIntent::Explain { queue } => {
+                self.need = None;
+                self.explain(queue).await
+            }
+            TableIntent::Prepare { queue, need } => {
+                self.need = Some(need);
+                self.explain(queue).await
+            }
             TableIntent::Answer { queue, line, answer } => {
                 let mut draft = self.draft(&queue)?.clone();
                 draft.answer(line, &answer).map_err(Failure::failed)?;
@@ -156,11 +166,16 @@ impl TableGuide {
             table: profile.typed_table(),
             lines: Vec::new(),
             is_unsaved: profile.is_guessed(),
+            needed: None,
         };
         if let Ok(draft) = self.draft(&name) {
             // The fixes depend on the answers, so the draft gets them only when it's saved.
-            let fixes = draft.clone().fit_writes(&session).await?;
+            let mut fitted = draft.clone();
+            let fixes = fitted.fit_writes(&session).await?;
             reading.is_unsaved |= !fixes.is_empty();
+            // The rows may show what would otherwise have to be asked.
+            let need = self.need.filter(|need| fitted.needed_line(*need).is_some());
+            reading.needed = need.and_then(|need| draft.needed_line(need));
             reading.lines = [draft.lines(), fixes].concat();
         }
         Ok(TableEvent::Reading(reading))

@@ -7,11 +7,11 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::saved::Saver;
-use crate::model::{JobAction, ShownJob};
+use crate::model::{JobAction, JobState, ShownJob};
 use crate::postgres::{Error, Fields, Param, Session};
-use crate::queue::profile::{ActionCase, ActionSql};
+use crate::queue::profile::{ActionCase, ActionSql, JOB_ID};
 use crate::queue::{Queue, used_params};
-use crate::text::clean;
+use crate::text::{clean, quote_literal};
 
 /// Number of jobs that one statement foresees.
 const FORESEEN_AT_ONCE: usize = 1_000;
@@ -139,6 +139,22 @@ impl Queue {
         }
         let why = self.case(case).refusal()?;
         Some(format!("cannot {}: {why}", case.action().word()))
+    }
+
+    /// A statement that deletes jobs, for a table whose application does that, and that can't mark one as given up.
+    pub(crate) fn removal(&self, ids: &[String]) -> Option<String> {
+        let library = &self.inner.library;
+        let keeps_finished = !library.sources(JobState::Done).is_empty();
+        if !self.profile().is_hand_written()
+            || self.is_view()
+            || keeps_finished
+            || library.give_up.is_offered()
+        {
+            return None;
+        }
+        let jobs: Vec<String> =
+            ids.iter().map(|id| library.job.by_id.replace(JOB_ID, &quote_literal(id))).collect();
+        Some(clean(&format!("delete from {} t where {}", self.profile().relation(), jobs.join(" or "))))
     }
 
     pub(crate) fn case(&self, case: ActionCase) -> &ActionSql {

@@ -1,6 +1,8 @@
 //! Completes the profile of an application's table from the table itself, when its queue is opened.
 
-use super::recognize::{ChannelFinder, ServerTime, clocks_of, name_state_column, settle_clocks};
+use super::recognize::{
+    ChannelFinder, ServerTime, clocks_of, name_state_column, read_words, settle_clocks,
+};
 use super::work_plan::WorkPlan;
 use super::zone::{Choice, WatchedColumn, ZoneWatch};
 use crate::model::{JobState, Trouble};
@@ -40,6 +42,7 @@ pub(super) async fn complete(
             && layout.times.is_empty()
             && !layout.channel_is_default
             && !layout.has_own_rules()
+            && layout.assumed.words.0.is_empty()
     };
     let needs_shape = match (&profile.library, &profile.layout) {
         (Some(library), _) => library.job.by_id.is_empty() || library.has_zone(),
@@ -107,6 +110,16 @@ async fn complete_layout(
         let why = format!("{} has no column status or state; name it as columns.status", shape.relation());
         return Err(Error::NotApplicable(clean(&why)));
     }
+    // A dashboard only needs to know whether a worker can start.
+    let mut seen = Vec::new();
+    if session.purpose() == Purpose::Work
+        && !(layout.usual_words.is_empty() && layout.assumed.words.0.is_empty())
+        && let Some(status) = layout.column(Role::Status).and_then(|name| shape.column(name))
+    {
+        seen = read_words(session, shape, status).await?;
+        layout.confirm_words(&seen);
+        profile.layout.iter_mut().for_each(|stated| stated.confirm_words(&seen));
+    }
     if layout.channel_is_default {
         completed.has_other_words = has_other_words(&layout, shape);
     }
@@ -150,7 +163,7 @@ async fn complete_layout(
     if (!profile.has_lease() || layout.has_own_rules()) && !layout.is_guessed {
         completed.work = match why_unknown {
             Some(why) => WorkPlan::Refused(why),
-            None => WorkPlan::of(session, shape, &layout, &time).await?,
+            None => WorkPlan::of(session, shape, &layout, &time, &seen).await?,
         };
     }
     completed.lacks_running_state = sql.lacks_running_state();

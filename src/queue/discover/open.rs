@@ -177,6 +177,7 @@ impl Table {
             audit: extras.audit,
             audit_actions: extras.audit_actions,
             sent_rows: Default::default(),
+            writes: Default::default(),
         }
     }
 }
@@ -313,9 +314,9 @@ impl Queue {
             // Their SQL has its zone only now.
             pauses = pauses.and(library.pauses.clone());
         }
-        let types = table.types(&profile, extras);
+        let mut types = table.types(&profile, extras);
         let (mut library, missing) = match profile.library.clone() {
-            None => (plain_library(&profile, &types, &table.shape), MissingFigures::of_plain(&profile)),
+            None => (plain_library(&profile, &mut types, &table.shape), MissingFigures::of_plain(&profile)),
             Some(library) => {
                 if let Some(channels) = &library.channels_sql {
                     (profile.channel, profile.also) = find_channels(session, channels).await?;

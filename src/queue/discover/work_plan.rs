@@ -1,9 +1,9 @@
 //! Settles how pgwake's worker serves an application's table. Nothing here changes how its jobs are counted.
 
-use super::recognize::{ServerTime, clocks_to_write, read_words};
+use super::recognize::{ServerTime, clocks_to_write};
 use super::writes::{layout_for_work, read_kept};
 use crate::postgres::{Error, Purpose, Session};
-use crate::queue::profile::{Layout, LayoutSql, Role, Shape, WorkSql};
+use crate::queue::profile::{Layout, LayoutSql, Shape, WorkSql};
 
 #[derive(Clone, Debug, Default)]
 pub(in crate::queue) enum WorkPlan {
@@ -21,20 +21,13 @@ impl WorkPlan {
         shape: &Shape,
         layout: &Layout,
         time: &ServerTime,
+        seen: &[String],
     ) -> Result<Self, Error> {
-        // A dashboard only needs to know whether a worker can start.
-        let is_for_worker = session.purpose() == Purpose::Work;
-        let mut seen = Vec::new();
-        if is_for_worker
-            && !layout.usual_words.is_empty()
-            && let Some(status) = layout.column(Role::Status).and_then(|name| shape.column(name))
-        {
-            seen = read_words(session, shape, status).await?;
-        }
-        let layout = layout_for_work(layout, shape, &seen);
+        let layout = layout_for_work(layout, shape, seen);
         let clocks = clocks_to_write(&layout, shape, time);
         let table = LayoutSql { layout: &layout, shape, clocks: &clocks };
-        let kept = if is_for_worker { read_kept(session, table).await? } else { Vec::new() };
+        let kept =
+            if session.purpose() == Purpose::Work { read_kept(session, table).await? } else { Vec::new() };
         Ok(match table.work(&kept) {
             Ok(sql) => Self::ByLayout(Box::new(sql)),
             Err(why) => Self::Refused(why),

@@ -2,14 +2,15 @@
 
 use tokio::try_join;
 
-use super::recognize::{ServerTime, clocks_to_write};
+use super::recognize::{ServerTime, clocks_to_write, confirm_assumptions};
 use super::work_terms::describe_work;
 use super::writes::{Comparison, Harm};
 use super::zone::zone_setting;
-use crate::model::{JobAction, WorkReview};
-use crate::postgres::{Error, Session};
+use crate::model::{JobAction, WorkReview, WriteNeed};
+use crate::postgres::{Error, Fields, Session};
 use crate::queue::Queue;
-use crate::queue::profile::{Clocks, Layout, LayoutSql, Shape, Transition};
+use crate::queue::profile::{Clocks, Layout, LayoutSql, Role, Shape, Transition};
+use crate::text::clean;
 
 const OF_WORKER: [Transition; 4] =
     [Transition::Claim, Transition::Done, Transition::Failed, Transition::Release];
@@ -17,6 +18,8 @@ const OF_WORKER: [Transition; 4] =
 /// What the rows say against some writes, in sentences.
 #[derive(Debug, Default)]
 pub(crate) struct WriteReview {
+    /// Why pgwake doesn't write, and what to set. Not a sentence.
+    pub refusal: Option<String>,
     pub warnings: Vec<String>,
     pub unchecked: Option<String>,
 }
@@ -31,6 +34,14 @@ struct Table {
 impl Table {
     fn sql(&self) -> LayoutSql<'_> {
         LayoutSql { layout: &self.layout, shape: &self.shape, clocks: &self.clocks }
+    }
+
+    /// The first thing that a write needs, and that neither the profile nor the table says.
+    async fn unknown(&mut self, session: &Session, need: WriteNeed) -> Result<Option<String>, Error> {
+        if !self.layout.unknowns(need).is_empty() {
+            Box::pin(confirm_assumptions(session, &self.shape, &mut self.layout)).await?;
+        }
+        Ok(self.layout.unknowns(need).first().map(|unknown| self.layout.describe(*unknown)))
     }
 }
 
@@ -58,29 +69,39 @@ impl Queue {
         Ok(Some(Table { layout: Layout { zone, ..(**layout).clone() }, shape, clocks }))
     }
 
-    /// Warnings for the preview of a release or a retry. `None` if this action isn't compared with the rows.
+    /// What speaks against an action. `None` unless the table is hand-written.
     pub(crate) async fn review_action(
         &self,
         session: &Session,
         action: JobAction,
     ) -> Result<Option<WriteReview>, Error> {
+        let Some(mut table) = self.written_table(session, false).await? else { return Ok(None) };
+        let refusal = table.unknown(session, WriteNeed::Action(action)).await?;
+        let mut review = WriteReview { refusal, ..WriteReview::default() };
         let at = match action {
             JobAction::Release => Transition::Release,
             JobAction::Retry => Transition::Retry,
-            JobAction::GiveUp | JobAction::RunNow => return Ok(None),
+            JobAction::GiveUp => Transition::GiveUp,
+            JobAction::RunNow => return Ok(Some(review)),
         };
-        let Some(table) = self.written_table(session, false).await? else { return Ok(None) };
         let comparison = Box::pin(Comparison::read(session, table.sql(), &[at])).await?;
-        let warnings = comparison.differences.iter().map(|d| sentence(&d.describe())).collect();
-        Ok(Some(WriteReview {
-            warnings,
-            unchecked: comparison.unchecked.map(|why| format!("Unchecked: {why}.")),
-        }))
+        for difference in &comparison.differences {
+            match difference.harm {
+                Harm::StillWaits => drop(review.refusal.get_or_insert(difference.describe())),
+                _ => review.warnings.push(sentence(&difference.describe())),
+            }
+        }
+        // A word stops a job, whatever the other columns say.
+        if at != Transition::GiveUp || !table.layout.has(Role::Status) {
+            review.unchecked = comparison.unchecked.map(|why| format!("Unchecked: {why}."));
+        }
+        Ok(Some(review))
     }
 
     /// What a worker would do here. `None` unless the table is hand-written. Its profile must allow a worker.
     pub(crate) async fn review_work(&self, session: &Session) -> Result<Option<WorkReview>, Error> {
-        let Some(table) = self.written_table(session, true).await? else { return Ok(None) };
+        let Some(mut table) = self.written_table(session, true).await? else { return Ok(None) };
+        let unknown = table.unknown(session, WriteNeed::Work).await?;
         let is_like_own = self.inner.completed.work.sql().is_none();
         let mut review =
             WorkReview { queue: self.name().to_owned(), ..describe_work(table.sql(), is_like_own) };
@@ -96,15 +117,15 @@ impl Queue {
                 Harm::Rejected if table.layout.strict && difference.at != Transition::Release => {
                     refusals.push(text)
                 }
-                Harm::Rejected | Harm::Likely => review.warnings.push(sentence(&text)),
+                Harm::Rejected | Harm::StillWaits | Harm::Likely => review.warnings.push(sentence(&text)),
                 Harm::Slight => review.notes.push(sentence(&text)),
             }
         }
-        // The worker would take over the jobs whose leases read as over.
-        if let Some(over_s) = comparison.last_expiry_s {
+        // The worker would take the jobs whose leases or delays read as over.
+        if let Some(over_s) = comparison.last_end_s {
             let doubt = self.lease_doubt(session).await?;
             if let Some(why) = doubt.why {
-                let text = format!("leases may end later than they seem to: {why}");
+                let text = format!("leases and delays may end later than they seem to: {why}");
                 if over_s < doubt.seconds {
                     refusals.push(text);
                 } else {
@@ -112,10 +133,25 @@ impl Queue {
                 }
             }
         }
-        review.refusal = refusals.into_iter().next();
+        review.refusal = refusals.into_iter().next().or(unknown);
+        if let Some(payload) =
+            table.sql().column(Role::Payload).filter(|column| column.base_type == "bytea")
+        {
+            review.gives += &format!(
+                " ({} is binary, and comes as {})",
+                clean(&payload.name),
+                binary_format(session).await?
+            );
+        }
         review.unchecked = comparison.unchecked.map(|why| format!("Unchecked: {why}."));
         Ok(Some(review))
     }
+}
+
+async fn binary_format(session: &Session) -> Result<&'static str, Error> {
+    let is_hex =
+        session.query_catalog_one("select current_setting('bytea_output') = 'hex'", &[]).await?.field(0)?;
+    Ok(if is_hex { "\\x and hexadecimal digits" } else { "text in PostgreSQL's escape format" })
 }
 
 fn sentence(text: &str) -> String {

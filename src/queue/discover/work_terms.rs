@@ -15,10 +15,10 @@ pub(super) fn describe_work(table: LayoutSql<'_>, is_like_own: bool) -> WorkRevi
     WorkReview {
         takes: clean(&taken_jobs(table, is_like_own)),
         order: clean(&order(table)),
-        writes: clean(&writes(table, is_like_own)),
+        writes: clean(&writes(table)),
         gives: clean(&format!("{} on standard input", layout.column(Role::Payload).unwrap_or("nothing"))),
         ignores: if unused.is_empty() { "no column".to_owned() } else { clean(&unused.join(", ")) },
-        notes: Vec::from_iter(ageing_lock(table)),
+        notes: about_failures(table).into_iter().chain(ageing_lock(table)).collect(),
         ..WorkReview::default()
     }
 }
@@ -60,15 +60,13 @@ fn order(table: LayoutSql<'_>) -> String {
     keys.join(", then ")
 }
 
-fn writes(table: LayoutSql<'_>, is_like_own: bool) -> String {
+fn writes(table: LayoutSql<'_>) -> String {
     let layout = table.layout;
     let word = |state: JobState| layout.words(state).first().cloned().unwrap_or_default();
     let failed = word(JobState::Failed);
     let end = match (layout.column(Role::Attempts), layout.column(Role::MaxAttempts)) {
+        _ if layout.failure_doubt().is_some() => String::new(),
         (Some(_), Some(most)) => format!(", or '{failed}' at {most}"),
-        (made, _) if is_like_own && (made.is_none() || table.counts_claims()) => {
-            ", and retries without a limit".to_owned()
-        }
         (Some(_), None) => {
             format!(", or '{failed}' after {}", counted(table.attempt_limit().into(), "attempt"))
         }
@@ -87,6 +85,21 @@ fn writes(table: LayoutSql<'_>, is_like_own: bool) -> String {
         text += &format!("; also {}", names.join(", "));
     }
     text
+}
+
+fn about_failures(table: LayoutSql<'_>) -> Option<String> {
+    let layout = table.layout;
+    if let Some(doubt) = layout.failure_doubt() {
+        return Some(format!("If a job fails, the worker puts it back and stops, because {doubt}."));
+    }
+    let is_default =
+        layout.has(Role::Attempts) && !layout.has(Role::MaxAttempts) && layout.attempt_limit.is_none();
+    is_default.then(|| {
+        format!(
+            "The limit of {} attempts is only pgwake's default. Set yours as attempt_limit.",
+            table.attempt_limit()
+        )
+    })
 }
 
 /// Many applications take a job back once its lock has some age. Only their code says which.

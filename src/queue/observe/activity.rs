@@ -23,8 +23,7 @@ impl Queue {
     pub(crate) fn ways(&self) -> Ways {
         let library = &self.inner.library;
         let mover = library.mover.as_ref();
-        let is_refused =
-            |action: &JobAction| self.profile().is_guessed() || !library.action(*action).is_offered();
+        let is_refused = |action: &JobAction| !library.action(*action).is_offered();
         let is_foreign = self.profile().library.is_some() || self.profile().schema != "pgwake";
         let on_failure = library.rescue.as_ref().and_then(|rescue| rescue.on_failure);
         Ways {

@@ -54,4 +54,4 @@ pub(crate) use scans::Scan;
 pub(super) use scans::place_states;
 pub(super) use sql::ActivityStatements;
 pub use step_reader::{StepReader, watch_workers};
-pub(crate) use worker_history::{WorkerPast, read_pasts};
+pub(crate) use worker_history::{ReportedReconnect, WorkerPast, read_pasts};

@@ -6,8 +6,26 @@ use crate::text::{qualified, quote_ident, quote_literal};
 
 /// Session setting: a message fails after this many expired leases. If it's unset, there is no limit.
 pub const MAX_EXPIRIES: &str = "pgwake.max_expiries";
-/// A message isn't sent again after this many failures. Used if the table has no `max_attempts` column.
+/// A job fails for good after this many attempts, unless a column or the profile says otherwise.
 pub(super) const FAILURES: u32 = 5;
+
+/// Without a count, a job that always fails would run for ever. So it gets one attempt.
+pub(super) fn is_last_attempt(
+    made: Option<String>,
+    most: Option<String>,
+    counts_claims: bool,
+    limit: u32,
+) -> String {
+    let Some(made) = made else { return "true".to_owned() };
+    let uncounted = if counts_claims { "" } else { "::numeric + 1" };
+    let most = most.map_or_else(|| limit.to_string(), |most| format!("coalesce({most}, {limit})"));
+    format!("coalesce({made}, 0){uncounted} >= {most}")
+}
+
+pub(super) fn has_expired_too_often(expiries: Option<String>) -> String {
+    let Some(expiries) = expiries else { return "false".to_owned() };
+    format!("coalesce({expiries} + 1 >= nullif(current_setting('{MAX_EXPIRIES}', true), '')::int, false)")
+}
 
 impl Profile {
     pub fn relation(&self) -> String {
@@ -149,28 +167,21 @@ impl Profile {
 
     /// Whether a running job is on its last attempt, so that it must not run again if its lease expires.
     pub fn is_exhausted_when_expired(&self) -> String {
-        match (&self.columns.attempts, &self.columns.max_attempts, self.attempts_count) {
-            (Some(a), Some(m), AttemptsCount::Claims) => format!("{} >= {}", self.t(a), self.t(m)),
-            _ => self.columns.expiries.as_ref().map_or_else(
-                || "false".to_owned(),
-                |e| {
-                    let most = format!("nullif(current_setting('{MAX_EXPIRIES}', true), '')::int");
-                    format!("coalesce({} + 1 >= {most}, false)", self.t(e))
-                },
-            ),
+        if self.attempts_count == AttemptsCount::Claims && self.columns.attempts.is_some() {
+            return self.is_last_failure();
         }
+        has_expired_too_often(self.columns.expiries.as_ref().map(|name| self.t(name)))
     }
 
     pub fn is_last_failure(&self) -> String {
-        match (&self.columns.attempts, &self.columns.max_attempts, self.attempts_count) {
-            (Some(a), Some(m), AttemptsCount::Claims) => format!("{} >= {}", self.t(a), self.t(m)),
-            // numeric can't overflow
-            (Some(a), m, AttemptsCount::Failures) => {
-                let most = m.as_ref().map_or_else(|| FAILURES.to_string(), |m| self.t(m));
-                format!("{}::numeric + 1 >= {most}", self.t(a))
-            }
-            _ => "false".to_owned(),
-        }
+        let sql = |column: &Option<String>| column.as_ref().map(|name| self.t(name));
+        let counts_claims = self.attempts_count == AttemptsCount::Claims;
+        is_last_attempt(
+            sql(&self.columns.attempts),
+            sql(&self.columns.max_attempts),
+            counts_claims,
+            FAILURES,
+        )
     }
 
     /// SET items that clear all lease columns. No worker would claim a job whose lease is only partly cleared.

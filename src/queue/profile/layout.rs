@@ -128,6 +128,8 @@ pub struct Layout {
     /// States that the table doesn't record, each with the reason.
     #[serde(default)]
     pub(in crate::queue) unknown: BTreeMap<JobState, String>,
+    #[serde(default)]
+    pub(in crate::queue) assumed: Assumed,
     /// Whether no person has confirmed it, so that it's for watching only.
     #[serde(skip)]
     pub(in crate::queue) is_guessed: bool,
@@ -161,6 +163,18 @@ impl Doubt {
             Self::Outranked => "another table looks more like the queue",
         }
     }
+}
+
+/// What a guess had no evidence for.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(in crate::queue) struct Assumed {
+    /// Words for states that neither a row nor the catalog has shown.
+    pub words: Values,
+    /// The zone of the times without one. The key `zone` overrides this.
+    pub zone: bool,
+    /// How often a job is tried. The key `attempt_limit` overrides this.
+    pub attempt_limit: bool,
 }
 
 /// SQL for what words and marker columns can't say.
@@ -290,6 +304,12 @@ impl Layout {
         self.states.retain(|_, words| !words.0.is_empty());
     }
 
+    /// Sets the zone of all times without one.
+    pub(in crate::queue) fn set_zone(&mut self, zone: &str) {
+        self.zone = Some(zone.to_owned());
+        self.times.retain(|_, clock| UNITS.iter().any(|(unit, _)| unit == clock));
+    }
+
     /// Whether only its own words put a row into this state.
     pub(in crate::queue) fn has_all_words(&self, state: JobState) -> bool {
         !self.words(state).is_empty() && !self.usual_words.contains(&state)
@@ -354,6 +374,12 @@ impl Layout {
             one("unclear", self.conditions.unclear.as_deref()),
             one("ended_badly", self.conditions.ended_badly.as_deref()),
         ];
+        let flag = |key: &str, is_set: bool| (key.to_owned(), is_set.then(|| "true".to_owned()));
+        let assumed = vec![
+            ("words".to_owned(), toml_list(&self.assumed.words.0)),
+            flag("zone", self.assumed.zone && self.zone.is_none()),
+            flag("attempt_limit", self.assumed.attempt_limit && self.attempt_limit.is_none()),
+        ];
         let sections = [
             ("", top),
             ("columns", Role::ALL.map(|role| (role.key().to_owned(), toml_list(self.all(role)))).into()),
@@ -361,6 +387,7 @@ impl Layout {
             ("times", self.times.iter().map(|(name, how)| one(&toml_text(name), Some(how))).collect()),
             ("conditions", conditions),
             ("unknown", self.unknown.iter().map(|(state, why)| one(state.word(), Some(why))).collect()),
+            ("assumed", assumed),
         ];
         let mut text: String =
             sections.into_iter().map(|(name, keys)| toml_section(name, keys, note)).collect();

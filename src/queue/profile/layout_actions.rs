@@ -13,7 +13,7 @@ use crate::model::JobState;
 use crate::text::{clean, quote_ident, quote_literal};
 
 /// Upper bound for raising `max_attempts`, just below the maximum of a smallint.
-pub(in crate::queue) const MAX_ATTEMPTS: i64 = 32_000;
+pub(super) const MAX_ATTEMPTS: i64 = 32_000;
 
 pub(super) const LEASE: [Role; 5] =
     [Role::LockedBy, Role::LockedAt, Role::LockedUntil, Role::LeaseToken, Role::HeartbeatAt];
@@ -39,6 +39,14 @@ impl Update<'_> {
 pub(in crate::queue) struct Retry<'a> {
     pub update: Update<'a>,
     effect: String,
+}
+
+/// A give-up without its note.
+pub(in crate::queue) struct Stop<'a> {
+    pub update: Update<'a>,
+    pub state: JobState,
+    /// Otherwise only a marker shows it.
+    pub is_by_word: bool,
 }
 
 /// A new value for `most`. The upper bound keeps an overflow from failing an action on many jobs.
@@ -200,8 +208,9 @@ impl<'a> LayoutSql<'a> {
         action
     }
 
-    fn give_up(self) -> ActionSql {
-        let mut update = Update::of(self);
+    /// `None` if nothing can mark a job as failed or cancelled.
+    pub(in crate::queue) fn stopping(self) -> Option<Stop<'a>> {
+        let mut update = Update::at(self, Transition::GiveUp);
         update.clear(&LEASE);
         // A word goes before a marker: a worker may look at nothing but the state column.
         let by_word =
@@ -210,8 +219,25 @@ impl<'a> LayoutSql<'a> {
         let state =
             by_word.unwrap_or(if is_marked_cancelled { JobState::Cancelled } else { JobState::Failed });
         if state == JobState::Failed && !update.mark(Role::FailedAt) && by_word.is_none() {
-            return refuse("the profile has no word or column for failed or cancelled jobs");
+            return None;
         }
+        // Without a word, this column would mark the job as done.
+        if by_word.is_some() {
+            update.mark(Role::FinishedAt);
+        }
+        // The application may try a failed job again until it has reached the limit.
+        if let (Some(made), Some(limit)) = (self.number(Role::Attempts), self.layout.attempt_limit)
+            && state == JobState::Failed
+        {
+            update.set(made, format!("greatest({}, {limit})", made.sql()));
+        }
+        Some(Stop { update, state, is_by_word: by_word.is_some() })
+    }
+
+    fn give_up(self) -> ActionSql {
+        let Some(Stop { mut update, state, is_by_word }) = self.stopping() else {
+            return refuse("the profile has no word or column for failed or cancelled jobs");
+        };
         let mut effect = format!("It is marked {} and won't run again.", state.word());
         if let (Some(error), Some(note)) = (self.column(Role::LastError), self.note()) {
             update.set(error, note.added);
@@ -220,10 +246,6 @@ impl<'a> LayoutSql<'a> {
             effect += " The table has no column for errors that can hold a note, so only the audit records why, \
                        and a retry of all failed jobs includes it.";
         }
-        // Without a word, this column would mark the job as done.
-        if by_word.is_some() {
-            update.mark(Role::FinishedAt);
-        }
         let mut action = update.into_action(&effect, "no column can be written");
         if !self.shows_stops() {
             let says = "marked failed like any other, which a retry of all failed jobs includes, and which may raise the \
@@ -231,7 +253,7 @@ impl<'a> LayoutSql<'a> {
                 .to_owned();
             action.outcomes.push(OutcomeRule { when: "true".to_owned(), says, only_if: None });
         }
-        if let Some(when) = self.ignores_markers().filter(|_| by_word.is_none()) {
+        if let Some(when) = self.ignores_markers().filter(|_| !is_by_word) {
             let why = "the profile has no word for failed or cancelled jobs".to_owned();
             action.skip.push(SkipRule { when, why, only_if: None });
         }

@@ -1,18 +1,15 @@
-//! What pgwake's worker reads and writes in a table whose profile names columns, unless it's served like pgwake's own.
+//! How pgwake's worker finds its jobs in a table whose profile names columns, unless it's served like pgwake's own.
 //!
-//! These are pieces for the statements in `work/sql`, which explain the parameters and the input row `f`.
+//! These are pieces for the statements in `work/sql`, which explain the parameters.
 
 use super::Profile;
-use super::expr::FAILURES;
-use super::layout::{AttemptsCount, Role};
-use super::layout_actions::LEASE;
+use super::layout::Role;
 use super::layout_sql::{LayoutSql, any, unclear_clock};
 use super::library::Library;
-use super::shape::{Column, Kind};
-use super::update::Update;
+use super::shape::Kind;
+use super::work_writes::{WorkWrites, name_in};
 use super::writes::Transition;
 use crate::model::JobState;
-use crate::text::quote_literal;
 
 /// A shorter column can't tell workers or claims apart.
 const SHORTEST_NAME: i32 = 12;
@@ -42,16 +39,8 @@ pub(in crate::queue) struct WorkSql {
     pub lease_end: Option<LeaseEnd>,
     /// Whether a job became due later than it was created, so that no wake-up announced it.
     pub is_timed: String,
-    /// Whether a job whose lease expired must not run again.
-    pub is_exhausted: String,
     pub holds_delays: bool,
-    pub set_claimed: Vec<String>,
-    pub set_renewed: Vec<String>,
-    pub set_done: Vec<String>,
-    pub set_failed: Vec<String>,
-    pub set_deferred: Vec<String>,
-    pub set_given_back: Vec<String>,
-    pub set_given_up: Vec<String>,
+    pub writes: WorkWrites,
 }
 
 #[derive(Clone, Debug)]
@@ -63,7 +52,7 @@ pub(in crate::queue) struct LeaseEnd {
     pub is_over: String,
 }
 
-impl<'a> LayoutSql<'a> {
+impl LayoutSql<'_> {
     /// `kept` are the columns of a lease that the application leaves in finished jobs. The error says what's missing.
     pub(in crate::queue) fn work(self, kept: &[Role]) -> Result<WorkSql, String> {
         self.ensure_workable()?;
@@ -81,7 +70,6 @@ impl<'a> LayoutSql<'a> {
         if let Some(created) = &library.job.created_at {
             is_timed = format!("{due} - interval '1 second' > {}", library.to_timestamptz(created));
         }
-        let counts_crashes = self.counts_claims() && self.number(Role::Attempts).is_some();
         let mut profile = self.layout.clone().into_profile();
         profile.schema.clone_from(&self.shape.schema);
         profile.table.clone_from(&self.shape.table);
@@ -98,16 +86,8 @@ impl<'a> LayoutSql<'a> {
             own_order: self.own_order(&library),
             lease_end: self.end_of_claim(&library),
             is_timed,
-            is_exhausted: if counts_crashes { self.is_last_attempt() } else { "false".to_owned() },
             holds_delays: self.delay_column().is_some(),
-
-            set_claimed: self.claiming().items(),
-            set_renewed: self.renewal().items(),
-            set_done: self.finishing(kept).items(),
-            set_failed: self.set_failed(kept),
-            set_deferred: self.set_deferred(),
-            set_given_back: self.giving_back(Update::at(self, Transition::Release)).items(),
-            set_given_up: self.giving_up(kept, "'lease expired on the last attempt'::text").items(),
+            writes: self.work_writes(kept),
         })
     }
 
@@ -242,186 +222,11 @@ impl<'a> LayoutSql<'a> {
             if let Some(column) = self.column(role)
                 && self.layout.written(Transition::Claim, &column.name).is_none()
                 && column.max_length().is_none_or(|length| length >= SHORTEST_NAME)
-                && let Some(name) = name_in(column, text)
+                && let Some(name) = name_in(column, role, text)
             {
                 return Some(format!("{} = {name}", column.sql()));
             }
         }
         None
-    }
-
-    /// For a job that has no limit of its own.
-    pub(in crate::queue) fn attempt_limit(self) -> u32 {
-        self.layout.attempt_limit.unwrap_or(FAILURES)
-    }
-
-    pub(in crate::queue) fn counts_claims(self) -> bool {
-        self.layout.attempts_count != Some(AttemptsCount::Failures)
-    }
-
-    /// Without a count, a job that always fails would run for ever. So it gets one attempt.
-    fn is_last_attempt(self) -> String {
-        let Some(made) = self.number(Role::Attempts) else { return "true".to_owned() };
-        let most = self.number(Role::MaxAttempts).map_or_else(|| "null".to_owned(), Column::sql);
-        let uncounted = u8::from(!self.counts_claims());
-        format!(
-            "coalesce({}, 0)::numeric + {uncounted} >= coalesce({most}, {})",
-            made.sql(),
-            self.attempt_limit()
-        )
-    }
-
-    pub(in crate::queue) fn claiming(self) -> Update<'a> {
-        let mut update = Update::at(self, Transition::Claim);
-        update.renew();
-        update.enter(JobState::Running);
-        update.mark(Role::LockedAt);
-        update.mark(Role::StartedAt);
-        for (role, text) in [(Role::LockedBy, "$2"), (Role::LeaseToken, "$5")] {
-            if let Some(column) = self.column(role)
-                && let Some(name) = name_in(column, text)
-            {
-                update.set(column, name);
-            }
-        }
-        if self.counts_claims() {
-            update.add(Role::Attempts, "1");
-        }
-        update.add(Role::Expiries, "d.expired::int");
-        update
-    }
-
-    pub(in crate::queue) fn finishing(self, kept: &[Role]) -> Update<'a> {
-        let mut update = Update::at(self, Transition::Done);
-        update.enter(JobState::Done);
-        update.mark(Role::DoneAt);
-        update.mark(Role::FinishedAt);
-        update.clear_lease_but(kept);
-        update
-    }
-
-    pub(in crate::queue) fn backing_off(self) -> Update<'a> {
-        let mut retry = Update::at(self, Transition::Release);
-        retry.enter(JobState::Ready);
-        retry.put_off();
-        retry.clear(&LEASE);
-        retry.write_error("f.error");
-        retry
-    }
-
-    fn set_failed(self, kept: &[Role]) -> Vec<String> {
-        let mut update =
-            Update::either(&self.is_last_attempt(), &self.giving_up(kept, "f.error"), &self.backing_off());
-        if !self.counts_claims() {
-            update.add(Role::Attempts, "1");
-        }
-        update.items()
-    }
-
-    fn set_deferred(self) -> Vec<String> {
-        let mut later = Update::at(self, Transition::Release);
-        later.put_off();
-        // Without a delay, the job keeps its place in the due order.
-        let at_once = self.giving_back(Update::at(self, Transition::Release));
-        let mut update = Update::either("f.delay > 0", &self.giving_back(later), &at_once);
-        update.write_error("f.error");
-        update.items()
-    }
-
-    fn delay_column(self) -> Option<&'a Column> {
-        self.due_columns().filter(|column| column.base_type != "date").min_by_key(|column| column.not_null)
-    }
-
-    fn renewal(self) -> Update<'a> {
-        let mut update = Update::of(self);
-        update.renew();
-        update
-    }
-
-    /// The attempt doesn't count. If it was the last, the application's workers might never take the job.
-    fn giving_back(self, mut update: Update<'a>) -> Update<'a> {
-        update.enter(JobState::Ready);
-        update.clear(&LEASE);
-        update.clear(&[Role::StartedAt]);
-        if self.counts_claims() {
-            update.add(Role::Attempts, "-1");
-        }
-        update
-    }
-
-    pub(in crate::queue) fn giving_up(self, kept: &[Role], error: &str) -> Update<'a> {
-        let mut update = Update::at(self, Transition::Failed);
-        update.enter(JobState::Failed);
-        update.mark(Role::FailedAt);
-        update.mark(Role::FinishedAt);
-        update.clear_lease_but(kept);
-        update.write_error(error);
-        update
-    }
-}
-
-impl Update<'_> {
-    fn renew(&mut self) {
-        for column in self.table.columns(Role::LockedUntil).chain(self.table.further_lease_ends()) {
-            self.set_ahead(Some(column), "$3");
-        }
-        self.mark(Role::HeartbeatAt);
-    }
-
-    fn clear_lease_but(&mut self, kept: &[Role]) {
-        for role in LEASE.into_iter().filter(|role| !kept.contains(role)) {
-            self.clear(&[role]);
-        }
-    }
-
-    fn enter(&mut self, state: JobState) {
-        if let (Some(status), Some(word)) =
-            (self.table.column(Role::Status), self.table.layout.words(state).first())
-        {
-            // Without the cast, a CASE would make a text of it.
-            self.set(status, format!("{}::{}", quote_literal(word), status.type_name));
-        }
-        self.mark(Role::UpdatedAt);
-    }
-
-    fn add(&mut self, role: Role, amount: &str) {
-        if let Some(count) = self.table.number(role) {
-            self.set(count, format!("coalesce({}, 0) + {amount}", count.sql()));
-        }
-    }
-
-    fn put_off(&mut self) {
-        self.set_ahead(self.table.delay_column(), "f.delay");
-    }
-
-    /// A list of errors stays a list. A column for an error code isn't written.
-    fn write_error(&mut self, text: &str) {
-        let Some(column) = self.table.column(Role::LastError) else { return };
-        let old = column.sql();
-        let value = match (column.base_type.as_str(), column.max_length()) {
-            (json @ ("json" | "jsonb"), _) => {
-                let new = format!("jsonb_build_object('message', {text})");
-                format!(
-                    "(case {json}_typeof({old}) when 'array' then {old}::jsonb || {new} else {new} end)::{json}"
-                )
-            }
-            ("_text", _) => format!("array_append({old}, {text})"),
-            _ if !column.takes_any_word() => return,
-            (_, Some(length)) => format!("left({text}, {length})"),
-            (_, None) => text.to_owned(),
-        };
-        self.set(column, value);
-    }
-}
-
-/// A worker's name or a token, as this column can hold it. The end of a name is its random part.
-fn name_in(column: &Column, text: &str) -> Option<String> {
-    match column.max_length() {
-        _ if column.kind == Kind::Uuid => {
-            Some(format!("left(encode(sha256(textsend({text})), 'hex'), 32)::uuid"))
-        }
-        _ if !column.takes_any_word() => None,
-        Some(length) => Some(format!("right({text}, {length})")),
-        None => Some(text.to_owned()),
     }
 }

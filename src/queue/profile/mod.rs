@@ -9,6 +9,7 @@
 //! pgwake's workers can use it if it has a state column (`layout_work.rs`).
 
 mod action;
+mod assumed;
 mod builtin;
 mod creation;
 mod expr;
@@ -27,6 +28,7 @@ mod shape;
 mod template;
 mod update;
 mod vocabulary;
+mod work_writes;
 mod writes;
 
 use std::time::Duration;
@@ -39,6 +41,7 @@ use crate::text::{clean, quote_literal, sql_name, time_text};
 pub(in crate::queue) use action::UndoSql;
 #[doc(hidden)]
 pub use action::{ActionCase, ActionSql, Compared, OutcomeRule, SkipRule};
+pub(in crate::queue) use assumed::Unknown;
 pub use builtin::builtin;
 #[doc(hidden)]
 pub use builtin::{BUILTIN, all_builtin};
@@ -48,7 +51,6 @@ pub use layout::AttemptsCount;
 #[doc(hidden)]
 pub use layout::Layout;
 pub(in crate::queue) use layout::{Clock, Doubt, Role, STATES, UNITS, toml_text};
-pub(in crate::queue) use layout_actions::MAX_ATTEMPTS;
 pub(in crate::queue) use layout_sql::{Basis, Clocks, LayoutSql, Rule, identity};
 pub(in crate::queue) use layout_work::WorkSql;
 #[doc(hidden)]
@@ -65,6 +67,7 @@ pub(super) use vocabulary::{
     HAVE_USUAL_WORDS, is_set_by_people, means_dead, means_later, means_retry, rank, spell_like, squash,
     usual_state,
 };
+pub(in crate::queue) use work_writes::WorkWrites;
 pub(in crate::queue) use writes::{Transition, Written};
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
@@ -274,11 +277,16 @@ impl Profile {
 
     /// The layout of a plain profile. `columns` and `states` count, because a program may have changed them.
     pub(in crate::queue) fn plain_layout(&self) -> Layout {
-        let mut layout = Layout { attempts_count: Some(self.attempts_count), ..Layout::default() };
+        let mut layout = Layout {
+            attempts_count: Some(self.attempts_count),
+            fencing: Some(self.fencing),
+            ..Layout::default()
+        };
         if let Some(stated) = &self.layout {
             layout.writes.clone_from(&stated.writes);
             layout.attempt_limit = stated.attempt_limit;
             layout.strict = stated.strict;
+            layout.assumed.clone_from(&stated.assumed);
         }
         for (key, name) in toml::Table::try_from(&self.columns).unwrap_or_default() {
             if let (Some(role), Some(name)) = (Role::from_word(&key), name.as_str()) {
@@ -357,8 +365,7 @@ impl Profile {
             return true;
         }
         let Some(layout) = &mut self.layout else { return false };
-        layout.zone = Some(zone.to_owned());
-        layout.times.retain(|_, clock| UNITS.iter().any(|(unit, _)| unit == clock));
+        layout.set_zone(zone);
         true
     }
 

@@ -23,7 +23,7 @@ where c.relkind in ('r', 'p', 'f', 'v') and c.oid = case when cardinality(parse_
 
 /// The tables whose names and columns sound most like a queue. $1 and $2 are patterns for those, $3 is the limit.
 const LIKELY: &str = "\
-from (
+from (select oid, max(points) as points from (
   select c.oid, count(*) + case when c.relname ~* $1 then 3 else 0 end as points
   from pg_attribute a join pg_class c on c.oid = a.attrelid
   where a.attname = any (array(
@@ -32,8 +32,12 @@ from (
     and a.attnum > 0 and not a.attisdropped and c.oid >= 16384
     and c.relkind in ('r', 'p') and not c.relispartition and c.relpersistence <> 't'
     and c.relnamespace is distinct from to_regnamespace('pgwake')::oid
-  group by c.oid, c.relname order by points desc, c.oid limit $3
-) likely
+  group by c.oid, c.relname
+  union all
+  select c.oid, 3 from pg_class c
+  where c.oid >= 16384 and c.relkind in ('r', 'p') and not c.relispartition and c.relpersistence <> 't'
+    and c.relnamespace is distinct from to_regnamespace('pgwake')::oid and c.relname ~* '(queues?|outbox(es)?|^jobs?)$'
+) found group by oid order by 2 desc, oid limit $3) likely
 join pg_class c on c.oid = likely.oid join pg_namespace n on n.oid = c.relnamespace
 order by likely.points desc, n.nspname, c.relname";
 

@@ -38,7 +38,7 @@ impl<'a> Update<'a> {
                 Written::Clear if table.layout.is(name, &[Role::Attempts]) => update.set(column, "0"),
                 Written::Clear => update.set_if_known(column, column.no_mark()),
                 Written::Now => update.set_if_known(column, table.mark_of(column)),
-                Written::LeaseEnd => update.set_ahead(Some(column), "$3"),
+                Written::LeaseEnd => update.set_lease_end(column),
             }
         }
         update
@@ -141,19 +141,27 @@ impl<'a> Update<'a> {
         }
     }
 
-    pub(super) fn set_ahead(&mut self, column: Option<&'a Column>, seconds: &str) {
-        if let Some(column) = column
-            && let Some(now) = self.table.now_in(column)
-        {
-            self.set(
-                column,
-                now.replacen("now()", &format!("(now() + make_interval(secs => {seconds}))"), 1),
-            );
-        }
+    /// The subquery is evaluated once, instead of for each row.
+    pub(super) fn set_lease_end(&mut self, column: &'a Column) {
+        self.set_if_known(column, self.table.time_ahead(column, "$3").map(|end| format!("(select {end})")));
+    }
+
+    /// Leaves a column alone, whatever its role would write.
+    pub(super) fn keep(&mut self, column: &'a Column) {
+        self.kept.push(&column.name);
     }
 }
 
 impl<'a> LayoutSql<'a> {
+    /// The time in some seconds, as this column would store it.
+    pub(super) fn time_ahead(self, column: &Column, seconds: &str) -> Option<String> {
+        Some(self.now_in(column)?.replacen(
+            "now()",
+            &format!("(now() + make_interval(secs => {seconds}))"),
+            1,
+        ))
+    }
+
     /// The columns into which `[writes.claim]` puts the end of the lease.
     pub(super) fn further_lease_ends(self) -> impl Iterator<Item = &'a Column> {
         let ends = self.layout.writes_of(Transition::Claim).filter(|(_, how)| **how == Written::LeaseEnd);

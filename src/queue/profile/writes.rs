@@ -10,7 +10,7 @@ text_enum! {
     key:
     /// A change of a job's state. `key()` names its section under `[writes]`.
     #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-    #[serde(rename_all = "lowercase")]
+    #[serde(rename_all = "snake_case")]
     pub enum Transition {
         Claim = "claim",
         Done = "done",
@@ -19,6 +19,8 @@ text_enum! {
         /// A running job waits again: it was released or given back, or its attempt has failed.
         Release = "release",
         Retry = "retry",
+        /// A person stops a job.
+        GiveUp = "give_up",
     }
 }
 
@@ -27,7 +29,7 @@ impl Transition {
         match self {
             Self::Claim => JobState::Running,
             Self::Done => JobState::Done,
-            Self::Failed => JobState::Failed,
+            Self::Failed | Self::GiveUp => JobState::Failed,
             Self::Release | Self::Retry => JobState::Ready,
         }
     }

@@ -8,7 +8,7 @@ mod plain;
 mod statements;
 mod template;
 
-use super::profile::{Clock, LayoutSql, Library, Profile, Role, Shape, WorkSql};
+use super::profile::{Clock, LayoutSql, Library, Profile, Role, Shape, WorkSql, WorkWrites};
 use crate::text::quote_literal;
 pub(super) use due_rows::{DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, nested};
 pub(super) use expressions::LibraryBuilder;
@@ -33,6 +33,8 @@ pub(super) struct Types {
     pub audit: bool,
     pub audit_actions: bool,
     pub sent_rows: SentRows,
+    /// For a plain profile.
+    pub writes: WorkWrites,
 }
 
 /// Which versions of a job's whole row come with its claim.
@@ -43,8 +45,8 @@ pub(crate) struct SentRows {
     pub before: bool,
 }
 
-/// Describes a plain table in SQL.
-pub(super) fn plain_library(p: &Profile, types: &Types, shape: &Shape) -> Library {
+/// Describes a plain table in SQL, and adds its worker's writes to `types`.
+pub(super) fn plain_library(p: &Profile, types: &mut Types, shape: &Shape) -> Library {
     let mut library = Builder { p, types, work: None }.as_library();
     let mut layout = p.plain_layout();
     for role in [Role::HeartbeatAt, Role::UpdatedAt] {
@@ -62,6 +64,7 @@ pub(super) fn plain_library(p: &Profile, types: &Types, shape: &Shape) -> Librar
     library.job.updated_at = sql.time(Role::UpdatedAt);
     library.job.heartbeat_at = sql.time(Role::HeartbeatAt);
     sql.add_actions(&mut library);
+    types.writes = sql.work_writes(&[]);
     library
 }
 

@@ -39,6 +39,12 @@ impl ServerClock {
         Self { read_at: sent + sent.elapsed() / 2, time }
     }
 
+    pub(crate) async fn read(session: &Session) -> Result<Self, Error> {
+        let sent = Instant::now();
+        let time = session.query_catalog_one("select clock_timestamp()", &[]).await?.field(0)?;
+        Ok(Self::answered(sent, time))
+    }
+
     pub fn at(&self, moment: Instant) -> DateTime<Utc> {
         let delta = |d: Duration| TimeDelta::from_std(d).unwrap_or_default();
         self.time + delta(moment.saturating_duration_since(self.read_at))

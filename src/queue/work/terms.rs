@@ -39,6 +39,11 @@ impl Queue {
         })
     }
 
+    /// Why a worker can't tell what becomes of a job that has failed, and what to set.
+    pub(crate) fn failure_doubt(&self) -> Option<String> {
+        self.work_profile().layout.as_ref()?.failure_doubt()
+    }
+
     pub(crate) fn has_heartbeat_column(&self) -> bool {
         self.work_profile().layout.as_ref().is_some_and(|layout| layout.has(Role::HeartbeatAt))
     }
@@ -65,7 +70,8 @@ impl Queue {
         let mut words = Vec::new();
         if let (Some(saved), Some(used)) = (&self.profile().layout, &work.profile.layout) {
             for state in HAVE_USUAL_WORDS.into_iter().filter(|state| saved.words(*state).is_empty()) {
-                words.extend(used.words(state).iter().map(|word| format!("'{}'", clean(word))));
+                let written = used.words(state).iter().filter(|_| used.assumed_word(state).is_none());
+                words.extend(written.map(|word| format!("'{}'", clean(word))));
             }
         }
         if !words.is_empty() {

@@ -17,7 +17,7 @@ use tokio::join;
 use super::standby;
 use crate::model::{Clients, ConnectionLimit, Reading, Sample, SessionMark, Trouble, WorkerRow};
 use crate::postgres::{Error, Session};
-use crate::queue::{self, Queue, WorkerPast};
+use crate::queue::{self, LocalReports, Queue, WorkerPast};
 use claiming::Sign;
 use claims::RecentClaims;
 pub(super) use limits::{IS_CLIENT, SERVER_LIMIT};
@@ -57,6 +57,7 @@ pub(super) struct ClientWatch {
     sql_backends: HashMap<i32, DateTime<Utc>>,
     queues: HashMap<String, QueueState>,
     is_behind_pooler: bool,
+    pub(super) local: LocalReports,
 }
 
 pub(super) struct Answers {
@@ -126,7 +127,8 @@ impl ClientWatch {
                 losses.refresh(session).await;
             }
         };
-        let (backends, pasts, limits, (), ()) = join!(backends, pasts, limits, statements, losses);
+        let (backends, mut pasts, limits, (), ()) = join!(backends, pasts, limits, statements, losses);
+        pasts.extend(self.local.pasts());
         Answers { backends, pasts, limits }
     }
 
@@ -321,6 +323,9 @@ fn has_live_report(sample: &Sample) -> bool {
 /// Most tables have workers that know nothing of pgwake. Then an absent or empty list of workers is normal.
 fn explain_missing_reports(queue: &Queue, sample: &mut Sample, state: &mut QueueState) {
     state.has_had_reports |= sample.workers.current().is_some_and(|all| !all.is_empty());
+    if queue.profile().is_hand_written() && queue.channel().is_none() && sample.workers.is_current() {
+        sample.vitals.fallback_share = not_applicable("this queue has no wake-up channel");
+    }
     let expects_reports = state.has_had_reports || queue.profile().schema == OWN_SCHEMA;
     let why = match sample.workers.trouble() {
         Some(Trouble::NoPrivilege) => Clients::REPORTS_HIDDEN,

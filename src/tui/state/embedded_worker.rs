@@ -1,25 +1,33 @@
 //! The key that starts and stops the dashboard's own worker, and the queues that the worker serves.
 
+use super::dialogs::before_writing::ask_first;
+use super::dialogs::command_view::CommandView;
 use super::dialogs::dialog::Dialog;
 use super::dialogs::drain_view::{DrainStage, DrainView};
+use super::dialogs::table_view::Next;
 use super::{App, WorkerSetup, notice, refuse};
 use crate::config::keys::Action;
-use crate::model::{DrainEvent, Embedded, FoundHandler, Intent, Now, QueueFacts, WorkReview};
+use crate::model::{DrainEvent, Embedded, FoundHandler, Intent, Now, QueueFacts, WorkReview, WriteNeed};
 use crate::text::clean;
 
 const HOW_TO_CHOOSE: &str = "queues in [worker] of the configuration file, or --work-on";
 
 const NO_HANDLER: &str = "No worker configured";
 
-/// Takes the handler that the configuration file names by now, and goes on with the key that asked for it.
+/// Takes the handler that was typed, or that the configuration file names by now, and goes on with the key that asked for it.
 pub(super) fn on_handler(app: &mut App, found: FoundHandler, now: Now) -> Option<Intent> {
     app.setup.worker = WorkerSetup::Available { handler: found.name };
     app.setup.runs = found.runs;
     if app.setup.worker_queues.is_empty() {
         app.setup.worker_queues = found.queues;
     }
-    app.dialog.take_if(|dialog| matches!(dialog, Dialog::Text { title, .. } if title == NO_HANDLER))?;
-    toggle_worker(app, now)
+    app.setup.asks_for_command = found.typed.is_some();
+    app.setup.typed_command = found.typed.unwrap_or_default();
+    app.dialog.take_if(|dialog| match dialog {
+        Dialog::Text { title, .. } => title == NO_HANDLER,
+        other => matches!(other, Dialog::Command(_)),
+    })?;
+    review_worker(app, now)
 }
 
 pub(super) fn on_drain(app: &mut App, event: DrainEvent, now: Now) {
@@ -44,6 +52,9 @@ pub(super) fn on_no_start(app: &mut App, why: &str) {
     {
         view.enter(DrainStage::Refused(why.to_owned()));
     }
+    if let Some(Dialog::Command(view)) = &mut app.dialog {
+        view.trouble = Some(why.to_owned());
+    }
 }
 
 pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
@@ -56,21 +67,40 @@ pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
         app.world.worker = Embedded::Stopping;
         return Some(Intent::Worker { on: false });
     }
-    if app.setup.worker_queues.is_empty()
-        && app.facts().is_some_and(|facts| facts.is_guessed && !is_final(facts))
-    {
-        let key = app.keys().key_text(Action::Table);
-        let why = format!(
-            "pgwake has only guessed how to read this table. Press {key} to check that, and save it."
-        );
-        app.dialog = Some(explanation("Can't start a worker here", vec![why]));
-        return None;
+    // A worker that has stopped by itself may lack what a failure needs.
+    let has_failed = matches!(app.world.worker, Embedded::Off { trouble: Some(_) });
+    let need = if has_failed { WriteNeed::Failures } else { WriteNeed::Work };
+    let shown = app.facts().filter(|facts| !is_final(facts)).map(|facts| facts.name.clone());
+    if let Some(queue) = shown.filter(|name| app.setup.worker_queues.iter().all(|chosen| chosen == name)) {
+        if let Some(intent) = ask_first(app, &queue, need, Next::Worker) {
+            return Some(intent);
+        }
+        if app.facts().is_some_and(|facts| facts.is_guessed)
+            && let Some(why) = app.refusal()
+        {
+            refuse(app, "start a worker", &why, now);
+            return None;
+        }
     }
+    choose_command(app, now)
+}
+
+/// Goes on once the queue's profile is settled.
+pub(super) fn choose_command(app: &mut App, now: Now) -> Option<Intent> {
     // A handler wouldn't help.
     if let Some(lines) = queues_to_serve(app).err().filter(|_| !can_work_here(app)) {
         app.dialog = Some(explanation("Can't start a worker here", lines));
         return None;
     }
+    if app.setup.asks_for_command && app.refusal().is_none() {
+        app.dialog =
+            Some(Dialog::Command(CommandView { typed: app.setup.typed_command.clone(), trouble: None }));
+        return Some(Intent::FindHandler);
+    }
+    review_worker(app, now)
+}
+
+fn review_worker(app: &mut App, now: Now) -> Option<Intent> {
     match app.setup.worker.clone() {
         WorkerSetup::Unavailable { how } => {
             let why =

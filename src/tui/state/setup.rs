@@ -39,6 +39,11 @@ pub struct Setup {
     /// Command that the worker runs for each job. Its arguments may be secret, so recordings leave it out.
     #[serde(skip)]
     pub runs: Option<String>,
+    /// Whether the key for the worker asks for its command, because no flag and no file names one.
+    #[serde(skip)]
+    pub asks_for_command: bool,
+    #[serde(skip)]
+    pub typed_command: String,
     /// Queues that the worker serves. Empty: the one that's shown when it starts.
     #[serde(skip)]
     pub worker_queues: Vec<String>,
@@ -78,6 +83,8 @@ impl Setup {
             faults: Vec::new(),
             worker: WorkerSetup::Unavailable { how: "no handler is configured".to_owned() },
             runs: None,
+            asks_for_command: false,
+            typed_command: String::new(),
             worker_queues: Vec::new(),
             read_only: None,
             keys: Keymap::default(),

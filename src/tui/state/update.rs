@@ -1,12 +1,14 @@
 //! Handles keys and events: changes the state, and returns what to send or do.
 
 use super::actions::{change_interval, copy_selected};
+use super::dialogs::before_writing::take_next;
 use super::dialogs::command_palette::Palette;
 use super::dialogs::dialog::Dialog;
 use super::dialogs::outcome::{Item, Outcome};
 use super::dialogs::start_operation;
+use super::dialogs::table_view::Next;
 use super::dialogs::tables::{explain_table, on_table_event};
-use super::embedded_worker::{on_handler, on_no_start, toggle_worker};
+use super::embedded_worker::{choose_command, on_handler, on_no_start, toggle_worker};
 use super::incoming::{on_sample, on_silence, on_wake, on_worker};
 use super::jobs::{on_answer, open_job, open_selected_job, refresh_job, search_jobs};
 use super::lessons::guide::{close_guide, follow_fault, note_evidence, on_guide};
@@ -73,9 +75,11 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
         Msg::Event(event) => return on_event(app, *event, now),
         Msg::Tick => return on_silence(app, now),
         Msg::Paste(text) => {
-            // a paste must never confirm an action, so only search fields accept it
+            // a paste must never confirm an action, so only fields for a search or a command accept it
             if let Some(Dialog::Palette(palette)) = &mut app.dialog {
                 palette.paste(&text);
+            } else if let Some(Dialog::Command(view)) = &mut app.dialog {
+                view.paste(&text);
             } else if app.typing && app.dialog.is_none() {
                 let text = crate::text::clean(&text);
                 change_filter(app, |filter| filter.push_str(&text));
@@ -179,6 +183,13 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
         intents.extend(refresh_job(app));
     }
     intents.extend(ask);
+    intents.extend(match take_next(app) {
+        Some((queue, Next::Preview(action, which))) => {
+            start_operation::preview_jobs(app, queue, action, *which, now)
+        }
+        Some((_, Next::Worker)) => choose_command(app, now),
+        None => None,
+    });
     intents
 }
 

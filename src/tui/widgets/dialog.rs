@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::rows::{Rows, draw_popup, key_hints, push_wrapped, scroll};
-use super::{alerts, details, drain, help, operation, session, table_reading, worker};
+use super::{alerts, command, details, drain, help, operation, session, table_reading, worker};
 use crate::diagnosis::FINDINGS;
 use crate::model::{Fault, Intent};
 use crate::text::{fit, width};
@@ -37,6 +37,9 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Di
             (table_reading::title(view), table_reading::rows(ui, view, cells, room), Role::Focus)
         }
         Dialog::Drain(view) => (drain::title(view), drain::rows(ui, view, cells, room), Role::Warn),
+        Dialog::Command(view) => {
+            ("Command for the worker".to_owned(), command::rows(ui, view, cells), Role::Focus)
+        }
         Dialog::Text { title, lines, intent } => {
             let (keys, role) = match intent {
                 Some(_) => (&[("Enter", "yes"), ("Esc", "no")][..], Role::Warn),

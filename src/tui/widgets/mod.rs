@@ -3,6 +3,7 @@
 pub(super) mod alerts;
 pub(super) mod chart;
 mod column_widths;
+mod command;
 pub(super) mod command_palette;
 pub(super) mod details;
 pub(super) mod dialog;

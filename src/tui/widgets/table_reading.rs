@@ -20,7 +20,11 @@ pub(super) fn rows(ui: Ui<'_>, view: &TableView, cells: usize, room: usize) -> R
     let mut below = vec![Vec::new()];
     view.trouble.iter().for_each(|why| push_wrapped(ui, &mut below, why, Role::Critical, cells));
     if let Some((question, answer)) = view.question().zip(view.answer.as_ref()) {
-        return question_rows(ui, question, answer, cells);
+        let asked = question_rows(ui, question, answer, cells);
+        if !view.needs_answer() {
+            return asked;
+        }
+        below.extend(asked);
     }
     let mut entries: Vec<Rows> = Vec::new();
     let mut above = Rows::new();
@@ -40,12 +44,26 @@ pub(super) fn rows(ui: Ui<'_>, view: &TableView, cells: usize, room: usize) -> R
             entries.extend(offers.map(|(offer, at)| offer_rows(ui, offer, at == view.at, cells)));
         }
     }
+    if view.answer.is_none() {
+        add_notes(ui, view, &mut below, cells);
+    }
+    let room = room.saturating_sub(above.len() + below.len()).max(1);
+    let end: usize = entries.iter().take(view.at + 1).map(Vec::len).sum();
+    let shown = entries.into_iter().flatten().skip(end.saturating_sub(room)).take(room);
+    above.into_iter().chain(shown).chain(below).collect()
+}
+
+fn add_notes(ui: Ui<'_>, view: &TableView, below: &mut Rows, cells: usize) {
     if view.can_save() && ui.app.facts().is_some_and(|facts| !facts.is_guessed) {
-        push_wrapped(ui, &mut below, "The saved profile lacks some of these lines.", Role::Warn, cells);
+        push_wrapped(ui, below, "The saved profile lacks some of these lines.", Role::Warn, cells);
+    } else if view.can_save() && view.next.is_some() {
+        let text =
+            "This is a guess. Check it: pgwake saves it as a profile, and then shows what it would write.";
+        push_wrapped(ui, below, text, Role::Warn, cells);
     } else if view.can_save() {
         let text = "This is a guess, for watching only. Check it. A saved profile allows release and retry, \
                     and other commands see it, too.";
-        push_wrapped(ui, &mut below, text, Role::Warn, cells);
+        push_wrapped(ui, below, text, Role::Warn, cells);
     }
     if view.saves_next {
         below.push(vec![ui.piece("saving once the table has been read …", Role::Dim)]);
@@ -53,13 +71,15 @@ pub(super) fn rows(ui: Ui<'_>, view: &TableView, cells: usize, room: usize) -> R
         below.push(vec![ui.piece("reading the table again …", Role::Dim)]);
     }
     below.push(keys(ui, view));
-    let room = room.saturating_sub(above.len() + below.len()).max(1);
-    let end: usize = entries.iter().take(view.at + 1).map(Vec::len).sum();
-    let shown = entries.into_iter().flatten().skip(end.saturating_sub(room)).take(room);
-    above.into_iter().chain(shown).chain(below).collect()
 }
 
 fn keys(ui: Ui<'_>, view: &TableView) -> Vec<crate::tui::paint::Piece> {
+    if view.next.is_some() && view.can_save() && !view.needs_answer() {
+        return key_hints(
+            ui,
+            &[("Enter", "save, then preview"), ("c", "change a line"), ("j k", "move"), ("Esc", "close")],
+        );
+    }
     let is_unclear =
         view.reading.as_ref().and_then(|r| r.lines.get(view.at)).is_some_and(|line| line.is_unclear);
     let enter = match (view.question(), view.offer()) {

@@ -231,7 +231,7 @@ with due as materialized (
            (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
            (t."status" = 'running') as expired,
            (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-           (t."status" = 'running') and (t."attempts" >= t."max_attempts") as exhausted,
+           (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
            coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
            t."locked_until" as lease_end
     from "pgwake"."jobs" t
@@ -249,7 +249,7 @@ with due as materialized (
              (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
              (t."status" = 'running') as expired,
              (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-             (t."status" = 'running') and (t."attempts" >= t."max_attempts") as exhausted,
+             (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
              coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
              t."locked_until" as lease_end
       from "pgwake"."jobs" t
@@ -264,11 +264,11 @@ with due as materialized (
   ) r order by r.due, r.id limit $1
 ), taken as (
   update "pgwake"."jobs" t
-  set "status" = 'running'::text,
-      "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'running'::text,
       "started_at" = now(),
+      "locked_by" = $2,
+      "lease_token" = (select $5::uuid),
       "attempts" = t."attempts" + 1
   from due d
   where t.ctid = d.at and t."id" = d.id and not d.exhausted and not d.suspect
@@ -282,11 +282,11 @@ with due as materialized (
 ), gave_up as (
   update "pgwake"."jobs" t
   set "status" = 'failed'::text,
+      "finished_at" = now(),
       "locked_by" = null,
       "locked_until" = null,
       "lease_token" = null,
-      "last_error" = concat('lease expired on the last attempt', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text),
-      "finished_at" = now()
+      "last_error" = concat('lease expired on the last attempt', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text)
   from due d
   where t.ctid = d.at and t."id" = d.id and d.exhausted
   returning 1
@@ -310,11 +310,11 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 -- claim_due_at
 with taken as (
   update "pgwake"."jobs" t
-  set "status" = 'running'::text,
-      "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'running'::text,
       "started_at" = now(),
+      "locked_by" = $2,
+      "lease_token" = (select $5::uuid),
       "attempts" = t."attempts" + 1
   where t.ctid = any (array(select d.at from (
     select t.ctid as at, t."id" as id, t."run_at" as due
@@ -354,11 +354,11 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 -- claim_due_at_types
 with taken as (
   update "pgwake"."jobs" t
-  set "status" = 'running'::text,
-      "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'running'::text,
       "started_at" = now(),
+      "locked_by" = $2,
+      "lease_token" = (select $5::uuid),
       "attempts" = t."attempts" + 1
   where t.ctid = any (array(select d.at from (
     select t.ctid as at, t."id" as id, t."run_at" as due
@@ -402,7 +402,7 @@ with due as materialized (
          (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
          (t."status" = 'running') as expired,
          (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-         (t."status" = 'running') and (t."attempts" >= t."max_attempts") as exhausted,
+         (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
          false as suspect,
          t."locked_until" as lease_end
   from "pgwake"."jobs" t
@@ -411,11 +411,11 @@ with due as materialized (
   limit $1 for no key update skip locked
 ), taken as (
   update "pgwake"."jobs" t
-  set "status" = 'running'::text,
-      "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'running'::text,
       "started_at" = now(),
+      "locked_by" = $2,
+      "lease_token" = (select $5::uuid),
       "attempts" = t."attempts" + 1
   from due d
   where t.ctid = d.at and t."id" = d.id and not d.exhausted and not d.suspect
@@ -429,11 +429,11 @@ with due as materialized (
 ), gave_up as (
   update "pgwake"."jobs" t
   set "status" = 'failed'::text,
+      "finished_at" = now(),
       "locked_by" = null,
       "locked_until" = null,
       "lease_token" = null,
-      "last_error" = concat('lease expired on the last attempt', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text),
-      "finished_at" = now()
+      "last_error" = concat('lease expired on the last attempt', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text)
   from due d
   where t.ctid = d.at and t."id" = d.id and d.exhausted
   returning 1
@@ -462,7 +462,7 @@ with due as materialized (
              (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
              (t."status" = 'running') as expired,
              (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-             (t."status" = 'running') and (t."attempts" >= t."max_attempts") as exhausted,
+             (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
              coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
              t."locked_until" as lease_end
       from "pgwake"."jobs" t
@@ -483,7 +483,7 @@ with due as materialized (
              (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
              (t."status" = 'running') as expired,
              (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-             (t."status" = 'running') and (t."attempts" >= t."max_attempts") as exhausted,
+             (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
              coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
              t."locked_until" as lease_end
       from "pgwake"."jobs" t
@@ -499,11 +499,11 @@ with due as materialized (
   ) r order by r.due, r.id limit $1
 ), taken as (
   update "pgwake"."jobs" t
-  set "status" = 'running'::text,
-      "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'running'::text,
       "started_at" = now(),
+      "locked_by" = $2,
+      "lease_token" = (select $5::uuid),
       "attempts" = t."attempts" + 1
   from due d
   where t.ctid = d.at and t."id" = d.id and not d.exhausted and not d.suspect
@@ -517,11 +517,11 @@ with due as materialized (
 ), gave_up as (
   update "pgwake"."jobs" t
   set "status" = 'failed'::text,
+      "finished_at" = now(),
       "locked_by" = null,
       "locked_until" = null,
       "lease_token" = null,
-      "last_error" = concat('lease expired on the last attempt', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text),
-      "finished_at" = now()
+      "last_error" = concat('lease expired on the last attempt', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text)
   from due d
   where t.ctid = d.at and t."id" = d.id and d.exhausted
   returning 1
@@ -545,11 +545,11 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 -- claim_waiting
 with taken as (
   update "pgwake"."jobs" t
-  set "status" = 'running'::text,
-      "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'running'::text,
       "started_at" = now(),
+      "locked_by" = $2,
+      "lease_token" = (select $5::uuid),
       "attempts" = t."attempts" + 1
   where t.ctid = any (array(select d.at from (
     select t.ctid as at, t."id" as id, t."run_at" as due
@@ -589,11 +589,11 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 -- claim_waiting_types
 with taken as (
   update "pgwake"."jobs" t
-  set "status" = 'running'::text,
-      "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'running'::text,
       "started_at" = now(),
+      "locked_by" = $2,
+      "lease_token" = (select $5::uuid),
       "attempts" = t."attempts" + 1
   where t.ctid = any (array(select d.at from (
     select r.* from unnest($7::text[]) k(job_type) cross join lateral (
@@ -682,10 +682,10 @@ with held as materialized (
   from unnest($1::text[], $2::text[], $3::text[], $4::float8[]) with ordinality as f(job, token, error, delay, place) join "pgwake"."jobs" t on t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'running'
   for no key update of t skip locked
 ), did as (
-  update "pgwake"."jobs" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "attempts" = greatest(t."attempts" - 1, 0), "status" = 'ready'::text, "run_at" = case when f.delay > 0 then now() + make_interval(secs => f.delay) else t."run_at" end, "last_error" = f.error
+  update "pgwake"."jobs" t set "run_at" = case when f.delay > 0 then (now() + make_interval(secs => f.delay)) else t."run_at" end, "status" = 'ready'::text, "locked_by" = null, "locked_until" = null, "lease_token" = null, "attempts" = greatest(t."attempts" - 1, 0), "last_error" = f.error
 from held f
   where t.ctid = f.at and t."id" = f.id
-  returning f.place::text as place, (false) as gave_up
+  returning f.place::text as place, (t."status" = 'failed') as gave_up
 )
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."jobs"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
@@ -698,7 +698,7 @@ with held as materialized (
   from unnest($1::text[], $2::text[]) with ordinality as f(job, token, place) join "pgwake"."jobs" t on t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'running'
   for no key update of t skip locked
 ), did as (
-  update "pgwake"."jobs" t set "status" = 'done'::text, "locked_by" = null, "locked_until" = null, "lease_token" = null, "finished_at" = now()
+  update "pgwake"."jobs" t set "status" = 'done'::text, "finished_at" = now(), "locked_by" = null, "locked_until" = null, "lease_token" = null
 from held f
   where t.ctid = f.at and t."id" = f.id
   returning f.place::text as place, (false) as gave_up
@@ -710,7 +710,7 @@ select * from did where (select count(set_config('search_path', current_setting(
 
 -- done_at_once
 with did as (
-  update "pgwake"."jobs" t set "status" = 'done'::text, "locked_by" = null, "locked_until" = null, "lease_token" = null, "finished_at" = now()
+  update "pgwake"."jobs" t set "status" = 'done'::text, "finished_at" = now(), "locked_by" = null, "locked_until" = null, "lease_token" = null
 from unnest($1::text[], $2::text[]) with ordinality as f(job, token, place)
   where t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'running'
   returning f.place
@@ -863,7 +863,7 @@ with held as materialized (
   from unnest($1::text[], $2::text[], $3::text[], $4::float8[]) with ordinality as f(job, token, error, delay, place) join "pgwake"."jobs" t on t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'running'
   for no key update of t skip locked
 ), did as (
-  update "pgwake"."jobs" t set "status" = case when t."attempts" >= t."max_attempts" then 'failed'::text else 'ready'::text end, "locked_by" = null, "locked_until" = null, "lease_token" = null, "run_at" = case when t."attempts" >= t."max_attempts" then t."run_at" else now() + make_interval(secs => f.delay) end, "last_error" = f.error, "finished_at" = case when t."attempts" >= t."max_attempts" then now() end
+  update "pgwake"."jobs" t set "status" = case when coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5) then 'failed'::text else 'ready'::text end, "finished_at" = case when coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5) then now() else t."finished_at" end, "locked_by" = null, "locked_until" = null, "lease_token" = null, "last_error" = f.error, "run_at" = case when coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5) then t."run_at" else (now() + make_interval(secs => f.delay)) end
 from held f
   where t.ctid = f.at and t."id" = f.id
   returning f.place::text as place, (t."status" = 'failed') as gave_up
@@ -947,7 +947,7 @@ with pgwake_found as materialized (
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
 ), freed as (
-  update "pgwake"."jobs" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'failed', "last_error" = 'given up by ' || $6::text || ': ' || $7::text || coalesce(E'\nbefore: ' || left(t."last_error"::text, 2000), ''), "finished_at" = now()
+  update "pgwake"."jobs" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'failed', "finished_at" = now(), "last_error" = 'given up by ' || $6::text || ': ' || $7::text || coalesce(E'\nbefore: ' || left(t."last_error"::text, 2000), '')
   from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
   returning g.pgwake_id as id
 ), noted as (
@@ -971,7 +971,7 @@ with pgwake_found as materialized (
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
 ), freed as (
-  update "pgwake"."jobs" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'failed', "last_error" = 'given up by ' || $6::text || ': ' || $7::text || coalesce(E'\nbefore: ' || left(t."last_error"::text, 2000), ''), "finished_at" = now()
+  update "pgwake"."jobs" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'failed', "finished_at" = now(), "last_error" = 'given up by ' || $6::text || ': ' || $7::text || coalesce(E'\nbefore: ' || left(t."last_error"::text, 2000), '')
   from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
   returning g.pgwake_id as id
 ), noted as (
@@ -1754,7 +1754,7 @@ with held as materialized (
   from unnest($1::text[], $2::text[]) with ordinality as f(job, token, place) join "pgwake"."jobs" t on t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'running' and t."locked_until" > now()
   for no key update of t skip locked
 ), did as (
-  update "pgwake"."jobs" t set "locked_until" = now() + make_interval(secs => $3)
+  update "pgwake"."jobs" t set "locked_until" = (select (now() + make_interval(secs => $3)))
 from held f
   where t.ctid = f.at and t."id" = f.id
   returning f.place::text as place, (false) as gave_up

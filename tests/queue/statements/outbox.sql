@@ -274,11 +274,11 @@ with due as materialized (
   ) r order by r.due, r.id limit $1
 ), taken as (
   update "pgwake"."outbox" t
-  set "status" = 'PROCESSING'::text,
-      "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'PROCESSING'::text,
       "started_at" = now(),
+      "locked_by" = $2,
+      "lease_token" = (select $5::uuid),
       "expiries" = t."expiries" + d.expired::int
   from due d
   where t.ctid = d.at and t."id" = d.id and not d.exhausted and not d.suspect
@@ -295,8 +295,8 @@ with due as materialized (
       "locked_by" = null,
       "locked_until" = null,
       "lease_token" = null,
-      "expiries" = t."expiries" + 1,
-      "last_error" = concat('lease expired ' || t."expiries" + 1 || ' times without a result', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text)
+      "last_error" = concat('lease expired ' || t."expiries" + 1 || ' times without a result', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text),
+      "expiries" = t."expiries" + 1
   from due d
   where t.ctid = d.at and t."id" = d.id and d.exhausted
   returning 1
@@ -320,11 +320,11 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 -- claim_due_at
 with taken as (
   update "pgwake"."outbox" t
-  set "status" = 'PROCESSING'::text,
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'PROCESSING'::text,
+      "started_at" = now(),
       "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
-      "started_at" = now()
+      "lease_token" = (select $5::uuid)
   where t.ctid = any (array(select d.at from (
     select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
     from "pgwake"."outbox" t
@@ -363,11 +363,11 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 -- claim_due_at_types
 with taken as (
   update "pgwake"."outbox" t
-  set "status" = 'PROCESSING'::text,
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'PROCESSING'::text,
+      "started_at" = now(),
       "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
-      "started_at" = now()
+      "lease_token" = (select $5::uuid)
   where t.ctid = any (array(select d.at from (
     select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
     from "pgwake"."outbox" t
@@ -419,11 +419,11 @@ with due as materialized (
   limit $1 for no key update skip locked
 ), taken as (
   update "pgwake"."outbox" t
-  set "status" = 'PROCESSING'::text,
-      "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'PROCESSING'::text,
       "started_at" = now(),
+      "locked_by" = $2,
+      "lease_token" = (select $5::uuid),
       "expiries" = t."expiries" + d.expired::int
   from due d
   where t.ctid = d.at and t."id" = d.id and not d.exhausted and not d.suspect
@@ -440,8 +440,8 @@ with due as materialized (
       "locked_by" = null,
       "locked_until" = null,
       "lease_token" = null,
-      "expiries" = t."expiries" + 1,
-      "last_error" = concat('lease expired ' || t."expiries" + 1 || ' times without a result', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text)
+      "last_error" = concat('lease expired ' || t."expiries" + 1 || ' times without a result', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text),
+      "expiries" = t."expiries" + 1
   from due d
   where t.ctid = d.at and t."id" = d.id and d.exhausted
   returning 1
@@ -518,11 +518,11 @@ with due as materialized (
   ) r order by r.due, r.id limit $1
 ), taken as (
   update "pgwake"."outbox" t
-  set "status" = 'PROCESSING'::text,
-      "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'PROCESSING'::text,
       "started_at" = now(),
+      "locked_by" = $2,
+      "lease_token" = (select $5::uuid),
       "expiries" = t."expiries" + d.expired::int
   from due d
   where t.ctid = d.at and t."id" = d.id and not d.exhausted and not d.suspect
@@ -539,8 +539,8 @@ with due as materialized (
       "locked_by" = null,
       "locked_until" = null,
       "lease_token" = null,
-      "expiries" = t."expiries" + 1,
-      "last_error" = concat('lease expired ' || t."expiries" + 1 || ' times without a result', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text)
+      "last_error" = concat('lease expired ' || t."expiries" + 1 || ' times without a result', '; held by ' || t."locked_by"::text, ' until ' || t."locked_until"::text),
+      "expiries" = t."expiries" + 1
   from due d
   where t.ctid = d.at and t."id" = d.id and d.exhausted
   returning 1
@@ -564,11 +564,11 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 -- claim_waiting
 with taken as (
   update "pgwake"."outbox" t
-  set "status" = 'PROCESSING'::text,
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'PROCESSING'::text,
+      "started_at" = now(),
       "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
-      "started_at" = now()
+      "lease_token" = (select $5::uuid)
   where t.ctid = any (array(select d.at from (
     select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
     from "pgwake"."outbox" t
@@ -607,11 +607,11 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 -- claim_waiting_types
 with taken as (
   update "pgwake"."outbox" t
-  set "status" = 'PROCESSING'::text,
+  set "locked_until" = (select (now() + make_interval(secs => $3))),
+      "status" = 'PROCESSING'::text,
+      "started_at" = now(),
       "locked_by" = $2,
-      "locked_until" = (select now() + make_interval(secs => $3)),
-      "lease_token" = (select $5::uuid),
-      "started_at" = now()
+      "lease_token" = (select $5::uuid)
   where t.ctid = any (array(select d.at from (
     select r.* from unnest($7::text[]) k(job_type) cross join lateral (
       select t.ctid as at, t."id" as id, coalesce(t."next_attempt_at", t."created_at") as due
@@ -699,10 +699,10 @@ with held as materialized (
   from unnest($1::text[], $2::text[], $3::text[], $4::float8[]) with ordinality as f(job, token, error, delay, place) join "pgwake"."outbox" t on t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'PROCESSING'
   for no key update of t skip locked
 ), did as (
-  update "pgwake"."outbox" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'PENDING'::text, "next_attempt_at" = case when f.delay > 0 then now() + make_interval(secs => f.delay) else t."next_attempt_at" end, "last_error" = f.error
+  update "pgwake"."outbox" t set "next_attempt_at" = case when f.delay > 0 then (now() + make_interval(secs => f.delay)) else t."next_attempt_at" end, "status" = 'PENDING'::text, "locked_by" = null, "locked_until" = null, "lease_token" = null, "last_error" = f.error
 from held f
   where t.ctid = f.at and t."id" = f.id
-  returning f.place::text as place, (false) as gave_up
+  returning f.place::text as place, (t."status" = 'FAILED') as gave_up
 )
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
@@ -715,7 +715,7 @@ with held as materialized (
   from unnest($1::text[], $2::text[]) with ordinality as f(job, token, place) join "pgwake"."outbox" t on t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'PROCESSING'
   for no key update of t skip locked
 ), did as (
-  update "pgwake"."outbox" t set "status" = 'SENT'::text, "locked_by" = null, "locked_until" = null, "lease_token" = null, "sent_at" = now()
+  update "pgwake"."outbox" t set "status" = 'SENT'::text, "sent_at" = now(), "locked_by" = null, "locked_until" = null, "lease_token" = null
 from held f
   where t.ctid = f.at and t."id" = f.id
   returning f.place::text as place, (false) as gave_up
@@ -727,7 +727,7 @@ select * from did where (select count(set_config('search_path', current_setting(
 
 -- done_at_once
 with did as (
-  update "pgwake"."outbox" t set "status" = 'SENT'::text, "locked_by" = null, "locked_until" = null, "lease_token" = null, "sent_at" = now()
+  update "pgwake"."outbox" t set "status" = 'SENT'::text, "sent_at" = now(), "locked_by" = null, "locked_until" = null, "lease_token" = null
 from unnest($1::text[], $2::text[]) with ordinality as f(job, token, place)
   where t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'PROCESSING'
   returning f.place
@@ -880,7 +880,7 @@ with held as materialized (
   from unnest($1::text[], $2::text[], $3::text[], $4::float8[]) with ordinality as f(job, token, error, delay, place) join "pgwake"."outbox" t on t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'PROCESSING'
   for no key update of t skip locked
 ), did as (
-  update "pgwake"."outbox" t set "status" = case when t."attempts"::numeric + 1 >= t."max_attempts" then 'FAILED'::text else 'PENDING'::text end, "locked_by" = null, "locked_until" = null, "lease_token" = null, "attempts" = case when t."attempts" < t."max_attempts" then t."attempts" + 1 else t."attempts" end, "next_attempt_at" = case when t."attempts"::numeric + 1 >= t."max_attempts" then t."next_attempt_at" else now() + make_interval(secs => f.delay) end, "last_error" = f.error
+  update "pgwake"."outbox" t set "status" = case when coalesce(t."attempts", 0)::numeric + 1 >= coalesce(t."max_attempts", 5) then 'FAILED'::text else 'PENDING'::text end, "locked_by" = null, "locked_until" = null, "lease_token" = null, "last_error" = f.error, "next_attempt_at" = case when coalesce(t."attempts", 0)::numeric + 1 >= coalesce(t."max_attempts", 5) then t."next_attempt_at" else (now() + make_interval(secs => f.delay)) end, "attempts" = t."attempts" + ((t."attempts" >= t."max_attempts") is not true)::int
 from held f
   where t.ctid = f.at and t."id" = f.id
   returning f.place::text as place, (t."status" = 'FAILED') as gave_up
@@ -1799,7 +1799,7 @@ with held as materialized (
   from unnest($1::text[], $2::text[]) with ordinality as f(job, token, place) join "pgwake"."outbox" t on t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'PROCESSING' and t."locked_until" > now()
   for no key update of t skip locked
 ), did as (
-  update "pgwake"."outbox" t set "locked_until" = now() + make_interval(secs => $3)
+  update "pgwake"."outbox" t set "locked_until" = (select (now() + make_interval(secs => $3)))
 from held f
   where t.ctid = f.at and t."id" = f.id
   returning f.place::text as place, (false) as gave_up

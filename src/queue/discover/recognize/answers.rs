@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use super::channel_finder::{fitness, may_wake};
 use super::draft::Draft;
 use super::names::{fits, may_take_rows_out};
-use super::sample::Group;
+use super::sample::{Group, latest_of};
 use crate::model::{JobState, Question};
+use crate::queue::discover::zone::offsets;
 use crate::queue::profile::{Clock, Column, Kind, Role, STATES, UNITS, literals, spell_like, usual_state};
 use crate::text::{channel_problem, clean, quote_literal};
 
@@ -37,6 +38,9 @@ pub(super) enum Topic {
     /// How a table without any marker shows that a row is done.
     Marker,
     Clock(String),
+    /// The zone of all times without one.
+    Zone,
+    AttemptLimit,
     Channel,
 }
 
@@ -77,6 +81,8 @@ impl Draft {
                 (format!("What does {name} count since 1970?"), false)
             }
             Topic::Clock(name) => (format!("In which time zone does the application write {name}?"), true),
+            Topic::Zone => ("In which time zone does the application write its times?".to_owned(), true),
+            Topic::AttemptLimit => ("How often does the application try a job, at most?".to_owned(), true),
             Topic::Channel => ("Which channel do producers notify?".to_owned(), true),
         };
         let choices = self.choices(topic);
@@ -130,7 +136,10 @@ impl Draft {
                 all.push(choice("it's deleted, so every row waits", Meaning::Nothing));
             }
             Topic::Clock(name) if self.is_number(name) => all.extend(UNITS.map(|(unit, _)| named(unit))),
-            Topic::Clock(_) => {
+            Topic::AttemptLimit => {
+                all.extend([1].iter().chain(&USUAL_LIMITS).map(|n| named(&n.to_string())))
+            }
+            Topic::Clock(_) | Topic::Zone => {
                 all.push(named("UTC"));
                 if self.time.offset != 0.0 {
                     all.push(named(&self.time.zone));
@@ -196,6 +205,10 @@ impl Draft {
             Topic::Marker if layout.every_row_waits => None,
             Topic::Marker => self.possible_markers().next().map(|column| column.name.clone()),
             Topic::Clock(name) => Some(self.likely_clock(name).to_owned()),
+            Topic::Zone => Some(self.likely_zone()),
+            Topic::AttemptLimit => {
+                Some(self.groups.iter().map(|group| group.attempts).max().unwrap_or(0).max(1).to_string())
+            }
             Topic::Channel if layout.channel.is_some() || layout.no_channel => layout.channel.clone(),
             Topic::Channel => {
                 let possible = self.listened.iter().filter(|name| may_wake(name, &layout.table));
@@ -230,12 +243,27 @@ impl Draft {
         }
     }
 
+    /// A zone in which the newest row was added just now, or else the one in which times are read.
+    fn likely_zone(&self) -> String {
+        const RECENT: f64 = 300.0;
+        let created = self.column(Role::CreatedAt).filter(|column| column.kind == Kind::Timestamp);
+        let Some(created) = created else { return "UTC".to_owned() };
+        let newest = latest_of(self.groups.iter(), &created.name).unwrap_or(0.0);
+        let is_present = |offset: &i32| (self.time.now + f64::from(*offset) - newest).abs() < RECENT;
+        offsets::all()
+            .find(is_present)
+            .map_or_else(|| self.likely_clock(&created.name).to_owned(), offsets::zone_name)
+    }
+
     fn likely_word(&self, state: JobState) -> Option<String> {
         if let Some(word) = self.unclear_words().find(|word| self.likely_state(word) == Some(state)) {
             return Some(word.clone());
         }
         if state == JobState::Running {
             return None;
+        }
+        if let Some(word) = self.layout().assumed_word(state) {
+            return Some(word.clone());
         }
         let usual = spell_like(state.word(), self.layout().words(JobState::Ready).first()?);
         self.column(Role::Status)?.takes_any_word().then_some(usual)
@@ -314,6 +342,7 @@ impl Draft {
                 self.amend(|layout| add_rows(&mut layout.conditions.failed, has_failed));
             }
             (Topic::Wordless(state), Meaning::Name(word)) => {
+                self.forget_assumed_word(*state);
                 self.reading.layout.usual_words.retain(|open| open != state);
                 self.set_word(&word, Some(*state));
             }
@@ -324,6 +353,12 @@ impl Draft {
             }),
             (Topic::Marker, Meaning::Nothing) => self.amend(|layout| layout.every_row_waits = true),
             (Topic::Clock(name), Meaning::Name(clock)) => self.set_clock(name, &clock),
+            (Topic::Zone, Meaning::Name(zone)) => self.amend(|layout| layout.set_zone(&zone)),
+            (Topic::AttemptLimit, Meaning::Name(number)) => {
+                let limit =
+                    number.parse().ok().filter(|limit| *limit > 0).ok_or("give a number from 1 up")?;
+                self.amend(|layout| layout.attempt_limit = Some(limit));
+            }
             (Topic::Channel, Meaning::Nothing) => self.set_channel(None),
             (Topic::Channel, Meaning::Name(channel)) => {
                 channel_problem(&channel).map_or(Ok(()), Err)?;
@@ -332,6 +367,17 @@ impl Draft {
             _ => return Err("that isn't one of the choices".to_owned()),
         }
         Ok(())
+    }
+
+    fn forget_assumed_word(&mut self, state: JobState) {
+        let layout = &mut self.reading.layout;
+        let assumed =
+            layout.assumed_word(state).cloned().or_else(|| layout.unlisted_words(state).into_iter().next());
+        if let Some(word) = assumed.filter(|word| layout.assumed.words.0.contains(word)) {
+            layout.set_word(&word, None);
+            self.reading.words.retain(|known| *known != word);
+            layout.confirm_words(&[word]);
+        }
     }
 
     fn set_channel(&mut self, channel: Option<String>) {
@@ -374,6 +420,7 @@ impl Draft {
         let has_word = self.has_word(word);
         self.amend(|layout| {
             layout.set_word(word, state);
+            layout.confirm_words(&[word.to_owned()]);
             if state.is_none() {
                 layout.usual_words.retain(|open| Some(*open) != usual_state(word));
             } else {
@@ -392,6 +439,7 @@ impl Draft {
         names.retain(|other, clock| {
             other == name || *clock == Clock::Unknown && is_zoneless(other) == is_zoneless(name)
         });
+        self.reading.layout.assumed.zone &= is_zoneless(name) != Some(true);
         self.reading.why_clock.extend(names.keys().map(|name| (name.clone(), ANSWERED)));
         self.amend(|layout| layout.times.extend(names.into_keys().map(|name| (name, answer.to_owned()))));
     }

@@ -56,6 +56,16 @@ pub(super) fn settle(
     named.filter(is_used).chain(units).collect()
 }
 
+/// Whether the catalog or the rows show the zone of the times without one. Old rows look the same in any western zone.
+pub(super) fn is_zone_shown(shape: &Shape, layout: &Layout, sample: &Sample) -> bool {
+    let zones = Zones { shape, layout, sample, found: BTreeMap::new() };
+    zones.columns().any(|column| {
+        // A trigger may write this one in the server's zone.
+        let is_written_now = !layout.is(&column.name, &[Role::UpdatedAt]) && zones.is_present(column);
+        is_written_now || is_utc_default(column) || zones.is_of_utc_framework(column)
+    })
+}
+
 /// Whether a number that's named like a time holds something else, such as a duration.
 pub(super) fn is_too_small(sample: &Sample, column: &Column) -> bool {
     column.kind.is_number()
@@ -179,6 +189,18 @@ impl<'a> Zones<'a> {
             [false, true] => Some(Zone::Server),
             _ => None,
         }
+    }
+
+    /// Whether its newest value is the present in the zone in which it's read.
+    fn is_present(&self, column: &Column) -> bool {
+        let Some([in_utc, in_servers]) = self.ages(column) else { return false };
+        let age = match self.layout.times.get(&column.name).map(String::as_str) {
+            Some("UTC") => in_utc,
+            Some(zone) if zone == self.sample.time.zone => in_servers,
+            None if self.sample.time.offset == 0.0 => in_utc,
+            _ => return false,
+        };
+        (-SKEW..RECENT).contains(&age)
     }
 
     /// Whether a column's values follow the creation of their rows by this many seconds, at the least.

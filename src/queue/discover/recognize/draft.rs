@@ -9,7 +9,7 @@ use super::guess::{self, Reading};
 use super::sample::{Group, Sample, ServerTime};
 use super::score::{self, CLOSE, SURE};
 use super::states::known_words;
-use super::{clocks, names};
+use super::{assumptions, clocks, names};
 use crate::model::{JobState, ReadingLine};
 use crate::postgres::{Error, Session};
 use crate::queue::discover::writes::fit;
@@ -78,6 +78,7 @@ impl Draft {
             }
         }
         reading.list_usual_words();
+        assumptions::confirm(&shape, &sample, &mut reading.layout);
         let listened = Statements::read(session).await?.listened_to().into_iter().collect();
         Ok(Self {
             shape,
@@ -260,7 +261,8 @@ impl Draft {
 
     pub(crate) fn to_toml(&self) -> String {
         let Reading { layout, words, why_word, why_clock } = &self.reading;
-        let note = |key: &str| match key.split_once('.') {
+        let note = |key: &str| {
+            match key.split_once('.') {
             _ if self.why_key.contains_key(key) => self.why_key.get(key).cloned(),
             None if key == "strict" && layout.strict => Some(
                 "A worker invents no word for running, and doesn't start if the table rejects its writes."
@@ -287,6 +289,16 @@ impl Draft {
                 "If such jobs are over, call this key done or failed. If they still wait, remove it."
                     .into(),
             ),
+            Some(("assumed", "words")) if !layout.assumed.words.0.is_empty() => Some(
+                "No row has these words, so pgwake doesn't write them. Remove those that your application uses."
+                    .to_owned(),
+            ),
+            Some(("assumed", "zone")) if layout.is_zone_assumed() => {
+                Some("pgwake writes nothing until a new row shows the zone, or you add: zone = \"NAME\"".to_owned())
+            }
+            Some(("assumed", "attempt_limit")) if layout.is_limit_assumed() => {
+                Some("A worker stops at the first failure, until you add: attempt_limit = N".to_owned())
+            }
             None if key == "channel" && layout.channel.is_none() && !layout.no_channel => {
                 Some("If producers send NOTIFY, add: channel = \"NAME\"".to_owned())
             }
@@ -298,6 +310,7 @@ impl Draft {
                 Some("How pgwake's workers know that a job is still theirs.".to_owned())
             }
             _ => None,
+        }
         };
         let mut text = format!("# How pgwake reads {}. Check every line.\n", self.table());
         text += &Layout { name: Some(clean(self.name())), ..layout.clone() }.to_toml(&note);

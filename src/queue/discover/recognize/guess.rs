@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::assumptions::note_assumptions;
 use super::clocks::{self, is_too_small, units_of};
 use super::fencing::choose_fencing;
 use super::names::{self, fits, is_aside, is_expiry, starts_unset};
@@ -71,6 +72,7 @@ fn read_as(shape: &Shape, sample: &Sample, with_status: bool) -> Reading {
         layout.times.insert(name, settled.value);
     }
     choose_fencing(layout, shape);
+    note_assumptions(shape, sample, layout);
     guess.found
 }
 
@@ -217,7 +219,32 @@ impl<'a> Guesser<'a> {
         }
         if !self.found.layout.has(Role::Status) {
             self.read_lock_marker();
+        } else if self.do_retries_keep_locks() {
+            let columns = &mut self.found.layout.columns;
+            columns.remove(&Role::LockedBy);
+            if let Some(locked_at) = columns.remove(&Role::LockedAt) {
+                columns.entry(Role::StartedAt).or_insert(locked_at);
+            }
         }
+    }
+
+    /// Without a word for running jobs, a lock would mark them. It doesn't if the application never clears it.
+    fn do_retries_keep_locks(&self) -> bool {
+        let layout = &self.found.layout;
+        let is_locked = |group: &Group| group.has_any(layout, &[Role::LockedAt, Role::LockedBy]);
+        let is_locked_retry = |group: &Group| {
+            let was_tried =
+                group.has(layout, Role::LastError) || group.is_due_again || self.is_put_off(group);
+            self.is_waiting(group) && is_locked(group) && was_tried
+        };
+        let was_cleared = |group: &Group| {
+            let has_failed = group.has(layout, Role::LastError) && self.is_waiting(group);
+            has_failed && !is_locked(group)
+        };
+        layout.words(JobState::Running).is_empty()
+            && !layout.has(Role::LockedUntil)
+            && self.sample.groups.iter().any(is_locked_retry)
+            && !self.sample.groups.iter().any(was_cleared)
     }
 
     /// A lock that no row lacks marks nothing: workers take the rows in which its time has passed.

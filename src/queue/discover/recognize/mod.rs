@@ -4,6 +4,7 @@
 //! words and `clocks` for the times. `score` says whether the table is a queue at all. These rules do no I/O.
 
 mod answers;
+mod assumptions;
 mod channel;
 mod channel_finder;
 mod clocks;
@@ -27,6 +28,7 @@ use tokio::try_join;
 use crate::postgres::{Error, Session};
 use crate::queue::profile::{Layout, Profile, Shape};
 use crate::text::{clean, sql_name};
+pub(super) use assumptions::confirm_assumptions;
 pub(crate) use channel::ChannelSigns;
 use channel::Statements;
 pub(in crate::queue) use channel_finder::ChannelFinder;

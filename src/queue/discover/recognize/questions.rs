@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 
 use super::answers::{ANSWERED, Topic};
 use super::draft::Draft;
-use crate::model::{Counted, JobState, ReadingLine};
-use crate::queue::profile::{Basis, Clock, Column, LayoutSql, Role, Rule, STATES};
+use crate::model::{Counted, JobState, ReadingLine, WriteNeed};
+use crate::queue::profile::{Basis, Clock, Column, LayoutSql, Role, Rule, STATES, Unknown};
 use crate::text::{clean, quote_ident, sql_name};
 
 struct Line {
@@ -61,6 +61,7 @@ impl Draft {
                 _ => {}
             }
         }
+        lines.extend(self.assumed_lines());
         if !self.layout().order.0.is_empty() {
             lines.push(line("order", &self.layout().order.0.join(", "), "", None));
         }
@@ -73,6 +74,54 @@ impl Draft {
             ),
             None => line("channel", "none is known, so wake-ups aren't counted", "", Some(Topic::Channel)),
         });
+        lines
+    }
+
+    /// The line whose question must be answered next, before pgwake can do these writes.
+    pub(crate) fn needed_line(&self, need: WriteNeed) -> Option<usize> {
+        let layout = self.layout();
+        let status = layout.column(Role::Status).and_then(|name| self.shape.column(name));
+        let may_have_other_word = status.is_some_and(|status| {
+            status.labels.is_empty() || status.labels.iter().any(|word| layout.state_of(word).is_none())
+        });
+        let lines = self.lines_and_topics();
+        if self.lack().is_some() {
+            return lines.iter().position(|line| line.shown.is_unclear);
+        }
+        let mut topics = Vec::new();
+        for unknown in layout.unknowns(need) {
+            match unknown {
+                Unknown::Word(state) => {
+                    topics.extend(may_have_other_word.then_some(Topic::Wordless(state)))
+                }
+                Unknown::Zone => topics.push(Topic::Zone),
+                Unknown::AttemptLimit => topics.push(Topic::AttemptLimit),
+            }
+        }
+        for (name, clock) in self.clocks() {
+            if clock == Clock::Unknown && layout.is(&name, &[Role::RunAt, Role::LockedUntil]) {
+                topics.push(Topic::Clock(name));
+            }
+        }
+        topics.iter().find_map(|topic| lines.iter().position(|line| line.topic.as_ref() == Some(topic)))
+    }
+
+    fn assumed_lines(&self) -> Vec<Line> {
+        const WHY: &str = "no row shows it";
+        let layout = self.layout();
+        let mut lines = Vec::new();
+        for state in STATES {
+            if let Some(word) = layout.assumed_word(state) {
+                let text = format!("the word for {} is '{word}'", state.word());
+                lines.push(line("assumed", &text, WHY, Some(Topic::Wordless(state))));
+            }
+        }
+        if layout.is_zone_assumed() {
+            lines.push(line("assumed", "the zone of the times without one", WHY, Some(Topic::Zone)));
+        }
+        if layout.is_limit_assumed() {
+            lines.push(line("attempts", "no column has their limit", "", Some(Topic::AttemptLimit)));
+        }
         lines
     }
 

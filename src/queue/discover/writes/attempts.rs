@@ -6,6 +6,7 @@ use super::values::SEVERAL;
 use crate::model::JobState;
 use crate::queue::discover::recognize::limit_in_index;
 use crate::queue::profile::{AttemptsCount, Column, Kind, LayoutSql, Role, Transition, Written};
+use crate::text::counted;
 
 pub(super) fn compare(table: LayoutSql<'_>, rows: &Rows, at: Transition) -> Option<Difference> {
     let made = table.column(Role::Attempts).filter(|made| made.kind == Kind::Integer)?;
@@ -15,7 +16,7 @@ pub(super) fn compare(table: LayoutSql<'_>, rows: &Rows, at: Transition) -> Opti
     let attempts = Attempts { table, rows, made };
     match at {
         Transition::Claim => attempts.counted_otherwise(),
-        Transition::Done => None,
+        Transition::Done | Transition::GiveUp => None,
         Transition::Failed => attempts.unknown_limit(),
         Transition::Release | Transition::Retry => attempts.used_up(at),
     }
@@ -86,12 +87,14 @@ impl Attempts<'_> {
         let failed = self.in_state(JobState::Failed);
         let attempts = *failed.iter().max()?;
         let started = [self.in_state(JobState::Running), self.in_state(JobState::Done)].concat();
-        if attempts < 2 || started.iter().any(|made| *made > attempts) {
+        if attempts == 0 || started.iter().any(|made| *made > attempts) {
             return None;
         }
         let is_sure = failed.iter().filter(|made| **made == attempts).count() >= SEVERAL
             && self.in_state(JobState::Ready).iter().all(|made| *made <= attempts);
-        Some(Limit { attempts, is_sure, evidence: format!("failed jobs stop at {attempts} attempts") })
+        // A job may fail for good at its first attempt, whatever the limit is.
+        let evidence = format!("failed jobs stop at {}", counted(attempts.into(), "attempt"));
+        (is_sure || attempts > 1).then_some(Limit { attempts, is_sure, evidence })
     }
 
     fn unknown_limit(self) -> Option<Difference> {

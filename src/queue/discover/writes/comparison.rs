@@ -15,8 +15,8 @@ pub(in crate::queue) struct Comparison {
     pub differences: Vec<Difference>,
     /// Why some writes weren't compared.
     pub unchecked: Option<String>,
-    /// Seconds since the lease ended that was the last to do so.
-    pub last_expiry_s: Option<f64>,
+    /// Seconds since a lease or a delay last ended.
+    pub last_end_s: Option<f64>,
 }
 
 impl Comparison {
@@ -44,13 +44,27 @@ impl Comparison {
             }
         }
         differences.sort_by_key(|difference| difference.harm);
-        let ends = rows
-            .theirs(JobState::Running)
-            .iter()
-            .filter_map(|row| row.get(table.column(Role::LockedUntil)?));
-        let last_expiry_s = ends.filter(|end| *end < 0.0).reduce(f64::max).map(f64::abs);
-        Ok(Self { differences, unchecked: why_unchecked(&rows, wanted), last_expiry_s })
+        Ok(Self {
+            differences,
+            unchecked: why_unchecked(&rows, wanted),
+            last_end_s: last_end_s(table, &rows),
+        })
     }
+}
+
+fn last_end_s(table: LayoutSql<'_>, rows: &Rows) -> Option<f64> {
+    /// A job that's due sooner after its creation wasn't put off.
+    const DELAY_S: f64 = 5.0;
+    let mut ends = Vec::new();
+    for row in rows.theirs(JobState::Running) {
+        ends.extend(table.column(Role::LockedUntil).and_then(|until| row.get(until)));
+    }
+    for row in rows.theirs(JobState::Ready) {
+        let created = table.column(Role::CreatedAt).and_then(|created| row.get(created));
+        let times = table.due_columns().filter_map(|due| row.get(due));
+        ends.extend(times.filter(|due| created.is_none_or(|created| due - created > DELAY_S)));
+    }
+    ends.into_iter().filter(|end| *end < 0.0).reduce(f64::max).map(f64::abs)
 }
 
 fn why_unchecked(rows: &Rows, wanted: &[Transition]) -> Option<String> {
@@ -84,7 +98,7 @@ pub(in crate::queue) async fn fit(
     let rounds: [&[Transition]; 3] = [
         &[Transition::Claim],
         &[Transition::Done, Transition::Failed],
-        &[Transition::Release, Transition::Retry],
+        &[Transition::Release, Transition::Retry, Transition::GiveUp],
     ];
     let mut all: Vec<Fitted> = Vec::new();
     for wanted in rounds {

@@ -11,6 +11,8 @@ pub(in crate::queue) enum Harm {
     LeaseIsOver,
     /// The same, because of a time zone.
     WrongZone,
+    /// The application may take a job that was given up.
+    StillWaits,
     /// The server would reject the write.
     Rejected,
     /// A job may never run, or run although it shouldn't.
@@ -40,10 +42,12 @@ impl Difference {
             Transition::Failed => "the last failure",
             Transition::Release => "a release",
             Transition::Retry => "a retry",
+            Transition::GiveUp => "a give-up",
         };
         let mut text = format!("{subject} {}, but {}", self.ours, self.theirs);
         match self.harm {
             Harm::LeaseIsOver | Harm::WrongZone => text += ", so jobs would run twice",
+            Harm::StillWaits => text += ", so your application may still run the job",
             Harm::Likely if self.at.leads_to() == JobState::Ready => {
                 text += ", so your application may never claim the job"
             }

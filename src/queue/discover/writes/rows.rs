@@ -102,6 +102,10 @@ impl Rows {
                     Ok(retry) => after(table, &retry.update, &newest(table, JobState::Failed)),
                     Err(_) => continue,
                 },
+                Transition::GiveUp => match table.stopping() {
+                    Some(stop) => after(table, &stop.update, &newest(table, JobState::Ready)),
+                    None => continue,
+                },
             };
             self.ours.insert(*at, measure(session, table, &sql).await?);
         }

@@ -57,7 +57,9 @@ pub(super) fn compare(table: LayoutSql<'_>, rows: &Rows, at: Transition) -> Vec<
         if is_settled || !is_compared {
             continue;
         }
-        if at.leads_to() == JobState::Ready {
+        if at == Transition::GiveUp {
+            found.extend(this.leaves_job_waiting(column));
+        } else if at.leads_to() == JobState::Ready {
             found.extend(this.keeps_job_from_waiting(column));
         } else {
             found.extend(this.left_empty(column));
@@ -142,6 +144,24 @@ impl Columns<'_> {
         }
         let fix = is_workers.then(|| self.write(column, Written::Clear));
         Some(self.differs(Harm::Likely, leaves, "waiting jobs don't have it".to_owned(), fix))
+    }
+
+    /// Without a word for it, any column may be the one by which the application tells failed jobs from waiting ones.
+    fn leaves_job_waiting(self, column: &Column) -> Option<Difference> {
+        let stop = self.table.stopping()?;
+        let ours = self.rows.ours(self.at);
+        let is_missing = all_have(self.rows.theirs(JobState::Failed), column)
+            && filled(self.rows.theirs(JobState::Ready), column) == 0
+            && filled(ours, column) == 0;
+        if stop.is_by_word || stop.state != JobState::Failed || !is_missing {
+            return None;
+        }
+        let is_step = self.is_step(column) || may_name_worker(column);
+        let fix =
+            (is_step && self.table.mark_of(column).is_some()).then(|| self.write(column, Written::Now));
+        let harm = if is_step { Harm::StillWaits } else { Harm::Likely };
+        let theirs = "failed jobs have it, and waiting ones don't".to_owned();
+        Some(self.differs(harm, format!("leaves {} empty", column.name), theirs, fix))
     }
 
     fn left_empty(self, column: &Column) -> Option<Difference> {

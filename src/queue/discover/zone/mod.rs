@@ -4,7 +4,7 @@
 //! opened. The functions here look again.
 
 mod evidence;
-mod offsets;
+pub(super) mod offsets;
 mod probe;
 mod watch;
 
@@ -55,8 +55,13 @@ impl Queue {
             (_, Choice::Zone(at)) => evidence.offsets[at],
         };
         let possible = evidence.possible().into_iter().map(|at| evidence.offsets[at]);
-        let western = possible.filter(|offset| *offset < used).min();
-        let why = western.or(evidence.hint_west_of(used)).map(|offset| {
+        let mut western = possible.filter(|offset| *offset < used).min();
+        let hint = evidence.hint_west_of(used);
+        // A library has its usual zone, but nothing else speaks for that of a hand-written table.
+        if self.profile().is_hand_written() && !watch.is_stated() {
+            western = western.into_iter().chain(hint).min();
+        }
+        let why = western.or(hint).map(|offset| {
             format!("the rows don't settle their time zone; {}", watch.advice(&evidence, offset))
         });
         Ok(LeaseDoubt { seconds: western.map_or(0.0, |offset| f64::from(used - offset)), why })

@@ -20,13 +20,13 @@ const BROKEN: [(i32, &str); 13] = [
     (825, "Pacific/Chatham"),
 ];
 
-pub(super) fn all() -> impl Iterator<Item = i32> {
+pub(in crate::queue::discover) fn all() -> impl Iterator<Item = i32> {
     let whole = (-12..=LARGEST / HOUR).map(|hours| hours * HOUR);
     whole.chain(BROKEN.map(|(minutes, _)| minutes * 60))
 }
 
 /// A name that PostgreSQL knows. In `Etc/GMT-2`, the sign is the opposite of the usual one.
-pub(super) fn zone_name(offset: i32) -> String {
+pub(in crate::queue::discover) fn zone_name(offset: i32) -> String {
     match BROKEN.iter().find(|(minutes, _)| minutes * 60 == offset) {
         Some((_, name)) => (*name).to_owned(),
         None if offset == 0 => "UTC".to_owned(),

@@ -151,6 +151,10 @@ impl ZoneWatch {
         self.zones.get(at).filter(|zone| *zone == UTC || **zone != self.server_zone).cloned()
     }
 
+    pub(super) fn is_stated(&self) -> bool {
+        self.zones.len() == 1
+    }
+
     pub(super) async fn look(&self, session: &Session) -> Result<Evidence, Error> {
         self.probe.look(session, &self.zones).await
     }

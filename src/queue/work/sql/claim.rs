@@ -3,13 +3,10 @@
 //! There are two claims, `claim/claim_due.sql` and `claim/claim_waiting.sql`. `due_rows.rs` chooses the rows for them.
 //! `docs/sql/claim.sql` shows a finished statement.
 
-use crate::queue::profile::{AttemptsCount, Role};
 use crate::queue::sql::{
     Builder, DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, SentRows, nested,
 };
-use crate::text::{quote_ident, quote_literal};
-
-const LEASE_END: &str = "now() + make_interval(secs => $3)";
+use crate::text::quote_literal;
 
 /// A claim's other parameters are $2 holder, $3 lease in seconds and $5 token.
 pub(super) const CLAIM: Params = Params {
@@ -53,7 +50,7 @@ impl Builder<'_> {
         let sql = format!(
             include_str!("claim/claim_waiting.sql"),
             table = p.relation(),
-            set_claimed = self.set_claimed().join(",\n      "),
+            set_claimed = self.writes().claimed_waiting.join(",\n      "),
             waiting_rows = nested(&choose(&self.rows(&columns, &CLAIM), types), 4),
             status = p.status(),
             ready = quote_literal(&p.states.ready),
@@ -74,21 +71,7 @@ impl Builder<'_> {
     /// Updating by ctid avoids a second lookup in the primary key. It's safe because this statement has the rows locked.
     /// Id and partition are compared too, because a ctid is unique only within its partition. A row that another
     /// transaction changed just before isn't in this snapshot, and waits for the next claim.
-    fn claim_rows(&self, due_rows: &str) -> String {
-        let p = self.p;
-        let mut set = self.set_claimed();
-        if let Some(expiries) = &p.columns.expiries {
-            set.push(format!("{} = {} + d.expired::int", quote_ident(expiries), p.t(expiries)));
-        }
-        self.claim_statement(due_rows, &set, &self.set_given_up())
-    }
-
-    pub(super) fn claim_statement(
-        &self,
-        due_rows: &str,
-        set: &[String],
-        set_given_up: &[String],
-    ) -> String {
+    pub(super) fn claim_rows(&self, due_rows: &str) -> String {
         let mut due_rows = nested(due_rows, 2);
         let mut more_returned = String::new();
         let mut more_selected = String::new();
@@ -111,10 +94,10 @@ impl Builder<'_> {
             more_selected = more_selected,
             order = order,
             table = self.p.relation(),
-            set_claimed = set.join(",\n      "),
+            set_claimed = self.writes().claimed.join(",\n      "),
             is_same_row = self.is_at("d"),
             job_columns = self.job_columns(),
-            set_given_up = set_given_up.join(",\n      "),
+            set_given_up = self.writes().given_up.join(",\n      "),
             max_payload = MAX_INLINE_PAYLOAD,
             usual_path = self.usual_path_for_triggers(),
         );
@@ -130,7 +113,7 @@ impl Builder<'_> {
             format!("{} as due", p.claim_order()),
             format!("({running}) as expired"),
             format!("({}) as timed", self.is_timed()),
-            format!("({running}) and ({}) as exhausted", p.is_exhausted_when_expired()),
+            format!("({running}) and ({}) as exhausted", self.writes().is_exhausted),
             format!("{} as suspect", if marks_suspects { &suspect } else { "false" }),
             format!("{lease_end} as lease_end"),
         ]
@@ -163,48 +146,6 @@ impl Builder<'_> {
             self.p.t(created),
             self.p.run_at()
         )
-    }
-
-    /// The caller chooses the token, so that it can give the jobs back even if the response is lost. One token is
-    /// enough for the whole claim, because it's always compared together with the id. Wrapping a value in `(select …)`
-    /// evaluates it once instead of per row.
-    fn set_claimed(&self) -> Vec<String> {
-        let (p, c) = (self.p, &self.p.columns);
-        let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&p.states.running))];
-        set.extend(self.set(c.locked_by.as_ref(), "$2"));
-        set.extend(self.set(c.locked_until.as_ref(), &format!("(select {LEASE_END})")));
-        set.extend(self.set(c.lease_token.as_ref(), "(select $5::uuid)"));
-        set.extend(self.set(c.started_at.as_ref(), "now()"));
-        set.extend(self.touch(Role::HeartbeatAt));
-        set.extend(self.touch(Role::UpdatedAt));
-        if p.attempts_count == AttemptsCount::Claims
-            && let Some(attempts) = &c.attempts
-        {
-            set.push(format!("{} = {} + 1", quote_ident(attempts), p.t(attempts)));
-        }
-        set
-    }
-
-    fn set_given_up(&self) -> Vec<String> {
-        let (p, c) = (self.p, &self.p.columns);
-        let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&p.states.failed))];
-        set.extend(self.end_lease());
-        let mut why = "'lease expired on the last attempt'".to_owned();
-        if let Some(expiries) = &c.expiries {
-            let next = format!("{} + 1", p.t(expiries));
-            set.push(format!("{} = {next}", quote_ident(expiries)));
-            why = format!("'lease expired ' || {next} || ' times without a result'");
-        }
-        // CONCAT leaves out a part that is null.
-        let part = |words: &str, column: Option<&String>| {
-            column.map_or_else(String::new, |column| format!(", '{words}' || {}::text", p.t(column)))
-        };
-        let holder = part("; held by ", c.locked_by.as_ref());
-        let until =
-            part(if holder.is_empty() { "; held until " } else { " until " }, c.locked_until.as_ref());
-        set.extend(self.set(c.last_error.as_ref(), &format!("concat({why}{holder}{until})")));
-        set.extend(self.set(c.finished_at.as_ref(), "now()"));
-        set
     }
 
     /// The ids of the jobs that a claim would choose, without locking them.

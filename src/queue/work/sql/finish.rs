@@ -1,15 +1,14 @@
 //! Statements that finish, renew or give back claimed jobs. They find each job by primary key and change it only if the
 //! caller still holds the lease.
 
-use crate::queue::profile::{AttemptsCount, JOB_ID, MAX_ATTEMPTS, Role};
+use crate::queue::profile::JOB_ID;
 use crate::queue::sql::Builder;
-use crate::text::{quote_ident, quote_literal};
 
 /// The SQL that follows `unnest(`: ids and tokens. `place` is the 1-based array position.
-pub(super) const PAIRS: &str = "$1::text[], $2::text[]) with ordinality as f(job, token, place)";
+const PAIRS: &str = "$1::text[], $2::text[]) with ordinality as f(job, token, place)";
 
 /// Like [`PAIRS`], with errors and delays.
-pub(super) const FAILURES: &str = "$1::text[], $2::text[], $3::text[], $4::float8[]) with ordinality as f(job, token, error, delay, place)";
+const FAILURES: &str = "$1::text[], $2::text[], $3::text[], $4::float8[]) with ordinality as f(job, token, error, delay, place)";
 
 /// Tolerance, in seconds, for adjustments to the server's clock since a claim.
 const CLOCK_STEP: u32 = 10;
@@ -91,18 +90,9 @@ impl Builder<'_> {
         format!("select f.place::text\nfrom unnest({PAIRS} join {relation} t on {is_leased}{alive}")
     }
 
-    /// Finishes jobs. `change` is a delete for queues that keep no history, or an update with [`Builder::set_done`].
+    /// Finishes jobs. `change` is a delete for queues that keep no history, or an update.
     pub(super) fn finish(&self, change: &str) -> String {
         self.fenced(change, "", PAIRS, "false")
-    }
-
-    pub(super) fn set_done(&self) -> Vec<String> {
-        let c = &self.p.columns;
-        let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&self.p.states.done))];
-        set.extend(self.end_lease());
-        set.extend(self.set(c.finished_at.as_ref(), "now()"));
-        set.extend(self.set(c.done_at.as_ref(), "now()"));
-        set
     }
 
     pub(super) fn update(&self, set: &[String]) -> String {
@@ -110,100 +100,21 @@ impl Builder<'_> {
     }
 
     pub(super) fn failed(&self) -> String {
-        let p = self.p;
-        let c = &p.columns;
-        let last = p.is_last_failure();
-        let mut set = vec![format!(
-            "{} = case when {last} then {} else {} end",
-            quote_ident(&c.status),
-            self.state(&p.states.failed),
-            self.state(&p.states.ready)
-        )];
-        set.extend(self.end_lease());
-        if p.attempts_count == AttemptsCount::Failures
-            && let Some(attempts) = &c.attempts
-        {
-            // The count is capped at max_attempts, because a higher value could overflow the column.
-            let next = match &c.max_attempts {
-                Some(max) => {
-                    format!("case when {0} < {1} then {0} + 1 else {0} end", p.t(attempts), p.t(max))
-                }
-                None => format!("{} + 1", p.t(attempts)),
-            };
-            set.push(format!("{} = {next}", quote_ident(attempts)));
-        }
-        let due = format!(
-            "case when {last} then {} else now() + make_interval(secs => f.delay) end",
-            p.t(&c.run_at)
-        );
-        set.extend(self.set(Some(&c.run_at), &due));
-        set.extend(self.set(c.last_error.as_ref(), "f.error"));
-        set.extend(self.set(c.finished_at.as_ref(), &format!("case when {last} then now() end")));
-        let gave_up = format!("{} = {}", p.status(), quote_literal(&p.states.failed));
-        self.fenced(&self.update(&set), "", FAILURES, &gave_up)
+        self.fenced(&self.update(&self.writes().failed), "", FAILURES, &self.p.is_failed())
     }
 
     /// $1 ids, $2 tokens, $3 reasons, $4 delays in seconds. The attempt doesn't count.
     pub(super) fn defer(&self) -> String {
-        let p = self.p;
-        let c = &p.columns;
-        let mut status = self.state(&p.states.ready);
-        let mut gave_up = "false".to_owned();
-        let mut set = self.end_lease();
-        if p.attempts_count == AttemptsCount::Claims
-            && let Some(attempts) = &c.attempts
-        {
-            if c.lease_token.is_some() {
-                set.push(format!("{} = greatest({} - 1, 0)", quote_ident(attempts), p.t(attempts)));
-            } else if let Some(max) = &c.max_attempts {
-                // Holder and attempt number act as the fencing token, so a number must not be reused. Raise
-                // max_attempts instead of refunding the attempt. The job fails before a smallint would overflow.
-                let last = format!("{} >= {MAX_ATTEMPTS}", p.t(max));
-                status =
-                    format!("case when {last} then {} else {status} end", self.state(&p.states.failed));
-                set.push(format!(
-                    "{} = case when {last} then {max} else {max} + 1 end",
-                    quote_ident(max),
-                    max = p.t(max)
-                ));
-                set.extend(self.set(c.finished_at.as_ref(), &format!("case when {last} then now() end")));
-                gave_up = format!("{} = {}", p.status(), quote_literal(&p.states.failed));
-            }
-        }
-        set.push(format!("{} = {status}", quote_ident(&c.status)));
-        // Without a delay, the job keeps its place in the due order.
-        let due = format!(
-            "case when f.delay > 0 then now() + make_interval(secs => f.delay) else {} end",
-            p.t(&c.run_at)
-        );
-        set.extend(self.set(Some(&c.run_at), &due));
-        set.extend(self.set(c.last_error.as_ref(), "f.error"));
-        self.fenced(&self.update(&set), "", FAILURES, &gave_up)
+        self.fenced(&self.update(&self.writes().deferred), "", FAILURES, &self.p.is_failed())
     }
 
     pub(super) fn give_back(&self) -> String {
         self.fenced(
-            &self.update(&self.set_given_back("f.refund")),
+            &self.update(&self.writes().given_back),
             "",
             "$1::text[], $2::text[], $3::int[]) with ordinality as f(job, token, refund, place)",
             "false",
         )
-    }
-
-    fn set_given_back(&self, refund: &str) -> Vec<String> {
-        let p = self.p;
-        let c = &p.columns;
-        let mut set = vec![format!("{} = {}", quote_ident(&c.status), self.state(&p.states.ready))];
-        set.extend(self.end_lease());
-        set.extend(self.set(c.started_at.as_ref(), "null"));
-        // If holder and attempt number act as the fencing token, a number must not be reused, so there is no refund.
-        if p.attempts_count == AttemptsCount::Claims
-            && c.lease_token.is_some()
-            && let Some(attempts) = &c.attempts
-        {
-            set.push(format!("{} = greatest({} - {refund}, 0)", quote_ident(attempts), p.t(attempts)));
-        }
-        set
     }
 
     /// $1 holder, $2 token, $3 and $4 ids and tokens of the jobs the worker knows it holds, $5 seconds since the claim
@@ -229,11 +140,11 @@ impl Builder<'_> {
             "{until} <= now() + make_interval(secs => $6)\n    \
              and {until} >= now() + make_interval(secs => $6 - $5 - {CLOCK_STEP}) and {taken}"
         );
-        self.give_back_where(&is_taken, &self.set_given_back("1"))
+        self.give_back_where(&is_taken)
     }
 
     /// Gives back the running jobs that meet a condition, and counts them.
-    pub(super) fn give_back_where(&self, is_taken: &str, set: &[String]) -> String {
+    pub(super) fn give_back_where(&self, is_taken: &str) -> String {
         let p = self.p;
         format!(
             "with held as materialized (\n  \
@@ -247,7 +158,7 @@ impl Builder<'_> {
             id = self.id(),
             rel = p.relation(),
             running = p.is_running(),
-            update = self.update(set),
+            update = self.update(&self.writes().unclaimed),
             at = self.is_at("f"),
         )
     }
@@ -284,11 +195,16 @@ impl Builder<'_> {
             .map_or_else(String::new, |u| format!(" and {} > now()", self.p.t(u)))
     }
 
+    /// With nothing to write, a renewal only checks that the jobs are still the worker's.
     pub(super) fn renew(&self) -> String {
-        let Some(until) = &self.p.columns.locked_until else { return String::new() };
-        let mut set = vec![format!("{} = now() + make_interval(secs => $3)", quote_ident(until))];
-        set.extend(self.touch(Role::HeartbeatAt));
-        let alive = self.is_alive();
-        self.fenced(&self.update(&set), &alive, PAIRS, "false")
+        match self.writes().renewed.as_slice() {
+            [] => prepared_apart(&self.still(false)),
+            set => self.fenced(&self.update(set), &self.is_alive(), PAIRS, "false"),
+        }
     }
+}
+
+/// A session knows its prepared statements by their text, so the same one with other parameters needs another text.
+pub(super) fn prepared_apart(sql: &str) -> String {
+    format!("{sql} /* with other parameters */")
 }

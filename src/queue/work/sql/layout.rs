@@ -3,13 +3,13 @@
 //! Every claim starts at the first job and ignores the mark, because a due time may be null or missing.
 
 use super::claim::{CLAIM, EARLIEST};
-use super::finish::{FAILURES, PAIRS};
+use super::finish::prepared_apart;
 use crate::queue::profile::{JOB_ID, WorkSql};
 use crate::queue::sql::{Builder, Listed, PICK, Params, Statements};
 
 impl Builder<'_> {
     pub(in crate::queue) fn with_layout_work(&self, work: &WorkSql, others: Statements) -> Statements {
-        let done = self.update(&work.set_done);
+        let done = self.update(&work.writes.done);
         let remove = format!("delete from {} t using", self.p.relation());
         let is_it = format!("{} and {}", is_claimable(work), work.by_id.replace(JOB_ID, CLAIM.ids));
         let one = self.layout_rows(work, &CLAIM, &is_it, "false");
@@ -22,7 +22,7 @@ impl Builder<'_> {
             claim_due_at_types: prepared_apart(&waiting_types),
             claim_waiting: waiting,
             claim_waiting_types: waiting_types,
-            claim_one: self.claim_statement(&one, &work.set_claimed, &work.set_given_up),
+            claim_one: self.claim_rows(&one),
             undo_claim: self.layout_undo_claim(work),
             payload: self.payload(),
             whole_row: self.whole_row(),
@@ -35,10 +35,10 @@ impl Builder<'_> {
             earliest_waiting_types: self.layout_earliest(work, Listed::Only),
             done: self.finish(&done),
             done_at_once: self.finish_at_once(&done),
-            failed: self.fenced(&self.update(&work.set_failed), "", FAILURES, &self.p.is_failed()),
-            defer: self.fenced(&self.update(&work.set_deferred), "", FAILURES, "false"),
-            give_back: self.finish(&self.update(&work.set_given_back)),
-            renew: self.layout_renew(work),
+            failed: self.failed(),
+            defer: self.defer(),
+            give_back: self.give_back(),
+            renew: self.renew(),
             still: self.still(false),
             still_alive: self.still(true),
             remove: self.finish(&remove),
@@ -52,7 +52,7 @@ impl Builder<'_> {
         let suspect =
             if work.lease_end.is_some() { self.p.is_suspect_when_expired() } else { "false".to_owned() };
         let rows = self.layout_rows(work, &CLAIM, &is_wanted, &format!("({suspect}) is true"));
-        self.claim_statement(&rows, &work.set_claimed, &work.set_given_up)
+        self.claim_rows(&rows)
     }
 
     fn layout_pick(&self, work: &WorkSql, types: Listed) -> String {
@@ -69,7 +69,7 @@ impl Builder<'_> {
             due = work.due,
             expired = expired,
             timed = work.is_timed,
-            exhausted = work.is_exhausted,
+            exhausted = work.writes.is_exhausted,
             suspect = suspect,
             lease_end = work.lease_end.as_ref().map_or("0", |end| &end.time),
             table = self.p.relation(),
@@ -94,20 +94,9 @@ impl Builder<'_> {
         )
     }
 
-    /// With nothing to write, a renewal only checks that the jobs are still the worker's.
-    fn layout_renew(&self, work: &WorkSql) -> String {
-        if work.set_renewed.is_empty() {
-            return prepared_apart(&self.still(false));
-        }
-        self.fenced(&self.update(&work.set_renewed), &self.is_alive(), PAIRS, "false")
-    }
-
     fn layout_undo_claim(&self, work: &WorkSql) -> String {
         let is_own = work.is_own.as_deref().unwrap_or("false");
-        self.give_back_where(
-            &format!("{is_own} and {}::text <> all ($3::text[])", work.id),
-            &work.set_given_back,
-        )
+        self.give_back_where(&format!("{is_own} and {}::text <> all ($3::text[])", work.id))
     }
 }
 
@@ -120,9 +109,4 @@ fn is_expired(work: &WorkSql) -> String {
 
 fn is_claimable(work: &WorkSql) -> String {
     format!("({} or {})", work.is_ready, is_expired(work))
-}
-
-/// A session knows its prepared statements by their text, so the same one with other parameters needs another text.
-fn prepared_apart(sql: &str) -> String {
-    format!("{sql} /* with other parameters */")
 }

@@ -7,9 +7,9 @@ mod layout;
 mod prune;
 mod whole_rows;
 
-use crate::queue::profile::Role;
+use crate::queue::profile::WorkWrites;
 use crate::queue::sql::{Builder, Listed, Statements};
-use crate::text::{quote_ident, quote_literal};
+use crate::text::quote_literal;
 use claim::Choice;
 
 impl Builder<'_> {
@@ -17,7 +17,7 @@ impl Builder<'_> {
     pub(in crate::queue) fn with_work(&self, others: Statements) -> Statements {
         let p = self.p;
         let (done, remove) =
-            (self.update(&self.set_done()), format!("delete from {} t using", p.relation()));
+            (self.update(&self.writes().done), format!("delete from {} t using", p.relation()));
         let due: Choice = |rows, types| rows.due(types);
         let waiting: Choice = |rows, types| rows.waiting(types);
         let waiting_at: Choice = |rows, types| rows.waiting_at(types);
@@ -96,26 +96,7 @@ impl Builder<'_> {
         self.claim_token()
     }
 
-    /// Sets the heartbeat or `updated_at` of a plain profile to now.
-    fn touch(&self, role: Role) -> Option<String> {
-        let layout = self.p.layout.as_ref()?;
-        let column = layout.all(role).first()?;
-        let is_shared = layout.roles().any(|(other, name)| other != role && name == column);
-        if is_shared || self.types.integers.contains(column) {
-            return None;
-        }
-        self.set(Some(column), "now()")
-    }
-
-    /// The SET items for every end of a lease.
-    fn end_lease(&self) -> Vec<String> {
-        let mut set = self.p.clear_lease();
-        set.extend(self.touch(Role::UpdatedAt));
-        set
-    }
-
-    /// An item of a SET list. `None` if there's no such column, or if it records when the job was created.
-    fn set(&self, column: Option<&String>, value: &str) -> Option<String> {
-        column.filter(|c| !self.p.records_creation(c)).map(|c| format!("{} = {value}", quote_ident(c)))
+    fn writes(&self) -> &WorkWrites {
+        self.work.map_or(&self.types.writes, |work| &work.writes)
     }
 }

@@ -131,13 +131,13 @@ fn to_scale(ui: Ui<'_>, path: &[Line], line: &Line, cells_per_ms: f64) -> [Piece
 
 /// Shown instead of steps for workers that don't report them.
 fn why_no_steps(ui: Ui<'_>) -> String {
+    if ui.app.workers().iter().any(|w| w.row.is_some()) {
+        return "No job has finished since this screen was opened. Workers report here within 5 s.".into();
+    }
     if let Some(library) = ui.app.facts().and_then(|f| f.library.as_deref()) {
         return format!(
             "Workers of {library} don't report their steps. Below are its wake-ups and waiting jobs."
         );
-    }
-    if ui.app.workers().iter().any(|w| w.row.is_some()) {
-        return "No job has finished since this screen was opened. Workers report here within 5 s.".into();
     }
     empty_list(ui.app.sample().map(|s| &s.workers), "No pgwake worker is reporting on this queue.").0
 }

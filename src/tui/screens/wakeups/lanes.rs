@@ -274,7 +274,9 @@ impl<'a> Lanes<'a> {
         let (name, edges) = (worker.name.clone(), &self.window.edges);
         let Some(row) = &worker.row else {
             let mut rows = vec![Row::new(); usize::from(tall) - 1];
-            rows.push("doesn't report its steps".chars().map(|c| (c, Role::Unknown)).collect());
+            rows.push(
+                "steps unknown: not a worker of pgwake".chars().map(|c| (c, Role::Unknown)).collect(),
+            );
             return Lane { name, rows, total: String::new() };
         };
         let who = Who::Worker(name.clone());

@@ -1,6 +1,7 @@
 //! Dialogs, and what keys do in them.
 
 use super::command_palette::Palette;
+use super::command_view::CommandView;
 use super::drain_view::DrainView;
 pub use super::operation_popup::Popup;
 use super::outcome::{Item, Outcome, close_on_any_leave};
@@ -51,6 +52,7 @@ pub enum Dialog {
     Operation(Box<Popup>),
     Table(Box<TableView>),
     Drain(Box<DrainView>),
+    Command(CommandView),
     Text {
         title: String,
         lines: Vec<String>,
@@ -157,6 +159,7 @@ impl Dialog {
             Self::Session(_) if is(Action::CancelQuery) || is(Action::Terminate) => Outcome::CloseAndHandle,
             Self::Operation(popup) => popup.key(key),
             Self::Drain(view) => view.key(key),
+            Self::Command(view) => view.key(key),
             Self::Table(view) => view.key(key),
             Self::Text { intent: Some(intent), .. } => match key {
                 Key::Enter | Key::Char('y') => Outcome::CloseAndSend(intent.clone()),

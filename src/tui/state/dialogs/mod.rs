@@ -1,6 +1,8 @@
 //! Dialogs and popups: what opens them, and what keys do in them.
 
+pub(super) mod before_writing;
 pub mod command_palette;
+pub(super) mod command_view;
 pub mod dialog;
 pub(super) mod drain_view;
 pub mod operation_popup;

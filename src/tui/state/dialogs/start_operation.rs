@@ -2,10 +2,12 @@
 
 use std::collections::HashMap;
 
+use super::before_writing::{ask_first, may_ask};
 use super::dialog::{Dialog, JobView};
 use super::operation_popup::Popup;
+use super::table_view::Next;
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
-use crate::model::{Ending, Intent, JobAction, Now, Operation, Preview, session_name};
+use crate::model::{Ending, Intent, JobAction, Now, Operation, Preview, Which, WriteNeed, session_name};
 use crate::operations::{note_dead_workers, preview_end};
 use crate::tui::state::job_sets::{Chosen, one_job};
 use crate::tui::state::listing::lists::List;
@@ -40,14 +42,43 @@ pub(in crate::tui::state) fn on_jobs(
     chosen: Chosen,
     now: Now,
 ) -> Option<Intent> {
-    let queue = writable_queue(app, action.word(), now)?;
     match chosen {
-        Ok(which) => open(app, Operation::Jobs { queue, action, which }),
+        Ok(which) => {
+            let queue = app.queue().map(|queue| queue.name.clone()).unwrap_or_default();
+            on_queues_jobs(app, queue, action, which, now)
+        }
         Err(why) => {
+            // A guess isn't the reason, because the key would lead to a profile.
+            if !app.facts().is_some_and(|facts| facts.is_guessed) || !may_ask(app) {
+                writable_queue(app, action.word(), now)?;
+            }
             notice(app, why, now);
             None
         }
     }
+}
+
+fn on_queues_jobs(
+    app: &mut App,
+    queue: String,
+    action: JobAction,
+    which: Which,
+    now: Now,
+) -> Option<Intent> {
+    let next = Next::Preview(action, Box::new(which.clone()));
+    ask_first(app, &queue, WriteNeed::Action(action), next)
+        .or_else(|| preview_jobs(app, queue, action, which, now))
+}
+
+pub(in crate::tui::state) fn preview_jobs(
+    app: &mut App,
+    queue: String,
+    action: JobAction,
+    which: Which,
+    now: Now,
+) -> Option<Intent> {
+    writable_queue(app, action.word(), now)?;
+    open(app, Operation::Jobs { queue, action, which })
 }
 
 /// Asks the user to confirm `action` on the job of a dialog, which may be in another queue than the one shown.
@@ -59,9 +90,8 @@ pub(in crate::tui::state) fn on_job(
 ) -> Option<Intent> {
     let facts = view.detail.as_ref().and_then(|detail| detail.found.value()).and_then(Option::as_ref);
     let chosen = one_job(action, view.id, facts.and_then(|facts| facts.row.state));
-    writable_queue(app, action.word(), now)?;
     match chosen {
-        Ok(which) => open(app, Operation::Jobs { queue: view.queue, action, which }),
+        Ok(which) => on_queues_jobs(app, view.queue, action, which, now),
         Err(_) => on_jobs(app, action, chosen, now),
     }
 }

@@ -2,7 +2,7 @@
 
 use super::outcome::Outcome;
 use crate::config::keys::Key;
-use crate::model::{Intent, Offer, Question, TableIntent, TableReading};
+use crate::model::{Intent, JobAction, Offer, Question, TableIntent, TableReading, Which};
 
 const MAX_TYPED: usize = 63;
 
@@ -21,6 +21,16 @@ pub struct TableView {
     pub is_waiting: bool,
     /// Whether a person asked to save while the table was read. That happens once the reading arrives.
     pub(in crate::tui) saves_next: bool,
+    /// What the key that opened the dialog is for. `None` if it only shows the table.
+    pub(in crate::tui) next: Option<Next>,
+    /// The queue's name, once its saved profile says all that `next` needs.
+    pub(in crate::tui) settled_as: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(in crate::tui) enum Next {
+    Preview(JobAction, Box<Which>),
+    Worker,
 }
 
 /// The answer to the selected line's question, while a person gives it.
@@ -56,7 +66,22 @@ impl TableView {
     pub(super) fn show(&mut self, reading: TableReading) {
         let last = (reading.lines.len() + self.offers.len()).saturating_sub(1);
         self.at = reading.lines.iter().position(|line| line.is_unclear).unwrap_or(self.at.min(last));
+        let needed = self.next.as_ref().and(reading.needed);
         (self.reading, self.answer, self.trouble, self.is_waiting) = (Some(reading), None, None, false);
+        if let Some(line) = needed {
+            self.at = line;
+            self.begin_answer();
+        }
+    }
+
+    /// Whether an answer is missing for what comes next.
+    pub(in crate::tui) fn needs_answer(&self) -> bool {
+        self.next.is_some() && self.reading.as_ref().is_some_and(|reading| reading.needed.is_some())
+    }
+
+    fn begin_answer(&mut self) {
+        self.answer =
+            self.question().map(|question| Answer { choice: question.likely, ..Answer::default() });
     }
 
     pub(in crate::tui::state) fn key(&mut self, key: Key) -> Outcome {
@@ -66,6 +91,16 @@ impl TableView {
         let (queue, last) = (self.queue.clone(), (self.line_count() + self.offers.len()).saturating_sub(1));
         match key {
             Key::Esc | Key::Char('q' | 'e') => return Outcome::Close,
+            _ if self.settled_as.is_some() => return Outcome::TooEarly,
+            Key::Enter
+                if self.next.is_some() && !self.is_reading() && !self.needs_answer() && self.can_save() =>
+            {
+                self.is_waiting = true;
+                return Outcome::Send(Intent::Table(TableIntent::Save { queue }));
+            }
+            Key::Char('c') if self.next.is_some() && self.question().is_some() && !self.is_reading() => {
+                self.begin_answer()
+            }
             Key::Up | Key::Char('k') => self.at = self.at.saturating_sub(1),
             Key::Down | Key::Char('j') => self.at = (self.at + 1).min(last),
             // Some terminals keep Ctrl-S for themselves.
@@ -74,10 +109,7 @@ impl TableView {
                 return Outcome::Send(Intent::Table(TableIntent::Save { queue }));
             }
             Key::Enter if self.is_reading() => return Outcome::TooEarly,
-            Key::Enter if self.question().is_some() => {
-                self.answer =
-                    self.question().map(|question| Answer { choice: question.likely, ..Answer::default() });
-            }
+            Key::Enter if self.question().is_some() => self.begin_answer(),
             Key::Enter => {
                 let watch = |offer: &Offer| TableIntent::Watch { relation: offer.relation.clone() };
                 let intent = self.offer().map(watch).map(Intent::Table);

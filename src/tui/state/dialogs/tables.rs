@@ -38,6 +38,11 @@ pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, no
         }
         (TableEvent::Reading(reading), Some(view)) if view.queue == reading.queue => {
             view.show(reading);
+            let mut queues = app.world.server.iter().flat_map(|server| &server.queues);
+            let is_saved = queues.any(|facts| facts.name == view.queue && !facts.is_guessed);
+            if view.next.is_some() && !view.needs_answer() && is_saved && !view.can_save() {
+                view.settled_as = Some(view.queue.clone());
+            }
             if std::mem::take(&mut view.saves_next) {
                 if view.can_save() {
                     return Some(Intent::Table(TableIntent::Save { queue: view.queue.clone() }));
@@ -47,8 +52,11 @@ pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, no
         }
         (TableEvent::Reading(_), _) => {}
         (TableEvent::Drain(event), _) => on_drain(app, event, now),
-        (TableEvent::Saved { queue, path }, _) => {
-            app.dialog.take_if(|dialog| matches!(dialog, Dialog::Table(_)));
+        (TableEvent::Saved { queue, path }, view) => {
+            match view.filter(|view| view.next.is_some() && !view.needs_answer()) {
+                Some(view) => view.settled_as = Some(queue.clone()),
+                None => drop(app.dialog.take_if(|dialog| matches!(dialog, Dialog::Table(_)))),
+            }
             app.world.log.push(now, Tone::Action, format!("{queue}: saved its profile as {path}"));
             notice(app, format!("saved as {path}"), now);
         }

@@ -180,6 +180,11 @@ fn claims(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
     let per_second = Line::new([format!("{} claimed", speed.value), speed.value], speed.role);
     let success = &facts.sample.vitals.claim_success;
     if let Some(share) = success.value() {
+        // The application's own workers don't report their claims.
+        let mut per_second = per_second;
+        if facts.sample.ways.is_foreign {
+            per_second = Line::new(["only pgwake's worker", "pgwake's only", "pgwake's"], Role::Dim);
+        }
         let text = format_reading(ui, success, |share| percent(share.unwrap_or(0.0)));
         let Some(share) = share else {
             return [Line::new(["no claims"], text.role), note_or(text.note, per_second)];
@@ -202,7 +207,7 @@ fn reconnects(ui: Ui<'_>, sample: &Sample) -> [Line; 2] {
     let all = ui.app.queue().map(|queue| &queue.reconnects);
     let total = count(all.map_or(0, |all| all.total()));
     // Workers that don't report may reconnect unseen.
-    let is_whole = sample.vitals.reconnects.exact_value().is_some();
+    let is_whole = sample.vitals.reconnects.exact_value().is_some() && !sample.ways.is_foreign;
     let first = Line::new([if is_whole { total } else { format!("{total} seen") }], Role::Text);
     if let Some(last) = all.and_then(|all| all.last_at()) {
         let time = time_or_day(ui, last, sample);

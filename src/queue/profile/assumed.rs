@@ -1,0 +1,93 @@
+//! The section `[assumed]` of a profile: what a guess had no evidence for. pgwake reads by it, and never writes it.
+
+use super::layout::{Layout, Role, toml_text};
+use crate::model::{JobAction, JobState, WriteNeed};
+use crate::text::clean;
+
+/// Something that a write needs, and that isn't known.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::queue) enum Unknown {
+    Word(JobState),
+    Zone,
+    AttemptLimit,
+}
+
+impl Layout {
+    pub(in crate::queue) fn assumed_word(&self, state: JobState) -> Option<&String> {
+        self.words(state).first().filter(|word| self.assumed.words.0.contains(word))
+    }
+
+    pub(in crate::queue) fn is_zone_assumed(&self) -> bool {
+        self.assumed.zone && self.zone.is_none()
+    }
+
+    pub(in crate::queue) fn is_limit_assumed(&self) -> bool {
+        self.assumed.attempt_limit && self.attempt_limit.is_none() && !self.has(Role::MaxAttempts)
+    }
+
+    /// Takes words that the table has as known.
+    pub(in crate::queue) fn confirm_words(&mut self, seen: &[String]) {
+        self.assumed.words.0.retain(|word| !seen.contains(word));
+    }
+
+    pub(in crate::queue) fn unknowns(&self, need: WriteNeed) -> Vec<Unknown> {
+        let mut all = Vec::new();
+        for state in self.written_states(need).iter().filter(|_| self.has(Role::Status)) {
+            if self.words(*state).is_empty() || self.assumed_word(*state).is_some() {
+                all.push(Unknown::Word(*state));
+            }
+        }
+        all.extend(self.is_zone_assumed().then_some(Unknown::Zone));
+        all.extend(
+            (need == WriteNeed::Failures && self.is_limit_assumed()).then_some(Unknown::AttemptLimit),
+        );
+        all
+    }
+
+    fn written_states(&self, need: WriteNeed) -> &'static [JobState] {
+        let has_marker = self.has(Role::FailedAt) || self.has(Role::CancelledAt);
+        let needs_no_failed_word = !self.words(JobState::Cancelled).is_empty()
+            || has_marker && self.words(JobState::Failed).is_empty();
+        match need {
+            WriteNeed::Action(JobAction::Release | JobAction::Retry) => &[JobState::Ready],
+            WriteNeed::Action(JobAction::RunNow) => &[],
+            WriteNeed::Action(JobAction::GiveUp) if needs_no_failed_word => &[],
+            WriteNeed::Action(JobAction::GiveUp) => &[JobState::Failed],
+            WriteNeed::Work => &[JobState::Ready, JobState::Running, JobState::Done],
+            WriteNeed::Failures => &[JobState::Ready, JobState::Running, JobState::Done, JobState::Failed],
+        }
+    }
+
+    /// Why a worker can't tell what becomes of a job that has failed, and what to set.
+    pub(in crate::queue) fn failure_doubt(&self) -> Option<String> {
+        let mut all = Vec::new();
+        all.extend(
+            self.assumed_word(JobState::Failed).map(|_| self.describe(Unknown::Word(JobState::Failed))),
+        );
+        all.extend(self.is_limit_assumed().then(|| self.describe(Unknown::AttemptLimit)));
+        (!all.is_empty()).then(|| all.join(". Also, "))
+    }
+
+    /// Says what isn't known, and names the setting.
+    pub(in crate::queue) fn describe(&self, unknown: Unknown) -> String {
+        match unknown {
+            Unknown::Word(state) => {
+                let name = state.word();
+                let mut text = format!(
+                    "no row shows your application's word for {name} jobs; in the profile, set {name} under [states]"
+                );
+                if let Some(word) = self.assumed_word(state) {
+                    text += &format!(", or remove {} under [assumed] if that's right", toml_text(word));
+                }
+                clean(&text)
+            }
+            Unknown::Zone => "no row shows in which time zone your application writes its times; \
+                              in the profile, set zone to a name such as \"UTC\" or \"America/New_York\""
+                .to_owned(),
+            Unknown::AttemptLimit => {
+                "no row shows how often your application tries a job; in the profile, set attempt_limit"
+                    .to_owned()
+            }
+        }
+    }
+}
