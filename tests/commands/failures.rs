@@ -134,3 +134,20 @@ async fn jobs_deleted_during_a_careful_retry_dont_hide_those_that_fail_again() {
     .await;
     work_until(&db, &screen, "failed", "6 of 42 jobs retried, 5 succeeded, 1 failed again").await;
 }
+
+#[tokio::test]
+async fn jobs_that_wait_for_a_retry_are_listed_where_the_table_keeps_no_failed_ones() {
+    let db = crate::support::database().await;
+    sql(
+        &db.connect().await,
+        "create table scheduled_tasks (task_name text not null, task_instance text not null, task_data bytea,
+           execution_time timestamptz not null, picked boolean not null default false, picked_by text, last_success timestamptz,
+           last_failure timestamptz, consecutive_failures int, last_heartbeat timestamptz, version bigint not null default 1,
+           primary key (task_name, task_instance));
+         insert into scheduled_tasks (task_name, task_instance, execution_time, last_failure, consecutive_failures)
+         select 'mail', n, now() + interval '1 h', now(), 1 from generate_series(1, 18) n",
+    )
+    .await;
+    let ran = run(&["job", "failures", db.conninfo()], &[], "");
+    assert!(ran.out.contains("18 jobs") && ran.out.contains("mail"), "{ran:?}");
+}

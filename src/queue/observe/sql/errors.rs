@@ -96,7 +96,7 @@ impl LibraryBuilder<'_> {
 
     /// The newest $1 failed jobs, and the first that wait for a retry: id, type, error, end, and whether it waits.
     pub(super) fn causes(&self, missing: &MissingFigures) -> String {
-        if self.l.sources(JobState::Failed).is_empty() || missing.lacks_state(JobState::Failed) {
+        if missing.lacks_state(JobState::Failed) {
             return String::new();
         }
         let (id, kind, error) = (self.id(), self.kind(), self.error());
@@ -106,11 +106,14 @@ impl LibraryBuilder<'_> {
             let order = self.order_by(source, JobState::Failed, missing);
             format!("(select {id}, {kind}, ({error})::text, {ended}, false, {given_up} from {rows}{order} limit $1)")
         });
-        let mut sources = vec![failed];
+        let mut sources = Vec::from_iter((!failed.is_empty()).then_some(failed));
         let ended = self.finite(self.failed_at());
         for rows in self.retried_rows("$1", missing) {
             sources
                 .push(format!("(select {id}, {kind}, ({error})::text, {ended}, true, false from {rows})"));
+        }
+        if sources.is_empty() {
+            return String::new();
         }
         format!(
             "select {}, {}, {}, f.ended, f.waits, f.is_given_up\nfrom (\n{}\n) f(id, kind, error, ended, waits, is_given_up)",
