@@ -80,3 +80,22 @@ async fn a_retry_that_waits_for_its_jobs_holds_up_no_other_action() {
         .await;
     until(&client, 3, "status = 'ready'").await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_problem_counts_and_releases_all_expired_leases_although_few_are_listed() {
+    let (_db, client, mut screen) = open(
+        "insert into pgwake.jobs (job_type, status, attempts, locked_by, locked_until, lease_token)
+         select 'mail', 'running', 1, 'box-' || n % 2, now() - interval '10 min', gen_random_uuid() from generate_series(1, 400) n",
+    )
+    .await;
+    screen.wait_for("r release");
+    // The first sample lists every lease.
+    run(&client, "insert into pgwake.jobs (job_type) select 'other' from generate_series(1, 77)").await;
+    screen.wait_for("77 ready");
+    run(&client, "delete from pgwake.jobs where job_type = 'other'").await;
+    screen.wait("all of them", |text| !text.contains("77 ready") && text.contains("400 jobs of box-"));
+    screen.press("r");
+    screen.wait_for("Enter confirm");
+    screen.press("\r");
+    until(&client, 400, "status = 'ready'").await;
+}

@@ -23,9 +23,22 @@ pub(in crate::diagnosis) fn abandoned_jobs(facts: Facts<'_>) -> Option<StuckJobs
 
 /// One row for all [`abandoned_jobs`].
 pub(in crate::diagnosis) fn abandoned(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
-    let Some(stuck) = abandoned_jobs(facts) else { return vec![row] };
+    let Some(mut stuck) = abandoned_jobs(facts) else { return vec![row] };
     row.jobs = stuck.ids.len() as u64;
     row.damage = quality(facts).counted(row.jobs, "job");
+    // A list that's cut gives no count.
+    let expired = &facts.sample.counts.expired;
+    if let Some(jobs) =
+        expired.current().filter(|jobs| **jobs > row.jobs && quality(facts) != Quality::Exact)
+    {
+        stuck.jobs = *jobs;
+        row.jobs = *jobs;
+        row.damage = expired.quality().counted(*jobs, "job");
+        let mut holders: Vec<&Holder> = facts.sample.holders.current().into_iter().flatten().collect();
+        holders.retain(|holder| holder.expired > 0);
+        holders.sort_by_key(|holder| Reverse(holder.expired));
+        stuck.holders = holders.into_iter().map(|holder| holder.name.clone()).collect();
+    }
     if let Some(holders) = describe_holders(&stuck) {
         row.damage += &format!(" of {holders}");
     }
@@ -82,7 +95,7 @@ pub(in crate::diagnosis) fn all_running(facts: Facts<'_>, row: Summary) -> Vec<S
 
 fn quality(facts: Facts<'_>) -> Quality {
     let sample = facts.sample;
-    if sample.leases.is_bound() || sample.activity.are_leases_cut {
+    if sample.leases.is_bound() || sample.activity.are_leases_cut || !sample.has_all_leases() {
         Quality::AtLeast
     } else {
         Quality::Exact
@@ -96,7 +109,12 @@ fn collect(leases: &[&Lease], are_abandoned: bool) -> StuckJobs {
     }
     let mut holders: Vec<String> = held.keys().map(|name| (*name).to_owned()).collect();
     holders.sort_by_cached_key(|name| Reverse(held.get(name.as_str()).copied()));
-    StuckJobs { ids: leases.iter().map(|lease| lease.id.clone()).collect(), holders, are_abandoned }
+    StuckJobs {
+        ids: leases.iter().map(|lease| lease.id.clone()).collect(),
+        holders,
+        are_abandoned,
+        jobs: leases.len() as u64,
+    }
 }
 
 fn describe_holders(stuck: &StuckJobs) -> Option<String> {

@@ -49,11 +49,16 @@ pub(crate) struct StuckJobs {
     /// The one with the most jobs comes first.
     pub holders: Vec<String>,
     pub are_abandoned: bool,
+    /// More than `ids` if it stands for all expired leases, and only some are listed.
+    pub jobs: u64,
 }
 
 impl StuckJobs {
     /// Only these jobs, because their worker may have others that are fine.
     pub(crate) fn to_match(&self) -> JobMatch {
+        if self.jobs > self.ids.len() as u64 {
+            return JobMatch::default();
+        }
         let workers = match self.holders.as_slice() {
             [only] if Holder::is_name(only) => Some(vec![only.clone()]),
             _ => None,

@@ -84,7 +84,7 @@ fn stuck_jobs(page: &mut Page<'_>, stuck: &StuckJobs) {
     let ui = page.ui;
     let Some(sample) = ui.app.sample() else { return };
     let condition = if stuck.are_abandoned { "" } else { ", if the worker has ended" };
-    let words = format!("release {}{condition}", counted(stuck.ids.len() as u64, "job"));
+    let words = format!("release {}{condition}", counted(stuck.jobs, "job"));
     offer(page, Action::Job(JobAction::Release), Some(&words));
     let ids: HashSet<&String> = stuck.ids.iter().take(MOST_JOBS).collect();
     page.heading("Stuck jobs");
@@ -96,7 +96,7 @@ fn stuck_jobs(page: &mut Page<'_>, stuck: &StuckJobs) {
         let worker = if Holder::is_name(&lease.holder) { lease.holder.as_str() } else { "" };
         page.text(&format!("{}  {}  {held}  {worker}", lease.id, lease.job_type), Role::Text);
     }
-    if stuck.ids.len() > MOST_JOBS {
-        page.text(&format!("and {} more", stuck.ids.len() - MOST_JOBS), Role::Dim);
+    if stuck.jobs > ids.len() as u64 {
+        page.text(&format!("and {} more", stuck.jobs - ids.len() as u64), Role::Dim);
     }
 }

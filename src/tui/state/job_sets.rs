@@ -65,7 +65,13 @@ pub(super) fn of_cursor(app: &App, action: JobAction) -> Chosen {
             let name = app.selected_type().map(|line| line.job_type.clone()).unwrap_or_default();
             let mut only = JobMatch { job_type: Some(id), live: is_release, ..JobMatch::default() };
             // Its other running jobs may be fine.
-            if is_release && app.has_stuck_job(&name) {
+            let are_all_listed = app
+                .sample()
+                .is_none_or(|sample| sample.has_all_leases() && !sample.activity.are_leases_cut);
+            let has_expired = app.sample().is_some_and(|sample| sample.counts.expired.current() > Some(&0));
+            if is_release && app.has_stuck_job(&name) && has_expired && !are_all_listed {
+                only.live = false;
+            } else if is_release && app.has_stuck_job(&name) {
                 let stuck = app.leases_worst_first().filter(|lease| app.lease_mark(lease).is_some());
                 only.ids = Some(stuck.map(|lease| lease.id.clone()).collect());
             }
