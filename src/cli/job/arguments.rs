@@ -84,7 +84,7 @@ pub struct PauseArgs {
 }
 
 #[derive(Debug, Args)]
-pub struct UndoArgs {
+pub(super) struct UndoArgs {
     /// The file that the give-up printed.
     #[arg(value_name = "FILE")]
     pub(super) file: PathBuf,

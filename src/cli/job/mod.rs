@@ -23,7 +23,7 @@ use crate::text::{bytes_count, clean, did_you_mean, job_name};
 #[command(subcommand_negates_reqs = true)]
 pub struct JobArgs {
     #[command(subcommand)]
-    pub command: Option<JobCommand>,
+    command: Option<Below>,
     /// Id of a job, or a type: then the job of that type that has waited longest.
     #[arg(value_name = "ID|TYPE", required = true)]
     pub job: Option<String>,
@@ -33,6 +33,15 @@ pub struct JobArgs {
     /// Print JSON: an array with an entry for each queue that has such a job.
     #[arg(long)]
     pub json: bool,
+}
+
+/// A new command has no name at the top level, where it would hide a database of that name.
+#[derive(Debug, Subcommand)]
+enum Below {
+    #[command(flatten)]
+    AlsoAtTop(JobCommand),
+    /// Put back the jobs of a give-up as they were, unless they have changed since.
+    Undo(arguments::UndoArgs),
 }
 
 #[derive(Debug, Subcommand)]
@@ -53,8 +62,6 @@ pub enum JobCommand {
     Pause(operation::PauseArgs),
     /// Let workers claim the jobs of a paused type or queue again.
     Resume(operation::PauseArgs),
-    /// Put back the jobs of a give-up as they were, unless they have changed since.
-    Undo(arguments::UndoArgs),
 }
 
 /// Hides a `pgwake job` subcommand at the top level, where it used to live and still works.
@@ -73,13 +80,13 @@ pub(super) async fn run_command(connect: &Connect, command: JobCommand) -> Outco
         JobCommand::RunNow(args) => operation::run(connect, JobAction::RunNow, args).await,
         JobCommand::Pause(args) => operation::pause(connect, true, args).await,
         JobCommand::Resume(args) => operation::pause(connect, false, args).await,
-        JobCommand::Undo(args) => operation::undo(connect, args).await,
     }
 }
 
 pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
     match (args.command, args.job) {
-        (Some(command), None) => run_command(connect, command).await,
+        (Some(Below::AlsoAtTop(command)), None) => run_command(connect, command).await,
+        (Some(Below::Undo(args)), None) => operation::undo(connect, args).await,
         (None, Some(job)) => {
             show(connect, crate::operations::plain_id(&job), args.payload, args.json).await
         }
