@@ -109,6 +109,18 @@ async fn an_idle_table_needs_its_zone_from_a_person() {
 }
 
 #[tokio::test]
+async fn a_time_that_the_server_writes_says_nothing_about_a_lease_that_precedes_it() {
+    let own = in_local_time("Etc/GMT+5", "0 s").await;
+    own.execute("update tasks set created_at = now()").await;
+    assert_refused(
+        &own,
+        &["job", "release", "--expired", "--yes", "--profile", &own.suggested()],
+        "set zone",
+    )
+    .await;
+}
+
+#[tokio::test]
 async fn an_older_profile_frees_no_lease_that_is_live_in_the_zone_of_the_newest_row() {
     let own = in_local_time("Etc/GMT+5", "0 s").await;
     let text = own.ok(&["profile", "suggest", "tasks"]);
@@ -173,15 +185,14 @@ async fn the_worker_holds_only_jobs_that_run_and_says_how_binary_payloads_come()
     own.execute(
         "create table most (jobs int8);
          create function note() returns trigger language plpgsql as
-           $$ begin insert into most select count(*) from tasks where status = 'sending'; return null; end $$;
-         create trigger note after update on tasks execute function note()",
+           $$ begin insert into most select count(*) from changed where status = 'sending'; return null; end $$;
+         create trigger note after update on tasks referencing new table as changed execute function note()",
     )
     .await;
     let (ran, payloads) = own.drain(&own.suggested(), "cat >>$0; echo >>$0");
     assert!(ran.err.contains("\\x and hexadecimal digits"), "{ran:?}");
     assert_eq!(payloads.lines().collect::<Vec<_>>(), ["\\x78"; 40]);
-    // A job that has ended stays running until its result is written.
-    assert!(own.text("select max(jobs) from most").await.parse::<u32>().unwrap() < 5);
+    assert_eq!(own.text("select max(jobs) from most").await, "1", "jobs in one claim");
 }
 
 #[tokio::test]

@@ -59,6 +59,9 @@ pub(super) fn settle(
 /// Whether the catalog or the rows show the zone of the times without one. Old rows look the same in any western zone.
 pub(super) fn is_zone_shown(shape: &Shape, layout: &Layout, sample: &Sample) -> bool {
     let zones = Zones { shape, layout, sample, found: BTreeMap::new() };
+    if zones.columns().any(|column| zones.is_in_third_zone(column)) {
+        return false;
+    }
     zones.columns().any(|column| {
         // A trigger may write this one in the server's zone.
         let is_written_now = !layout.is(&column.name, &[Role::UpdatedAt]) && zones.is_present(column);
@@ -189,6 +192,15 @@ impl<'a> Zones<'a> {
             [false, true] => Some(Zone::Server),
             _ => None,
         }
+    }
+
+    /// Whether a step of the work precedes the creation of its row, and not by the server's offset.
+    fn is_in_third_zone(&self, column: &Column) -> bool {
+        const STEPS: [Role; 5] =
+            [Role::LockedAt, Role::LockedUntil, Role::StartedAt, Role::FinishedAt, Role::DoneAt];
+        let mut lags = self.sample.groups.iter().filter_map(|group| group.least_lag.get(&column.name));
+        self.layout.is(&column.name, &STEPS)
+            && lags.any(|lag| *lag < -self.sample.time.offset.abs() - RECENT)
     }
 
     /// Whether its newest value is the present in the zone in which it's read.
