@@ -274,9 +274,7 @@ impl<'a> Lanes<'a> {
         let (name, edges) = (worker.name.clone(), &self.window.edges);
         let Some(row) = &worker.row else {
             let mut rows = vec![Row::new(); usize::from(tall) - 1];
-            rows.push(
-                "steps unknown: not a worker of pgwake".chars().map(|c| (c, Role::Unknown)).collect(),
-            );
+            rows.push("its steps are unknown".chars().map(|c| (c, Role::Unknown)).collect());
             return Lane { name, rows, total: String::new() };
         };
         let who = Who::Worker(name.clone());
