@@ -232,7 +232,8 @@ impl EmbeddedWorker {
 
     fn use_command(&self, line: &str) {
         let may_change = self.setup.lock().is_none() || self.is_typed.load(Ordering::Relaxed);
-        match self.parts.source.as_ref().filter(|_| may_change).map(|source| source.typed(line)) {
+        let source = if may_change { self.parts.source.as_ref() } else { None };
+        match source.map(|source| source.typed(line)) {
             Some(Ok((handler, settings, found))) => {
                 self.set_handler(handler, settings);
                 self.is_typed.store(true, Ordering::Relaxed);

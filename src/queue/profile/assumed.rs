@@ -32,7 +32,7 @@ impl Layout {
 
     pub(in crate::queue) fn unknowns(&self, need: WriteNeed) -> Vec<Unknown> {
         let mut all = Vec::new();
-        for state in self.written_states(need).iter().filter(|_| self.has(Role::Status)) {
+        for state in self.written_states(need) {
             if self.words(*state).is_empty() || self.assumed_word(*state).is_some() {
                 all.push(Unknown::Word(*state));
             }
@@ -45,6 +45,9 @@ impl Layout {
     }
 
     fn written_states(&self, need: WriteNeed) -> &'static [JobState] {
+        if !self.has(Role::Status) {
+            return &[];
+        }
         let has_marker = self.has(Role::FailedAt) || self.has(Role::CancelledAt);
         let needs_no_failed_word = !self.words(JobState::Cancelled).is_empty()
             || has_marker && self.words(JobState::Failed).is_empty();
