@@ -308,9 +308,13 @@ async fn the_log_says_why_a_worker_gets_no_session_and_why_results_are_refused()
         format!("CONN=\"$CONN user={role}\"; work sh -c 'exit 3' 2> $D/log & echo $! > $D/pid; read x");
     let screen = scene.shell(&work);
     let pid = scene.file("pid", 1).await;
-    scene.file("log", 3).await;
+    // A listener that connects after the limit would log a refusal of its own.
+    let listens = format!(
+        "select count(*) from pg_stat_activity where usename = '{role}' and application_name like 'pgwake/listen%'"
+    );
+    scene.until("it listens", 1, &listens).await;
     // The limit is committed first, or the worker could reconnect before it applies.
-    scene.sql.batch_execute(&format!("alter role {role} connection limit 1")).await.unwrap();
+    scene.sql.batch_execute(&format!("alter role {role} connection limit 0")).await.unwrap();
     let end_sessions = format!(
         "select pg_terminate_backend(pid) from pg_stat_activity where usename = '{role}' and application_name like '%/work%'"
     );
