@@ -3,8 +3,12 @@
 import json
 import os
 import re
+import subprocess
+import sys
 import time
 from argparse import Namespace
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -27,6 +31,7 @@ from verdict import Shown
 WARM_UP = 15
 #: Seconds between the starts of two dashboards.
 STAGGER = 1
+HEALTHY = 2_000
 SMALL = 100_000
 DEAD = 1_000_000
 SETTINGS = {
@@ -71,7 +76,14 @@ DELAYED_JOB = Table(
     "handler, queue, run_at, created_at, updated_at",
     r"E'--- !ruby/struct:Mail\nto: 1\n', 'default', due, due, due",
 )
-NAMES = ["hand-written", "oban", "delayed_job", "old-snapshot"]
+LARAVEL = Table(
+    "jobs",
+    f"--file={FIXTURES}/laravel.sql",
+    "queue, payload, attempts, available_at, created_at",
+    r"""'default', format('{"uuid":"%s","displayName":"App\\Jobs\\Mail","job":"Illuminate\\Queue\\CallQueuedHandler@call","data":"%s"}',
+                         gen_random_uuid(), repeat('x', 400)), 0, extract(epoch from due), extract(epoch from due)""",
+)
+NAMES = ["healthy", "flood", "hand-written", "oban", "delayed_job", "old-snapshot"]
 
 
 @dataclass(frozen=True)
@@ -81,20 +93,23 @@ class Case:
     rows: int
     #: Further jobs, before the waiting ones. They are deleted while a session holds an older snapshot.
     dead: int = 0
+    waiting_share: float = 0.2
 
     @property
     def finished(self) -> int:
-        return self.rows * 4 // 5
+        return self.rows - round(self.rows * self.waiting_share)
 
 
 def list_cases(jobs: int) -> list[Case]:
     small = min(SMALL, jobs)
     sizes = sorted({small, jobs})
     return [
+        Case("healthy", OBAN, HEALTHY, waiting_share=0),
+        *(Case("flood", table, small, waiting_share=1) for table in (HAND_WRITTEN, OBAN, LARAVEL)),
         *(Case("hand-written", HAND_WRITTEN, rows) for rows in sizes),
         *(Case("oban", OBAN, rows) for rows in sizes),
         Case("delayed_job", DELAYED_JOB, small),
-        Case("old-snapshot", HAND_WRITTEN, small, dead=min(DEAD, jobs)),
+        *(Case("old-snapshot", table, small, dead=min(DEAD, jobs)) for table in (HAND_WRITTEN, OBAN)),
     ]
 
 
@@ -175,7 +190,7 @@ def as_list(value: str | list[str] | None) -> list[str]:
 
 
 def create_subjects(cluster: Cluster, case: Case, programs: list[Path]) -> list[Subject]:
-    name = f"{case.name}-{case.rows}"
+    name = f"{case.name}-{case.table.name}-{case.rows}"
     first = cluster.create_database(f"{name}-1")
     fill(first, case)
     copies = [cluster.create_database(f"{name}-{n + 1}", first.name) for n in range(1, len(programs))]
@@ -236,15 +251,16 @@ class Meter:
         return usage
 
 
-def measure(cluster: Cluster, subjects: list[Subject], seconds: int) -> dict[str, Row]:
+def measure(cluster: Cluster, subjects: list[Subject], options: Namespace) -> dict[str, Row]:
     """Has all dashboards open at the same time. Returns a row for each database."""
+    seconds = options.seconds
     cluster.admin.sql("checkpoint")
     # The sessions that loaded the tables report their pages as they end.
     time.sleep(1)
     report_progress(f"measuring for {WARM_UP} + {seconds} s")
     meter = Meter(cluster)
     readings: dict[str, list[Usage]] = {}
-    dashboards: dict[str, Dashboard] = {}
+    dashboards: dict[str, list[Dashboard]] = {}
     # Dashboards that start at the same moment make each other's first samples slow, and then sample less often.
     moments = [(n * STAGGER + at, n) for n in range(len(subjects)) for at in (0, WARM_UP, WARM_UP + seconds)]
     began = time.monotonic()
@@ -253,19 +269,25 @@ def measure(cluster: Cluster, subjects: list[Subject], seconds: int) -> dict[str
         subject, name = subjects[n], subjects[n].database.name
         readings.setdefault(name, []).append(meter.read_usage()[name])
         if name not in dashboards:
-            dashboards[name] = Dashboard(cluster, subject.database, subject.program, *subject.case.table.arguments)
+            arguments = subject.case.table.arguments
+            dashboards[name] = [
+                Dashboard(cluster, subject.database, subject.program, *arguments) for _ in range(options.dashboards)
+            ]
     rows = {}
     for subject in subjects:
         case, name = subject.case, subject.database.name
-        dashboard = dashboards[name]
-        verdict, interval = dashboard.read_verdict(), dashboard.read_interval()
-        dashboard.close()
+        first = dashboards[name][0]
+        verdict, interval = first.read_verdict(), first.read_interval()
+        names_snapshot = "old snapshot" in first.ask_tmux("capture-pane", "-p").lower()
+        for dashboard in dashboards[name]:
+            dashboard.close()
         if not any(database == name for database, _ in meter.ticks):
             raise BrokenRun(f"{subject.program} has no backend in {name}: {verdict}")
         before, warm, after = readings[name]
         elapsed = after.at - warm.at
         rows[name] = {
-            "table": case.name,
+            "case": case.name,
+            "table": case.table.name,
             "rows": f"{case.rows:,}" + (f" + {case.dead:,} dead" if case.dead else ""),
             "indexes": subject.indexes,
             "program": str(subject.program),
@@ -276,10 +298,23 @@ def measure(cluster: Cluster, subjects: list[Subject], seconds: int) -> dict[str
             f"first {WARM_UP} s: pages": f"{warm.pages - before.pages:,}",
             "sampled every": interval,
             "shown ready": Shown(verdict).ready or "—",
-            "headline": headline(verdict),
+            "headline": headline(verdict) + (" (names the old snapshot)" if names_snapshot else ""),
         }
     report_progress(f"the load average was {os.getloadavg()[0]:.1f}")
     return rows
+
+
+@contextmanager
+def busy_processors(is_wanted: bool) -> Iterator[None]:
+    """Keeps each processor busy with a loop."""
+    count = (os.cpu_count() or 1) if is_wanted else 0
+    loops = [subprocess.Popen([sys.executable, "-c", "while True: pass"]) for _ in range(count)]
+    try:
+        yield
+    finally:
+        for loop in loops:
+            loop.kill()
+            loop.wait()
 
 
 def run(options: Namespace) -> int:
@@ -288,9 +323,11 @@ def run(options: Namespace) -> int:
         slowest_first = sorted(cases, key=lambda case: (case.rows, case.table is OBAN), reverse=True)
         loaded = in_parallel(lambda case: create_subjects(cluster, case, options.program), slowest_first)
         subjects = sorted((s for group in loaded for s in group), key=lambda s: cases.index(s.case))
-        own = measure(cluster, subjects, options.seconds)
-        indexed = add_advised_indexes(subjects)
-        advised = measure(cluster, indexed, options.seconds) if indexed else {}
+        with busy_processors(options.busy):
+            own = measure(cluster, subjects, options)
+        indexed = [] if options.own_indexes else add_advised_indexes(subjects)
+        with busy_processors(options.busy):
+            advised = measure(cluster, indexed, options) if indexed else {}
     rows = []
     for subject in subjects:
         name = subject.database.name

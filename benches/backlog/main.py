@@ -48,7 +48,10 @@ def parse_options() -> argparse.Namespace:
     add = add_command("drain", "Compare the dashboard with SQL while workers drain.", libraries, 400_000, 45).add_argument
     add("--side-by-side", action="store_true", help="run all libraries at the same time, on one server")
     add("--patience", type=positive, default=90, metavar="S", help="time to notice that workers stopped (default: 90)")
-    add_command("cost", "Measure what an open dashboard costs the server.", cost.NAMES, 10_000_000, 60)
+    add = add_command("cost", "Measure what an open dashboard costs the server.", cost.NAMES, 10_000_000, 60).add_argument
+    add("--dashboards", type=positive, default=1, metavar="N", help="dashboards on each database (default: 1)")
+    add("--busy", action="store_true", help="keep all processors busy meanwhile")
+    add("--own-indexes", action="store_true", help="don't measure again with the indexes that doctor advises")
     add_command("give-up", "Time giving up a flood.", [flood.library.name for flood in give_up.FLOODS], 50_000, 0)
     add_command("busy", "Compare the dashboard's processor time with pg_activity's.", [], 0, 60)
     return parser.parse_args()

@@ -112,14 +112,14 @@ impl Default for Thresholds {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Sampling {
     pub interval: Duration,
-    /// Counting stops here. Larger numbers come from the table's pages.
+    /// Counting stops here, and larger numbers come from the table's pages. With the default, their cost decides that.
     pub cap: i64,
     pub leases: i64,
     /// `statement_timeout` of every query of the sampler. Its `lock_timeout` is a tenth of that, 20 to 50 ms.
     pub probe_timeout: Duration,
-    /// Interval of the expensive queries: why jobs failed, sizes of tables and indexes.
+    /// Interval of the expensive queries: times of done jobs, sizes of tables and indexes.
     pub slow_interval: Duration,
-    /// The backlog by type reads at most this many jobs of each state.
+    /// A list or a search reads at most this many jobs of each state.
     pub by_type: i64,
     /// Share of the time that sampling may take, 0–1. Above it, the interval gets longer.
     pub budget: f64,

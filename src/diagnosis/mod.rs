@@ -37,5 +37,4 @@ pub(crate) use watch::{ReconnectOf, Reconnects, WorkerTotals};
 /// The earlier name of [`Watch`].
 pub type Tracker = Watch;
 pub(crate) use findings::OF_FAILURES;
-pub(crate) use state::totals::RECENT_S as TOTALS_RECENT_S;
 pub(crate) use views::shown_facts::ShownFacts;

@@ -84,8 +84,12 @@ impl Estimator {
             Ok(_) if read.is_standby => Err(Trouble::NotApplicable(Trouble::ONLY_PRIMARY.to_owned())),
             other => other,
         };
-        let entry =
-            self.balance.add(JobCounts::new(now, arrived, &sample.counts), read.arrivals_lag, &reported);
+        let entry = match sample.counts.has_earlier(now) {
+            true => self.balance.repeat(),
+            false => {
+                self.balance.add(JobCounts::new(now, arrived, &sample.counts), read.arrivals_lag, &reported)
+            }
+        };
         // The last rates don't stand in for missing ones, because they describe another interval.
         sample.flow = entry.flow;
         if let Some(done) = read.surveyed_done

@@ -11,7 +11,7 @@ use crate::queue::{Connected, EndedJobs, FirstJob, FoundJob};
 pub(crate) struct Counted<'a> {
     /// Only the figures that were read. It has no rates, and no holders.
     pub figures: Sample,
-    /// The server's sums, if there are too many leases to list.
+    /// The running jobs by holder. `None` if only their list is known.
     pub holders: Option<Vec<Holder>>,
     /// The last value of the ids' sequence, or with `arrivals_lag` the server's count of inserts.
     pub arrived: Result<Option<i64>, Trouble>,

@@ -39,7 +39,11 @@ impl Moment {
             at: sample.taken_at,
             oldest_s: sample.vitals.oldest_ready.current().copied().flatten(),
             delay_s: sample.cost.pass_ms / 1e3,
-            undone: sample.counts.open().map(|open| open + failed),
+            undone: sample
+                .counts
+                .open()
+                .filter(|_| !sample.counts.has_earlier(sample.taken_at))
+                .map(|open| open + failed),
             set_aside: set_aside(sample),
             leases,
         }

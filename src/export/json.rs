@@ -4,7 +4,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::old_keys::with_old_keys;
-use super::status_figures::{Kind, STATUS_FIGURES};
+use crate::diagnosis::figures::{Source, TABLE};
 use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::leases::counts::LeaseCounts;
 use crate::diagnosis::{Facts, Finding, Phase, Problem, Reconnects, Stage, State, Tracker};
@@ -55,22 +55,18 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         "pauses_are_cut": s.pauses.value().is_some_and(|all| Pause::is_list_cut(all.len())),
         "queue_growth_per_second": reading(&s.evidence.queue_growth),
         "queue_full_in_seconds": full_in,
-        "claim_error_rate": reading(&s.vitals.claim_errors),
-        "claim_p99_ms": reading(&s.vitals.claim_p99_ms),
-        "fallback_share": reading(&s.vitals.fallback_share),
-        "failed_per_second": reading(&s.flow.failed),
         "workers": s.workers.value().map(|rows| rows.iter().map(|w| worker(w, s)).collect::<Vec<_>>()),
         "holders": s.holders.value(),
         "alerts": tracker.alerts(&s.queue).map(|(alert, state)| alert_json(alert, state, facts)).collect::<Vec<_>>(),
         "cost": { "pass_ms": s.cost.pass_ms, "interval_ms": s.cost.interval_ms, "effective_ms": s.cost.effective_ms },
     });
-    for figure in STATUS_FIGURES {
-        out[figure.key] = match figure.kind {
-            Kind::Jobs(read) => reading(read(s)),
-            Kind::Count(read) => reading(&read(s)),
-            Kind::Reconnects => reading(&s.vitals.reconnects),
-            Kind::Seconds { read, .. } | Kind::Success(read) => reading(read(s)),
-            Kind::Share(read) | Kind::Rate(read, _) => reading(read(s)),
+    for row in TABLE.iter().filter(|row| row.source.applies(s)) {
+        let Some(key) = row.key else { continue };
+        out[key] = match row.source {
+            Source::Jobs(read) => read(s).map(reading).unwrap_or_default(),
+            Source::Count(read) | Source::Reconnects(read) => reading(&read(s)),
+            Source::Seconds(read) | Source::Milliseconds(read) | Source::Share(read) => reading(&read(s)),
+            Source::Rate(read, _) => reading(&read(s)),
         };
     }
     let leases = facts.lease_counts();
@@ -94,9 +90,6 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         if s.activity.other_states.value().is_some_and(|others| others.more) {
             out["other_states"]["quality"] = json!(Quality::AtLeast);
         }
-    }
-    for (state, jobs) in s.counts.optional() {
-        out[state.word()] = reading(jobs);
     }
     if let (Value::Object(out), Value::Object(more)) = (&mut out, evidence(s, facts.backlog)) {
         out.extend(more);

@@ -9,7 +9,6 @@ mod log;
 pub mod metrics;
 mod old_keys;
 pub(crate) mod report;
-mod status_figures;
 mod text;
 
 pub use json::{lease, status};

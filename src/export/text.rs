@@ -6,7 +6,7 @@ use std::fmt::Write;
 use chrono::{DateTime, Utc};
 
 use super::log::reconnect_text;
-use super::status_figures::{Kind, STATUS_FIGURES};
+use crate::diagnosis::figures::{Row, Source, TABLE};
 use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::{FINDINGS, Facts, ShownFacts, Since, Tracker, Verdict, is_server_wide};
 use crate::model::{Reading, Sample, Server, WorkerRow};
@@ -65,21 +65,15 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         let _ = writeln!(out, "  {}", found.detail);
         let since = found.since.map(|since| format!(", {}", since_text(since, s.taken_at)));
         let _ = writeln!(out, "  at {}{}", s.taken_at.format(DATE_AND_TIME), since.unwrap_or_default());
-        for line in STATUS_FIGURES.chunks(2) {
-            let Some((last, others)) = line.split_last() else { continue };
-            for it in others {
-                let _ =
-                    write!(out, "  {} {}", fit(it.label, 13), fit(&value_text(it.kind, s, tracker), 22));
+        let figures = TABLE.iter().filter(|row| row.source.applies(s));
+        let figures: Vec<(&str, String)> =
+            figures.filter_map(|row| Some((row.label?, value_text(row, s, tracker)))).collect();
+        for line in figures.chunks(2) {
+            let Some(((label, value), others)) = line.split_last() else { continue };
+            for (label, value) in others {
+                let _ = write!(out, "  {} {}", fit(label, 13), fit(value, 22));
             }
-            let _ = writeln!(out, "  {} {}", fit(last.label, 13), value_text(last.kind, s, tracker));
-        }
-        let optional = s
-            .counts
-            .optional()
-            .map(|(state, jobs)| format!("  {} {}", fit(state.word(), 13), fit(&jobs_text(jobs), 22)));
-        let optional: String = optional.collect();
-        if !optional.is_empty() {
-            let _ = writeln!(out, "{}", optional.trim_end());
+            let _ = writeln!(out, "  {} {value}", fit(label, 13));
         }
         list_clients(&mut out, s);
         if let Some(gap) = s.activity.attempts.current().and_then(|attempts| attempts.gap.as_ref()) {
@@ -93,19 +87,20 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
     out
 }
 
-fn jobs_text(jobs: &Reading<u64>) -> String {
-    figure(jobs, |n| jobs.quality().digits(*n))
-}
-
-fn value_text(kind: Kind, s: &Sample, tracker: &Tracker) -> String {
-    match kind {
-        Kind::Jobs(read) => jobs_text(read(s)),
-        Kind::Count(read) => figure(&read(s), |n| count(u64::try_from(*n).unwrap_or(0))),
-        Kind::Reconnects => reconnects_text(s, tracker),
-        Kind::Seconds { read, none } => figure(read(s), |v| v.map_or_else(|| none.to_owned(), age)),
-        Kind::Share(read) => figure(read(s), |share| percent(*share)),
-        Kind::Success(read) => figure(read(s), |v| v.map_or_else(|| "no attempts".to_owned(), percent)),
-        Kind::Rate(read, curve) => figure(read(s), |last| rate(tracker.rate(s, curve).unwrap_or(*last))),
+fn value_text(row: &Row, s: &Sample, tracker: &Tracker) -> String {
+    let or_none = |reading: Reading<Option<f64>>, text: fn(f64) -> String| {
+        figure(&reading, |value| value.map_or_else(|| row.none.to_owned(), text))
+    };
+    match row.source {
+        Source::Jobs(read) => {
+            read(s).map(|jobs| figure(jobs, |n| jobs.quality().digits(*n))).unwrap_or_default()
+        }
+        Source::Count(read) => figure(&read(s), |n| count(u64::try_from(*n).unwrap_or(0))),
+        Source::Reconnects(_) => reconnects_text(s, tracker),
+        Source::Seconds(read) => or_none(read(s), age),
+        Source::Milliseconds(read) => or_none(read(s), |ms| age(ms / 1e3)),
+        Source::Share(read) => or_none(read(s), percent),
+        Source::Rate(read, curve) => figure(&read(s), |last| rate(tracker.rate(s, curve).unwrap_or(*last))),
     }
 }
 

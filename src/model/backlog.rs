@@ -1,4 +1,6 @@
-//! Data that is read less often: jobs by type, the size of the table, and single jobs.
+//! Jobs by type and by cause, the size of the table, and single jobs.
+
+use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
@@ -26,6 +28,14 @@ text_enum! {
     }
 }
 
+impl JobState {
+    /// The states whose jobs are counted.
+    pub(crate) const OPEN_OR_FAILED: [Self; 6] =
+        [Self::Ready, Self::Running, Self::Scheduled, Self::Blocked, Self::Failed, Self::Cancelled];
+    /// The states whose jobs have an error, or may have one and be retried.
+    pub(crate) const WITH_FAILURES: [Self; 4] = [Self::Failed, Self::Ready, Self::Scheduled, Self::Running];
+}
+
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct TypeCount {
     /// Hash of the job type, computed by the server. It identifies the type even if `clean` changed the name.
@@ -36,6 +46,9 @@ pub struct TypeCount {
     #[serde(rename = "queue")]
     pub named_queue: Option<String>,
     pub jobs: u64,
+    /// Those of the failed jobs that a person gave up.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub given_up: u64,
     /// Seconds since the oldest ready job became due.
     pub edge: Option<f64>,
     /// Only for finished jobs.
@@ -46,6 +59,10 @@ pub struct TypeCount {
     pub is_estimate: bool,
 }
 
+fn is_zero(jobs: &u64) -> bool {
+    *jobs == 0
+}
+
 /// How long finished jobs waited before they started, and how long they ran.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct JobTimes {
@@ -53,8 +70,7 @@ pub struct JobTimes {
     pub run: Percentiles,
 }
 
-/// Jobs of one state, counted by type. Only a limited number of rows is read: the oldest ready jobs, the next scheduled
-/// ones, the leases that expire first, or the most recently failed or finished jobs.
+/// Jobs of one state, counted by type.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct ByType {
     /// Sorted by number of jobs, largest first.
@@ -62,7 +78,7 @@ pub struct ByType {
     pub seen: u64,
     /// Whether there are more rows than were read, so a count that isn't an estimate means "at least".
     pub more: bool,
-    /// Types that have ready jobs, but none among the rows that were read. Only an index on the type finds them.
+    /// Only in older recordings: types that have ready jobs, but none among the rows that were read.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub beyond: Vec<TypeCount>,
     /// Whether no type is missing, even though there are `more` rows.
@@ -137,9 +153,9 @@ impl Cause {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Causes {
-    /// Sorted by number of jobs, largest first.
+    /// The largest come first, and those of jobs that were given up come last.
     pub causes: Vec<Cause>,
-    /// Number of failed jobs that were read, starting from the newest.
+    /// Number of failed jobs that were read.
     pub seen: u64,
     /// Whether there are more failed jobs than were read.
     pub more: bool,
@@ -155,6 +171,22 @@ impl Causes {
     /// How exact the count of one of these causes is.
     pub(crate) fn quality_of(&self, cause: &Cause) -> Quality {
         Quality::of_group(cause.is_estimate, self.more)
+    }
+}
+
+/// The groups that a sample's counts are the sums of.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct JobGroups {
+    /// The states that the queue has.
+    pub by_type: BTreeMap<JobState, Reading<ByType>>,
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub causes: Reading<Causes>,
+}
+
+impl JobGroups {
+    pub(crate) fn is_unread(&self) -> bool {
+        self.by_type.is_empty()
     }
 }
 
@@ -204,6 +236,29 @@ pub struct Backlog {
 impl Backlog {
     pub fn empty(queue: impl Into<String>, taken_at: DateTime<Utc>) -> Self {
         Self { queue: queue.into(), taken_at, ..Self::default() }
+    }
+
+    /// These figures with the groups of a sample. `taken_at` is then the time of the ready jobs.
+    pub(crate) fn with_groups(&self, groups: &JobGroups, taken_at: DateTime<Utc>) -> Self {
+        let of = |state: JobState| groups.by_type.get(&state).cloned().unwrap_or_default();
+        let ready = of(JobState::Ready);
+        Self {
+            queue: self.queue.clone(),
+            taken_at: ready.at().unwrap_or(taken_at),
+            ready,
+            scheduled: of(JobState::Scheduled),
+            running: of(JobState::Running),
+            failed: of(JobState::Failed),
+            cancelled: of(JobState::Cancelled),
+            blocked: of(JobState::Blocked),
+            causes: groups.causes.clone(),
+            done: self.done.clone(),
+            table: self.table.clone(),
+            vacuum_blockers: self.vacuum_blockers.clone(),
+            inconsistent: self.inconsistent.clone(),
+            triggers: self.triggers.clone(),
+            ..*self
+        }
     }
 
     pub fn jobs_in(&self, state: JobState) -> &Reading<ByType> {

@@ -4,9 +4,11 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::{Activity, Attempts, LibraryWorker, Surveyed, TableRates, Trouble, Ways};
-use super::{Clients, Evidence, Holder, JobState, Lease, NotifyLock, Reading, Session, WorkerRow};
+use super::{
+    Clients, Evidence, Holder, JobGroups, JobState, Lease, NotifyLock, Reading, Session, WorkerRow,
+};
 
-/// Jobs by state. Beyond a limit, they are estimated.
+/// Jobs by state: the sums of [`Sample::groups`].
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Counts {
@@ -17,6 +19,9 @@ pub struct Counts {
     /// Running jobs whose lease has expired.
     pub expired: Reading<u64>,
     pub failed: Reading<u64>,
+    /// The failed jobs that a person gave up. `None` if such jobs don't stay among the failed ones.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub given_up: Option<Reading<u64>>,
     /// `None` if the queue has no such state.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cancelled: Option<Reading<u64>>,
@@ -37,6 +42,12 @@ impl Counts {
             }
         }
         i64::try_from(open).ok()
+    }
+
+    /// Whether a costly state was counted for an earlier sample, so that jobs may have moved to or from it since.
+    pub(crate) fn has_earlier(&self, now: DateTime<Utc>) -> bool {
+        let mut all = JobState::ALL.into_iter().filter_map(|state| self.of(state));
+        all.any(|count| count.exact_value().is_some() && count.at() < Some(now))
     }
 
     /// `None` for done jobs, and for a state that the queue doesn't have.
@@ -180,6 +191,9 @@ pub struct Sample {
     /// By the server's clock.
     pub taken_at: DateTime<Utc>,
     pub counts: Counts,
+    /// Older recordings have them in a [`super::Backlog`].
+    #[serde(skip_serializing_if = "JobGroups::is_unread")]
+    pub groups: JobGroups,
     /// Jobs of these types don't count as ready.
     pub pauses: Reading<Vec<Pause>>,
     /// Seconds until the next scheduled job is due. `None` if nothing is scheduled.
@@ -205,7 +219,7 @@ pub struct Sample {
     pub activity: Activity,
     #[serde(skip_serializing_if = "Ways::is_default")]
     pub ways: Ways,
-    /// `None` if indexes give every figure.
+    /// `None` if every state was counted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub survey: Option<Surveyed>,
 }

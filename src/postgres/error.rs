@@ -241,6 +241,11 @@ pub(crate) fn column<'a, T: FromSql<'a>>(row: &'a Row, name: &str) -> Result<T, 
     }
 }
 
+/// Reads a text by its name, as [`Fields::text`] does.
+pub(crate) fn text_column(row: &tokio_postgres::Row, name: &str) -> Result<Option<String>, Error> {
+    Ok(column::<Option<LossyText>>(row, name)?.map(|text| text.0))
+}
+
 impl From<tokio_postgres::Error> for Error {
     fn from(e: tokio_postgres::Error) -> Self {
         Self::Statement(error_details(&e))

@@ -34,9 +34,9 @@ pub use conninfo::{
 };
 pub use conninfo::{Conninfo, ConninfoError, Options, TrustedOwners};
 pub use error::Error;
-pub(crate) use error::column;
 #[doc(hidden)]
 pub use error::{Fields, UntrustedOwner, error_details, raw_text, sqlstate};
+pub(crate) use error::{column, text_column};
 #[doc(hidden)]
 pub use listen::ListenState;
 pub use listen::{ListenConfig, Listener};

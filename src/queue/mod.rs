@@ -36,16 +36,17 @@ pub use faults::*;
 pub(crate) use local_reports::{LocalReport, LocalReports};
 #[doc(hidden)]
 pub use mark::Mark;
-#[cfg(test)]
-pub(crate) use observe::JobEnd;
 pub(crate) use observe::ReportedReconnect;
 pub(crate) use observe::{
-    ActivityPlan, AuditTrail, Bucket, Connected, EndedJobs, EndsOfType, Extent, FailedIds, FirstJob,
-    FoundJob, HistoryPoint, HistoryWatch, JobResult, LeaseSummary, PageTally, Places, Scan, StatePlaces,
-    WorkerPast, read_pasts,
+    ActivityPlan, AuditTrail, Bucket, Class, Connected, Detail, EndedJobs, EndsOfType, Extent, FailedIds,
+    FirstJob, FoundJob, Group, Groups, HistoryPoint, HistoryWatch, JobResult, LeaseLimits, PageTally,
+    Places, Question, Ranges, Rows, Scan, Share, StatePlaces, Thinning, Wanted, WorkerPast, read_pasts,
+    sum_by_cause, sum_by_type,
 };
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};
+#[cfg(test)]
+pub(crate) use observe::{Errors, JobEnd, Kind};
 #[doc(hidden)]
 pub use plans::{MissingFigures, Part};
 #[doc(hidden)]

@@ -319,9 +319,9 @@ impl Watch {
 }
 
 fn are_leases_cut(sample: &Sample, sampling: &Sampling) -> bool {
-    let read: u64 = sample.holders.current().into_iter().flatten().map(|holder| holder.held).sum();
-    read >= sampling.leases.unsigned_abs()
-        && sample.counts.running.exact_value().is_none_or(|jobs| *jobs > read)
+    let listed = sample.leases.current().map_or(0, Vec::len) as u64;
+    let most = sampling.leases.unsigned_abs();
+    sample.counts.running.exact_value().map_or(listed >= most, |jobs| *jobs > most)
 }
 
 /// Skips a read whose answer is known to be empty.

@@ -1,4 +1,5 @@
-//! Fast pass: reads all figures that change every second, in one round trip, or two if there are locks or new jobs.
+//! Fast pass: reads all figures that change every second, in one round trip, or more if there are locks or large
+//! states.
 //! A failed statement only makes its own figure unknown.
 
 use std::collections::{HashMap, VecDeque};
@@ -8,22 +9,19 @@ use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
-use super::ask_queue::{EmptyStates, JobAnswers, OtherAnswers, QueueAnswers, QueueQuestions, ask_queue};
 use super::ask_server::{ServerAnswers, ServerQuestions, SharedFigures, ask_server};
 use super::clients::ClientWatch;
-use super::job_figures::JobFigures;
-use super::long_lists::{KnownLists, LeaseList, Lists, LongLists};
-use super::low_mark::{Found, LowMark};
 use super::reading::{only_if, reading};
+use super::readings::{Answers, Audience, Budget, Context, JobFigures, Readings, Surveys};
 use super::server_figures;
 use super::standby;
-use super::survey::{Survey, SurveyPass, Surveys};
 use super::vacuum_blockers::CATALOGS_ONLY;
 use crate::config::{Sampling, Thresholds};
 use crate::diagnosis::Facts;
 use crate::estimate::{Counted, Estimator};
 use crate::model::{
     Cost, Evidence, LockedRows, Reading, Sample, Trouble, VacuumBlocker, VacuumBlockerKind, Vitals,
+    WorkerRow,
 };
 use crate::postgres::{Error, Session};
 use crate::queue::{HistoryPoint, HistoryWatch, Queue};
@@ -32,15 +30,14 @@ use crate::queue::{HistoryPoint, HistoryWatch, Queue};
 pub(super) struct History {
     pub(super) estimator: Estimator,
     pub(super) last: Option<Sample>,
-    low_mark: LowMark,
-    long_lists: LongLists,
-    survey: Survey,
+    pub(super) readings: Readings,
+    /// Findings need each lease of a dead worker.
+    has_dead_holder: bool,
     usage: VecDeque<(DateTime<Utc>, f64)>,
 }
 
 const USAGE_GROWTH_PERIOD: TimeDelta = TimeDelta::seconds(30);
-/// Limit for counts while dead rows slow down reading.
-const SLOW_CAP: i64 = 1_000;
+const MAX_LOCK_CHECKS: i64 = 20;
 /// Seconds after which a due job is checked for a row lock. A healthy worker claims it sooner.
 const LOCK_CHECK_AFTER: f64 = 1.0;
 /// Minimum age in seconds before a transaction is blamed for dead rows.
@@ -64,6 +61,9 @@ pub(super) struct Pass<'a> {
     pub sampling: &'a Sampling,
     pub thresholds: &'a Thresholds,
     pub surveys: &'a Surveys,
+    pub audience: Audience,
+    /// Whether to read the errors of the queue with this name.
+    pub reads_errors: &'a (dyn Fn(&str) -> bool + Sync),
     pub number: u64,
     /// Among many queues, row locks are only checked once jobs are seen to wait.
     pub is_one_of_many: bool,
@@ -75,25 +75,58 @@ pub(super) struct Pass<'a> {
     pub shared: Option<(&'a SharedFigures, &'a str)>,
 }
 
+/// What a pass reads of a queue in its first round trip, besides the jobs.
+struct OtherAnswers {
+    arrived: Result<Option<i64>, Trouble>,
+    workers: Result<Vec<WorkerRow>, Error>,
+    locked: Option<Result<LockedRows, Error>>,
+}
+
+pub(super) struct Batch {
+    pub samples: Vec<Sample>,
+    pub is_standby: bool,
+}
+
 impl History {
-    /// The queue whose statements the next pass runs.
-    fn queue_to_ask(&self, opened: &Queue) -> Queue {
-        let avoids_indexes = self.low_mark.avoids_indexes(opened) && self.low_mark.is_resting();
-        let queue = self.survey.queue_to_ask(opened, avoids_indexes);
-        if queue.is_copy_of(opened) { queue.reading_from(self.low_mark.start()) } else { queue }
+    fn context<'a>(
+        &self,
+        session: &'a Session,
+        queue: &Queue,
+        pass: Pass<'a>,
+        budget: &'a Budget,
+    ) -> Context<'a> {
+        Context {
+            session,
+            sampling: pass.sampling,
+            surveys: pass.surveys,
+            budget,
+            first_leases: pass.first_leases.filter(|_| !self.has_dead_holder),
+            reads_errors: (pass.reads_errors)(queue.name()),
+            has_rates: self.last.as_ref().and_then(Sample::table_rates).is_some_and(|rates| rates.is_whole),
+        }
     }
 
-    fn questions(&self, queue: &Queue, pass: Pass<'_>) -> QueueQuestions {
-        let (last, is_slow) = (self.last.as_ref(), self.low_mark.is_slow());
-        let cap = if is_slow { pass.sampling.cap.min(SLOW_CAP) } else { pass.sampling.cap };
-        QueueQuestions {
-            sampling: Sampling { cap, ..*pass.sampling },
-            checks_locks: last.map_or(!pass.is_one_of_many, needs_lock_check),
-            is_paused: queue.pauses_table().is_some()
-                && last.is_none_or(|s| s.pauses.value().is_some_and(|all| !all.is_empty())),
-            empty: last.filter(|_| !is_slow).map(EmptyStates::of).unwrap_or_default(),
-            lists: self.long_lists.choose(last, pass.first_leases),
-        }
+    async fn ask(
+        &mut self,
+        context: Context<'_>,
+        queue: &Queue,
+        is_one_of_many: bool,
+    ) -> (Answers, OtherAnswers) {
+        let session = context.session;
+        let checks_locks = self.last.as_ref().map_or(!is_one_of_many, needs_lock_check);
+        let workers = async {
+            match queue.profile().library_name() {
+                Some(library) => Err(Error::NotApplicable(format!("not reported by {library}"))),
+                None => queue.workers(session).await,
+            }
+        };
+        let (jobs, workers, locked) = join!(
+            Box::pin(self.readings.ask(context, queue)),
+            workers,
+            only_if(checks_locks, queue.locked_rows(session, MAX_LOCK_CHECKS)),
+        );
+        let others = OtherAnswers { arrived: jobs.arrived(), workers, locked };
+        (jobs, others)
     }
 
     /// Whether the last pass found a worker, or there was none.
@@ -103,48 +136,54 @@ impl History {
                 || last.holders.value().is_some_and(|all| !all.is_empty())
         })
     }
-
-    fn keep_lists(&mut self, answers: &QueueAnswers, first: Option<i64>, now: DateTime<Utc>) {
-        match answers.jobs.leases.as_ref().ok().filter(|_| first.is_some()) {
-            Some(leases) => {
-                let workers = answers.others.workers.as_ref().ok().cloned().unwrap_or_default();
-                self.long_lists.keep(KnownLists { leases: leases.clone(), workers }, first, now);
-            }
-            None => self.long_lists.forget(),
-        }
-    }
 }
 
-/// Samples all queues. Also returns whether the server is a standby. Fails if the session is lost or the server's
-/// clock can't be read.
+/// The histories of these queues, in their order.
+fn histories_of<'a>(histories: &'a mut Histories, queues: &[Queue]) -> Vec<&'a mut History> {
+    for queue in queues {
+        histories.entry(queue.name().to_owned()).or_default();
+    }
+    let mut by_name: HashMap<&String, &mut History> = histories.iter_mut().collect();
+    queues.iter().filter_map(|queue| by_name.remove(&queue.name().to_owned())).collect()
+}
+
+/// Samples all queues. Fails if the session is lost or the server's clock can't be read.
 pub(super) async fn run_pass(
     session: &Session,
     opened: &[Queue],
     histories: &mut Histories,
     rewinds: &mut Rewinds,
     pass: Pass<'_>,
-) -> Result<(Vec<Sample>, bool), Error> {
+) -> Result<Batch, Error> {
     let Pass { sampling, number, .. } = pass;
-    let (probe_timeout, new) = (sampling.probe_timeout, History::default());
-    let history = |queue: &Queue| histories.get(queue.name()).unwrap_or(&new);
-    let queues: Vec<Queue> = opened.iter().map(|queue| history(queue).queue_to_ask(queue)).collect();
+    let probe_timeout = sampling.probe_timeout;
     let last = histories.values().filter_map(|history| history.last.as_ref());
     let locked = last.filter_map(|sample| sample.evidence.locked_rows.value());
     let lockers: Vec<i32> = locked.flat_map(|rows| &rows.by).filter_map(|by| by.pid).collect();
+    let needs_blockers = histories.values().any(|history| history.readings.low_mark.needs_blockers());
+    let costly_queues = histories.values().filter(|history| history.readings.is_costly()).count();
+    let budget = Budget::new(pass.audience, sampling, costly_queues);
+    let mut histories = histories_of(histories, opened);
+    let mut queues = Vec::new();
+    let mut contexts = Vec::new();
+    for (history, queue) in histories.iter_mut().zip(opened) {
+        queues.push(history.readings.queue_to_ask(queue));
+        contexts.push(history.context(session, queue, pass, &budget));
+    }
     let of_server = ServerQuestions {
         long_transaction: Duration::from_secs_f64(pass.thresholds.long_transaction_s),
         probe_timeout,
-        needs_blockers: histories.values().any(|history| history.low_mark.needs_blockers()),
+        needs_blockers,
         needs_backends: pass.first_leases.is_none()
-            || queues.iter().any(|queue| history(queue).has_workers()),
+            || histories.iter().any(|history| history.has_workers()),
         lockers: &lockers,
         shared: pass.shared,
     };
-    let questions: Vec<_> = queues.iter().map(|queue| history(queue).questions(queue, pass)).collect();
-    let are_known: Vec<bool> = questions.iter().map(|it| matches!(it.lists, Lists::Known(_))).collect();
-    let caps: Vec<i64> = questions.iter().map(|it| it.sampling.cap).collect();
     let run = async {
-        let answers = queues.iter().zip(questions).map(|(queue, it)| ask_queue(session, queue, it));
+        let mut answers = Vec::new();
+        for (at, history) in histories.iter_mut().enumerate() {
+            answers.push(history.ask(contexts[at], &queues[at], pass.is_one_of_many));
+        }
         let point = HistoryPoint::read(session, &queues, rewinds.watch.asks_server());
         let clients = Box::pin(rewinds.clients.ask(session, &queues, pass.shared.is_none()));
         // Boxed, because a debug build copies a future onto the stack at each level.
@@ -165,44 +204,28 @@ pub(super) async fn run_pass(
     };
     let change = rewinds.watch.update(point.unwrap_or_default(), &queues);
     rewinds.notes.extend(change.notes);
-    let mut samples = Vec::with_capacity(queues.len());
-    for (i, (queue, mut answers)) in queues.iter().zip(answers).enumerate() {
-        let history = histories.entry(queue.name().to_owned()).or_default();
-        if queue.is_copy_of(&opened[i]) {
-            move_mark(queue, history, &answers.jobs, clock.now, probe_timeout);
-            if !queue.skips_jobs()
-                && history.low_mark.needs_table_size()
-                && let Ok(Some(pages)) = queue.table_pages(session).await
-            {
-                history.low_mark.set_table_size(pages);
-            }
-        }
-        if !are_known[i] {
-            history.keep_lists(&answers, pass.first_leases, clock.now);
-        }
-        rewinds.clients.local.add_to(queue.name(), &mut answers.others.workers);
-        let is_outdated = pass.surveys.take_outdated(queue.name());
-        let is_rewound = is_outdated || change.queues.contains(&i);
+    let mut completed = Vec::with_capacity(queues.len());
+    // One after another, because surveys share an allowance.
+    for (at, (jobs, others)) in answers.into_iter().enumerate() {
+        let history = &mut histories[at];
+        let is_outdated = pass.surveys.take_outdated(queues[at].name());
+        let is_rewound = is_outdated || change.queues.contains(&at);
         if is_rewound {
             history.estimator.forget_counts();
-            history.low_mark = LowMark::default();
-            history.survey = if is_outdated { Survey::after_action(clock.now) } else { Survey::default() };
+            history.readings.forget_pages(is_outdated.then_some(clock.now));
         }
-        let last = history.last.as_ref();
-        let last_pauses = last.map(|last| last.pauses.clone()).unwrap_or_default();
-        let mut figures = JobFigures::of(queue, answers.jobs, &last_pauses, clock.now);
-        let of_survey = SurveyPass {
-            session,
-            sampling,
-            surveys: pass.surveys,
-            now: clock.now,
-            cap: caps[i],
-            avoids_indexes: history.low_mark.avoids_indexes(queue),
-            has_rates: last.and_then(Sample::table_rates).is_some_and(|rates| rates.is_whole),
-        };
-        Box::pin(history.survey.complete(of_survey, &opened[i], &mut figures)).await;
-        cost.pass_ms += figures.survey_ms;
-        let mut sample = build_sample(queue, history, figures, answers.others, &server, i);
+        let figures = Box::pin(history.readings.complete(contexts[at], jobs, clock.now)).await;
+        completed.push((figures, others, is_rewound));
+    }
+    let each = histories.iter_mut().zip(&contexts);
+    join_all(each.map(|(history, context)| history.readings.read_details(*context, clock.now))).await;
+    let mut samples = Vec::with_capacity(queues.len());
+    for (at, (mut figures, mut others, is_rewound)) in completed.into_iter().enumerate() {
+        let (queue, history) = (&queues[at], &mut *histories[at]);
+        history.readings.add_groups(contexts[at].reads_errors, &mut figures);
+        rewinds.clients.local.add_to(queue.name(), &mut others.workers);
+        cost.pass_ms += figures.later_took.as_secs_f64() * 1e3;
+        let mut sample = build_sample(queue, history, figures, others, &server, at);
         if is_rewound {
             // This pass may have counted the jobs just before the change.
             history.estimator.forget_counts();
@@ -216,7 +239,7 @@ pub(super) async fn run_pass(
     ensure_alive(session)?;
     samples.iter_mut().for_each(|sample| sample.cost = cost);
     rewinds.clients.complete(&queues, &mut samples, &clients, clock.in_recovery);
-    Ok((samples, clock.in_recovery))
+    Ok(Batch { samples, is_standby: clock.in_recovery })
 }
 
 fn ensure_alive(session: &Session) -> Result<(), Error> {
@@ -226,9 +249,10 @@ fn ensure_alive(session: &Session) -> Result<(), Error> {
 /// Remembers the queues whose long list of leases must be read in full next time. It needs the libraries' workers.
 pub(super) fn note_dead_holders(histories: &mut Histories, samples: &[Sample], thresholds: &Thresholds) {
     for sample in samples {
-        if let Some(lists) = histories.get_mut(&sample.queue).map(|history| &mut history.long_lists) {
-            let matters = lists.has_dead_holder || !sample.has_all_leases();
-            lists.has_dead_holder = matters && Facts::new(sample, None, thresholds, 0.0).has_dead_holder();
+        if let Some(history) = histories.get_mut(&sample.queue) {
+            let matters = history.has_dead_holder || !sample.has_all_leases();
+            history.has_dead_holder =
+                matters && Facts::new(sample, None, thresholds, 0.0).has_dead_holder();
         }
     }
 }
@@ -294,10 +318,10 @@ fn collect_evidence(
         read_only: Reading::default(),
         idle_waits: Reading::default(),
         old_snapshot: match &server.blockers {
-            None => Reading::exact(history.low_mark.old_snapshot(), now),
+            None => Reading::exact(history.readings.low_mark.old_snapshot(), now),
             Some(blockers) => blockers.map(|blockers| {
-                history.low_mark.set_blocker(oldest_blocker(blockers));
-                history.low_mark.old_snapshot()
+                history.readings.low_mark.set_blocker(oldest_blocker(blockers));
+                history.readings.low_mark.old_snapshot()
             }),
         },
     }
@@ -312,29 +336,6 @@ fn oldest_blocker(blockers: &[VacuumBlocker]) -> Option<&VacuumBlocker> {
         blocker.xids.is_some() && !blocker.about.ends_with(CATALOGS_ONLY) && !is_short(blocker)
     };
     blockers.iter().filter(keeps_rows).max_by_key(|blocker| blocker.xids)
-}
-
-fn move_mark(
-    queue: &Queue,
-    history: &mut History,
-    answers: &JobAnswers,
-    now: DateTime<Utc>,
-    limit: Duration,
-) {
-    let took = match &answers.counts {
-        Ok(counts) => Some(counts.took),
-        Err(e) if e.trouble() == Trouble::TimedOut => None,
-        Err(_) => return,
-    };
-    let (oldest, first_job_took) = match &answers.oldest {
-        Ok(oldest) => *oldest,
-        Err(e) if e.trouble() == Trouble::TimedOut => (None, limit),
-        Err(_) => (None, Duration::ZERO),
-    };
-    let first_lease = answers.leases.as_ref().ok().and_then(|list| list.leases().first()?.expires);
-    let first_ready = oldest.map(|s| now - TimeDelta::milliseconds((s * 1e3) as i64));
-    let found = Found { took, first_job_took, now, first_ready, first_lease };
-    history.low_mark.update(!queue.skips_jobs(), &found, limit);
 }
 
 fn build_sample(
@@ -356,6 +357,7 @@ fn build_sample(
     let backends = server.backends.value().map(Vec::as_slice).filter(|_| !clock.in_recovery);
     let read = Sample {
         counts,
+        groups: figures.groups,
         pauses: figures.pauses,
         next_scheduled: figures.next.or_last(&last.next_scheduled),
         vitals: Vitals {
@@ -363,7 +365,7 @@ fn build_sample(
             queue_usage: server.usage.clone().or_last(&last.vitals.queue_usage),
             ..Vitals::default()
         },
-        leases: figures.leases.map(|list| list.leases().to_vec()),
+        leases: figures.leases,
         workers: reading(answers.workers, now),
         sessions: server.sessions.clone().or_last(&last.sessions),
         notify_lock: server.lock.clone().or_last(&last.notify_lock),
@@ -374,11 +376,8 @@ fn build_sample(
     };
     let counted = Counted {
         figures: read,
-        holders: match figures.leases.value() {
-            Some(LeaseList::Summary(summary)) => Some(summary.holders.clone()),
-            _ => None,
-        },
-        arrived: answers.arrived.map_err(|e| e.trouble()),
+        holders: figures.holders,
+        arrived: answers.arrived,
         arrivals_lag: queue.arrivals_lag(),
         surveyed_done: figures.done,
         backends: backends.unwrap_or_default(),

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use super::opened::Opened;
 use super::reading::reading;
-use super::survey::Surveys;
+use super::readings::Surveys;
 use crate::model::{Event, FEW_QUEUES, LastHour, Reading, Sink};
 use crate::postgres::Session;
 use crate::queue::{self, AuditTrail, Queue};

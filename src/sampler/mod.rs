@@ -1,9 +1,9 @@
 //! Reads the figures from the database: a fast pass every second, and a slow pass for the expensive ones.
 
 mod activity;
-mod ask_queue;
 mod ask_server;
 mod attention;
+mod catalog_watch;
 mod channel_watch;
 mod clients;
 mod event_buffer;
@@ -12,24 +12,21 @@ mod first_jobs;
 mod fleet;
 mod given_up;
 mod glimpses;
-mod job_figures;
 mod known;
 mod last_jobs;
 mod locks;
-mod long_lists;
 mod looking_back;
-mod low_mark;
 mod opened;
 mod passes;
 mod queue_changes;
 mod reading;
+mod readings;
 mod run;
 mod runner;
 pub(crate) mod server_figures;
 mod setup;
 mod slow;
 mod standby;
-mod survey;
 pub(crate) mod unknown_tables;
 mod vacuum_blockers;
 mod worker_steps;

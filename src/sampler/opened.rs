@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use tokio::join;
 use tokio::sync::watch;
 
+use super::catalog_watch::CatalogWatch;
 use super::known::{Known, limit_passes, limit_search};
 use super::server_figures;
 use super::setup::Setup;
@@ -24,6 +25,7 @@ const TIMES_CHANGED: &str = "the rows show how the table keeps its times";
 pub(super) struct Opened {
     pub(super) session: Session,
     pub(super) known: Known,
+    pub(super) catalog: CatalogWatch,
     /// The profiles that the queues were opened with.
     profiles: Vec<Profile>,
     live_profiles: Option<watch::Receiver<Vec<Profile>>>,
@@ -49,12 +51,7 @@ impl Opened {
             return Ok(());
         }
         let stamp = CatalogStamp::read(&self.session).await.ok();
-        // A search that failed or met a lock has left no stamp. It's repeated at the usual pace.
-        let is_due = self.known.stamp.is_some() || began >= self.list_again_at;
-        if !is_due {
-            return Ok(());
-        }
-        if stamp.is_none() || stamp != self.known.stamp {
+        if self.catalog.needs_search(stamp) {
             Box::pin(self.ensure_same_queues()).await?;
         }
         let in_other_zones = self.known.in_other_zones(&self.session, |_| began).await?;
@@ -63,27 +60,21 @@ impl Opened {
         if in_other_zones.is_empty() { Ok(()) } else { Err(self.outdate(TIMES_CHANGED)) }
     }
 
-    /// Makes the next check search, whatever the catalog says.
-    pub(super) fn search_soon(&mut self) {
-        self.known.stamp = None;
-    }
-
     fn outdate(&mut self, why: &'static str) -> Error {
         self.are_queues_outdated = true;
         Error::Changed(why)
     }
 
-    /// Whether opening the queues once more would probably show nothing new.
-    pub(super) fn is_settled(&self) -> bool {
-        self.known.queues.iter().all(Queue::is_settled)
-    }
-
     /// Searches for the queues once more, and fails if a new start would read them in another way.
     pub(super) async fn ensure_same_queues(&mut self) -> Result<(), Error> {
+        let began = Instant::now();
+        let before = self.catalog.stamp();
+        // Until it has succeeded, the search counts as one that failed.
+        self.catalog.note_search(None, &self.known.queues, Duration::ZERO);
         let (limited, stamp) = join!(biased; limit_search(&self.session, self.probe_timeout), CatalogStamp::read(&self.session));
         limited?;
         let stamp = stamp.ok();
-        let is_catalog_new = stamp != self.known.stamp.take() || stamp.is_none();
+        let is_catalog_new = stamp != before || stamp.is_none();
         if is_catalog_new {
             Box::pin(self.session.forget_catalog()).await?;
         }
@@ -101,9 +92,11 @@ impl Opened {
         if let Some(change) = self.find_change(&found, is_catalog_new) {
             return Err(self.outdate(change));
         }
-        if !found.is_provisional {
-            self.known.stamp = stamp;
-        }
+        self.catalog.note_search(
+            stamp.filter(|_| !found.is_provisional),
+            &self.known.queues,
+            began.elapsed(),
+        );
         Ok(())
     }
 
@@ -172,6 +165,7 @@ impl Opened {
         // Only a new login gets a new default, so the change must stay noticeable.
         known.read_only_default.clone_from(&self.known.read_only_default);
         self.list_again_at = Instant::now() + LIST_EVERY;
+        self.catalog.note_search(known.stamp, &known.queues, Duration::ZERO);
         Ok(Some(std::mem::replace(&mut self.known, known)))
     }
 
@@ -208,17 +202,25 @@ impl Opened {
     }
 }
 
-/// `before` are the queues that were open until now: see [`queue::find_queues`].
-pub(super) async fn open(setup: &Setup, slots: &Slots, before: &[Queue]) -> Result<Opened, QueueError> {
+/// `before` are the queues that were open until now: see [`queue::find_queues`]. `interval` is the time between two passes.
+pub(super) async fn open(
+    setup: &Setup,
+    slots: &Slots,
+    before: &[Queue],
+    interval: Duration,
+) -> Result<Opened, QueueError> {
     let session = slots.connect(&setup.conninfo, Purpose::Stats).await?;
     let mut live_profiles = setup.live_profiles.clone();
     let profiles = live_profiles
         .as_mut()
         .map_or_else(|| setup.profiles.clone(), |live| live.borrow_and_update().clone());
     let known = Known::find(&session, setup, &profiles, before).await?;
+    let mut catalog = CatalogWatch::new(interval);
+    catalog.note_search(known.stamp, &known.queues, Duration::ZERO);
     Ok(Opened {
         session,
         known,
+        catalog,
         profiles,
         live_profiles,
         probe_timeout: setup.sampling.probe_timeout,

@@ -5,11 +5,11 @@ use futures_util::future::join_all;
 
 use super::activity::{ActivityWatch, Context};
 use super::ask_server::SharedFigures;
-use super::fast::{Histories, Pass, Rewinds, note_dead_holders, run_pass};
+use super::fast::{Batch, Histories, Pass, Rewinds, note_dead_holders, run_pass};
 use super::known::Known;
+use super::readings::{Audience, Surveys};
 use super::setup::Setup;
-use super::slow::read_for_findings;
-use super::survey::Census;
+use super::slow::read_run_times;
 use crate::model::{Backlog, Sample};
 use crate::postgres::{Error, Session};
 use crate::queue::{BATCH, Queue};
@@ -17,7 +17,7 @@ use crate::queue::{BATCH, Queue};
 #[derive(Default)]
 pub(super) struct Passes {
     pub histories: Histories,
-    pub census: Census,
+    pub surveys: Surveys,
     pub activity: ActivityWatch,
     pub rewinds: Rewinds,
     /// The number of the current pass.
@@ -35,18 +35,42 @@ pub(super) struct Site<'a> {
 /// What a batch may leave out. [`Pass`] and [`Context`] explain the fields.
 #[derive(Clone, Copy)]
 pub(super) struct Extent<'a> {
+    pub audience: Audience,
+    pub reads_errors: &'a (dyn Fn(&str) -> bool + Sync),
     pub checks_history: bool,
     pub first_leases: Option<i64>,
     pub is_unseen: bool,
     pub shared: Option<&'a SharedFigures>,
 }
 
-pub(super) struct Batch {
-    pub samples: Vec<Sample>,
-    pub is_standby: bool,
-}
-
 impl Passes {
+    /// The queues were opened again. Forgets what was seen of those that are gone, or are now read in another way.
+    pub(super) fn follow_queues(&mut self, before: &[Queue], after: &[Queue]) {
+        for old in before {
+            let is_it = |new: &&Queue| {
+                new.name() == old.name() && new.profile().relation() == old.profile().relation()
+            };
+            let new = after.iter().find(is_it);
+            if new.is_some_and(|new| new.means_the_same_as(old)) {
+                continue;
+            }
+            // Another reading of a table has other counts, which aren't jobs that came or went.
+            if new.is_some_and(|new| {
+                (old.profile().is_guessed() || new.profile().is_guessed()) && new.has_times_of(old)
+            }) {
+                if let Some(history) = self.histories.get_mut(old.name()) {
+                    history.estimator.forget_counts();
+                }
+            } else {
+                self.histories.remove(old.name());
+                self.rewinds.clients.forget(old.name());
+                self.activity.forget(old.name());
+            }
+        }
+        self.surveys.forget_queues();
+        self.activity.forget_plans();
+    }
+
     pub(super) async fn read_batch(
         &mut self,
         site: Site<'_>,
@@ -59,7 +83,9 @@ impl Passes {
         let pass = Pass {
             sampling,
             thresholds,
-            surveys: &self.census.surveys,
+            surveys: &self.surveys,
+            audience: extent.audience,
+            reads_errors: extent.reads_errors,
             number: self.number,
             is_one_of_many,
             checks_history: extent.checks_history,
@@ -67,7 +93,7 @@ impl Passes {
             shared: extent.shared.map(|figures| (figures, conninfo.dbname.as_str())),
         };
         // Boxed, because these futures are too large for the stack of a debug build.
-        let (mut samples, is_standby) =
+        let Batch { mut samples, is_standby } =
             Box::pin(run_pass(session, queues, &mut self.histories, &mut self.rewinds, pass)).await?;
         let context = Context {
             session,
@@ -78,7 +104,7 @@ impl Passes {
             is_one_of_many,
             is_unseen: extent.is_unseen,
         };
-        let queues: Vec<Queue> = queues.iter().map(|queue| self.census.surveys.queue(queue)).collect();
+        let queues: Vec<Queue> = queues.iter().map(|queue| self.surveys.queue(queue)).collect();
         let followed = Box::pin(self.activity.read(context, &queues, &samples)).await;
         for (sample, followed) in samples.iter_mut().zip(followed) {
             self.histories
@@ -95,8 +121,8 @@ impl Passes {
         Ok(Batch { samples, is_standby })
     }
 
-    /// Reads the figures by job type that findings need, for the queues in which a job may have waited for `least_s`
-    /// seconds. It costs much less than a pass of the slow sampler. `samples` are those of all queues.
+    /// Reads how long done jobs took, for the queues in which jobs run and one may have waited for `least_s` seconds.
+    /// Findings need no more of the slow pass. `samples` are those of all queues.
     pub(super) async fn read_waiting(
         &self,
         site: Site<'_>,
@@ -105,14 +131,16 @@ impl Passes {
     ) -> Vec<Backlog> {
         let mut waiting = Vec::new();
         for (queue, sample) in site.known.queues.iter().zip(samples) {
-            if sample.vitals.oldest_ready.current().is_none_or(|oldest| *oldest >= Some(least_s)) {
+            let has_waiting =
+                sample.vitals.oldest_ready.current().is_none_or(|oldest| *oldest >= Some(least_s));
+            if has_waiting && sample.counts.running.current() != Some(&0) {
                 waiting.push((queue, sample));
             }
         }
         let mut backlogs = Vec::new();
         for batch in waiting.chunks(BATCH) {
             let reads = batch.iter().map(|(queue, sample)| {
-                read_for_findings(site.session, queue, sample, &site.setup.sampling, &self.census)
+                read_run_times(site.session, self.surveys.queue(queue), sample.taken_at)
             });
             backlogs.extend(join_all(reads).await);
         }

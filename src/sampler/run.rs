@@ -11,15 +11,16 @@ use tokio::time::{sleep, sleep_until, timeout};
 
 use super::attention::{Attention, Shown};
 use super::channel_watch::ChannelWatch;
+use super::fast::Batch;
 use super::glimpses;
 use super::known::Known;
 use super::looking_back::read_last_hour;
 use super::opened::{Opened, open};
-use super::passes::{Batch, Extent, Passes, Site};
+use super::passes::{Extent, Passes, Site};
 use super::queue_changes::describe_changes;
+use super::readings::{Audience, Surveys};
 use super::setup::Setup;
 use super::standby::Lag;
-use super::survey::Surveys;
 use crate::config::Sampling;
 use crate::model::{
     Audited, Backlog, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink,
@@ -36,18 +37,13 @@ const OTHER_STATEMENTS: u32 = 7;
 const EXTRA_TIME: Duration = Duration::from_secs(2);
 /// Passes between checks of whether the server is read-only. The check costs more than reading a figure.
 const READ_ONLY_CHECK_EVERY: u64 = 2;
-/// Passes between searches for what only the rows show, such as a channel.
-const CATALOG_CHECK_EVERY: u64 = 30;
-/// That check is this many times rarer for a dashboard whose tables haven't changed.
-const SETTLED_FACTOR: u64 = 4;
-/// Opening a large table may read a sample of it. While the catalog stays the same, that takes 1/this of the time.
-const CHECK_SHARE: u32 = 1_000;
-const LONGEST_CHECK_REST: Duration = Duration::from_secs(300);
 /// The queues that aren't on the screen are read after this long for each of them, but within these bounds.
 const PER_UNSEEN_QUEUE: Duration = Duration::from_millis(200);
 const UNSEEN_EVERY: (Duration, Duration) = (Duration::from_secs(4), Duration::from_secs(10));
 /// After an outage, workers may take this long to reconnect and to report again.
 const WORKERS_RETURN: Duration = Duration::from_secs(15);
+/// The pass after an action follows the one before no sooner than this, or its rates would be noise.
+const BEFORE_RECOUNT: Duration = Duration::from_millis(250);
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -60,10 +56,11 @@ pub struct Sampler {
     channel_watch: ChannelWatch,
     /// `None` without a dashboard.
     attention: Option<Attention>,
+    audience: Audience,
+    reads_errors: bool,
     passes: Passes,
-    /// The pass in which the queues were last opened or checked.
-    checked_in_pass: u64,
-    check_rests_until: Instant,
+    /// Changes when somebody has changed jobs.
+    recounts: watch::Receiver<()>,
     successful: u64,
     /// The session is lost, and that has been reported.
     is_lost: bool,
@@ -78,6 +75,7 @@ impl Sampler {
     pub async fn connect(setup: Setup) -> Result<Self, QueueError> {
         let slots = Slots::default();
         let open = open_for_passes(&setup, &slots, &[]).await?;
+        let passes = Passes::default();
         Ok(Self {
             slots,
             setup,
@@ -85,9 +83,10 @@ impl Sampler {
             channel_watch: ChannelWatch::default(),
             attention: None,
             open,
-            passes: Passes::default(),
-            checked_in_pass: 0,
-            check_rests_until: Instant::now(),
+            audience: Audience::Look,
+            reads_errors: true,
+            recounts: passes.surveys.recounts(),
+            passes,
             successful: 0,
             is_lost: false,
             outage: None,
@@ -143,9 +142,14 @@ impl Sampler {
         self.attention.get_or_insert_default().clone()
     }
 
+    /// From now on, samples have no causes of failures.
+    pub(super) fn skip_errors(&mut self) {
+        self.reads_errors = false;
+    }
+
     /// For a slow sampler, whose lists need to know where the jobs of a large table are.
     pub(crate) fn surveys(&self) -> Surveys {
-        self.passes.census.surveys.clone()
+        self.passes.surveys.clone()
     }
 
     fn shown(&self) -> Option<Shown> {
@@ -187,7 +191,8 @@ impl Sampler {
             took += read.first().map_or(0.0, |s| s.cost.pass_ms);
             samples.extend(read);
         }
-        let mut effective = self.stretch(took);
+        let pause = self.passes.histories.values().map(|history| history.readings.pause()).max();
+        let mut effective = self.stretch(took).max(pause.unwrap_or_default());
         if queues.len() > BATCH {
             // The next samples can't arrive sooner, and these must not count as stale until then.
             effective = effective.max(began.elapsed());
@@ -200,27 +205,13 @@ impl Sampler {
         if self.passes.number > 1 && samples.iter().any(is_missing) {
             self.open.ensure_same_tables(true).await?;
         }
-        let rests = Instant::now() < self.check_rests_until;
-        if self.passes.number >= self.checked_in_pass + self.passes_between_checks() && !rests {
-            self.checked_in_pass = self.passes.number;
-            let began = Instant::now();
-            self.open.ensure_same_queues().await?;
-            if self.passes.census.surveys.are_running() {
-                self.check_rests_until = began + (began.elapsed() * CHECK_SHARE).min(LONGEST_CHECK_REST);
-            }
+        if self.open.catalog.is_due() {
+            Box::pin(self.open.ensure_same_queues()).await?;
         }
         Ok(samples)
     }
 
-    fn passes_between_checks(&self) -> u64 {
-        if self.attention.is_none() {
-            return CATALOG_CHECK_EVERY;
-        }
-        let for_size = (self.open.known.queues.len() / FEW_QUEUES).clamp(1, 10) as u64;
-        CATALOG_CHECK_EVERY * for_size * if self.open.is_settled() { SETTLED_FACTOR } else { 1 }
-    }
-
-    /// Reads the figures by job type that findings need, for the queues in which jobs wait.
+    /// Reads the run times that findings need, for the queues in which jobs wait.
     pub(super) async fn read_waiting(&self, samples: &[Sample]) -> Vec<Backlog> {
         let site = Site { session: &self.open.session, known: &self.open.known, setup: &self.setup };
         self.passes.read_waiting(site, samples, 0.0).await
@@ -229,7 +220,7 @@ impl Sampler {
     /// Rebuilds the last hour of the queue with this name.
     pub(crate) async fn read_last_hour(&self, name: &str) -> Option<LastHour> {
         let queue = self.open.known.queues.iter().find(|queue| queue.name() == name)?;
-        Some(read_last_hour(&self.open.session, &self.passes.census.surveys.queue(queue)).await)
+        Some(read_last_hour(&self.open.session, &self.passes.surveys.queue(queue)).await)
     }
 
     /// What people did in the last hour. `None` if the database has no audit table that this role may read.
@@ -241,7 +232,14 @@ impl Sampler {
 
     async fn read_batch(&mut self, queues: &[Queue], round: Round) -> Result<Vec<Sample>, Error> {
         let shown = self.shown();
+        let has_few = self.open.known.queues.len() <= FEW_QUEUES;
+        let on_screen = shown.as_ref().and_then(|shown| shown.queue.clone());
+        let is_wanted = self.reads_errors;
+        let reads_errors =
+            |name: &str| is_wanted && (has_few || on_screen.as_ref().is_none_or(|shown| shown == name));
         let extent = Extent {
+            audience: self.audience,
+            reads_errors: &reads_errors,
             checks_history: round != Round::Shown,
             first_leases: shown.as_ref().and_then(Shown::first_leases),
             is_unseen: round != Round::Shown && shown.is_some_and(|shown| shown.queue.is_some()),
@@ -310,6 +308,7 @@ impl Sampler {
         mut intervals: watch::Receiver<Duration>,
         mut stop: watch::Receiver<bool>,
     ) {
+        self.audience = if self.attention.is_some() { Audience::Dashboard } else { Audience::Exporter };
         let mut backoff = Backoff::default();
         loop {
             let before = self.successful;
@@ -344,32 +343,10 @@ impl Sampler {
             Some(before) => before,
             None => self.replace_session().await?,
         };
-        for old in before.queues {
-            let is_it = |new: &&Queue| {
-                new.name() == old.name() && new.profile().relation() == old.profile().relation()
-            };
-            let new = self.open.known.queues.iter().find(is_it);
-            if new.is_some_and(|new| new.means_the_same_as(&old)) {
-                continue;
-            }
-            // Another reading of a table has other counts, which aren't jobs that came or went.
-            if new.is_some_and(|new| {
-                (old.profile().is_guessed() || new.profile().is_guessed()) && new.has_times_of(&old)
-            }) {
-                if let Some(history) = self.passes.histories.get_mut(old.name()) {
-                    history.estimator.forget_counts();
-                }
-            } else {
-                self.passes.histories.remove(old.name());
-                self.passes.rewinds.clients.forget(old.name());
-                self.passes.activity.forget(old.name());
-            }
-        }
+        self.passes.follow_queues(&before.queues, &self.open.known.queues);
         self.passes.rewinds.lag = Lag::default();
         self.passes.rewinds.clients.forget_server();
-        self.passes.census.surveys.forget_queues();
         self.attention.iter().for_each(Attention::forget_queues);
-        self.passes.activity.forget_plans();
         let channels = queue::channels(&self.open.known.queues);
         if *self.channels.borrow() != channels {
             self.channels.send_replace(channels);
@@ -446,7 +423,8 @@ impl Sampler {
             let shown = self.shown().and_then(|shown| shown.queue);
             for mut sample in samples {
                 if shown.as_ref() == Some(&sample.queue) {
-                    sample.cost.effective_ms = millis(rhythm.of_shown(self.setup.sampling.interval));
+                    sample.cost.effective_ms =
+                        millis(rhythm.of_shown(self.setup.sampling.interval.max(self.pause_of_shown())));
                 }
                 sink.emit(Event::Sample(Box::new(sample)));
             }
@@ -466,6 +444,7 @@ impl Sampler {
         let mut shown = attention.shown.subscribe();
         let mut before = shown.borrow_and_update().queue.clone();
         let (due, mut pause) = (began + rhythm.all, self.setup.sampling.interval);
+        pause = pause.max(self.pause_of_shown());
         let mut next = began + pause;
         let mut glimpse_at = Instant::now() + glimpses::PAUSE;
         loop {
@@ -479,6 +458,11 @@ impl Sampler {
                 Ok(()) = intervals.changed() => {
                     let interval = *intervals.borrow_and_update();
                     self.setup.sampling.interval = interval.clamp(MIN_INTERVAL, MAX_INTERVAL);
+                    return Ok(());
+                }
+                Ok(()) = self.recounts.changed() => {
+                    self.passes.histories.values_mut().for_each(|history| history.readings.end_rests());
+                    sleep_until((began + BEFORE_RECOUNT).into()).await;
                     return Ok(());
                 }
                 () = self.open.profiles_changed() => continue,
@@ -501,7 +485,7 @@ impl Sampler {
             let mut samples = self.read_shown(&queues).await?;
             let took_ms = samples.first().map_or(0.0, |sample| sample.cost.pass_ms);
             let Sampling { interval, budget, .. } = self.setup.sampling;
-            pause = stretch_interval(interval, [took_ms; 3], budget);
+            pause = stretch_interval(interval, [took_ms; 3], budget).max(self.pause_of_shown());
             next = started + pause;
             self.complete(&mut samples, rhythm.pass_ms.unwrap_or(took_ms), rhythm.all);
             for mut sample in samples {
@@ -526,6 +510,12 @@ impl Sampler {
             timeout(deadline, read).await.map_err(|_| Error::Deadline(deadline))?;
         }
         Ok(Instant::now() + glimpses::PAUSE.max(began.elapsed() * glimpses::PAUSE_PER_READ))
+    }
+
+    /// The shortest time between two samples of the queue on the screen.
+    fn pause_of_shown(&self) -> Duration {
+        let history = self.shown().and_then(|shown| self.passes.histories.get(&shown.queue?));
+        history.map(|history| history.readings.pause()).unwrap_or_default()
     }
 
     async fn read_shown(&mut self, queues: &[Queue]) -> Result<Vec<Sample>, Error> {
@@ -624,7 +614,7 @@ fn stretch_interval(interval: Duration, recent_ms: [f64; 3], budget: f64) -> Dur
 }
 
 async fn open_for_passes(setup: &Setup, slots: &Slots, before: &[Queue]) -> Result<Opened, QueueError> {
-    let mut opened = Box::pin(open(setup, slots, before)).await?;
+    let mut opened = Box::pin(open(setup, slots, before, setup.sampling.interval)).await?;
     opened.session.plan_once().await?;
     Ok(opened)
 }

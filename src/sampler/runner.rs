@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use super::attention::Attention;
 use super::run::Sampler;
-use super::slow::{COUNT_EVERY, SlowSampler};
+use super::slow::SlowSampler;
 use crate::model::{Event, Intent, Link, Note, Sample, Sink};
 use crate::postgres::{Error, ListenConfig, Listener};
 use crate::queue::{self, BATCH, QueueError};
@@ -119,6 +119,9 @@ impl Runner {
         depth: Depth,
         is_enough: impl Fn(Progress) -> bool,
     ) -> Result<(), QueueError> {
+        if depth == Depth::Findings {
+            self.sampler.skip_errors();
+        }
         let mut began = Instant::now();
         // Without the second session, only the expensive figures are missing.
         let connect = async { depth == Depth::All && Box::pin(self.slow.connect()).await.is_ok() };
@@ -126,8 +129,7 @@ impl Runner {
         let depth = if has_slow { Depth::All } else { Depth::Findings };
         let mut took = began.elapsed();
         let (mut clock, mut step_began) = (LookClock::new(), Instant::now());
-        self.read_backlogs(depth, &samples?, true).await;
-        let mut counted = Instant::now();
+        self.read_backlogs(depth, &samples?).await;
         let mut passes = 1;
         loop {
             // With many queues, one pass takes so long that each queue's samples are far enough apart without a pause.
@@ -146,20 +148,16 @@ impl Runner {
             }
             sleep(pause).await;
             began = Instant::now();
-            let samples = pass(&mut self.sampler, self.sink.as_ref()).await?;
+            pass(&mut self.sampler, self.sink.as_ref()).await?;
             took = began.elapsed();
             passes += 1;
-            if !has_many && counted.elapsed() >= COUNT_EVERY {
-                self.read_backlogs(depth, &samples, false).await;
-                counted = Instant::now();
-            }
         }
     }
 
-    async fn read_backlogs(&mut self, depth: Depth, samples: &[Sample], is_full: bool) {
+    async fn read_backlogs(&mut self, depth: Depth, samples: &[Sample]) {
         let backlogs = match depth {
             Depth::Findings => Box::pin(self.sampler.read_waiting(samples)).await,
-            Depth::All => Box::pin(self.slow.read(is_full)).await.unwrap_or_default(),
+            Depth::All => Box::pin(self.slow.pass()).await.unwrap_or_default(),
         };
         for backlog in backlogs {
             self.sink.emit(Event::Backlog(Box::new(backlog)));

@@ -90,9 +90,10 @@ pub(super) async fn measure<T>(
     probe: Duration,
     run: impl Future<Output = T>,
 ) -> (T, f64) {
-    let timeouts = session.lock_timeouts();
-    let (began, done, ended) = join!(biased; queue::server_now(session), run, queue::server_now(session));
-    let waited = lock_limit(probe) * session.lock_timeouts().wrapping_sub(timeouts);
+    // Statements that run before the first clock or after the second are neither timed nor subtracted.
+    let clock = async || (queue::server_now(session).await, session.lock_timeouts());
+    let ((began, timeouts_before), done, (ended, timeouts)) = join!(biased; clock(), run, clock());
+    let waited = lock_limit(probe) * timeouts.wrapping_sub(timeouts_before);
     // Zero is a safe default: if the clock can't be read, the pass fails anyway.
     let worked = began.and_then(|began| Ok(ended? - began)).unwrap_or_default();
     (done, (worked.as_seconds_f64() - waited.as_secs_f64()).max(0.0) * 1e3)

@@ -17,43 +17,36 @@ use super::attention::Attention;
 use super::looking_back::LookingBack;
 use super::opened::{Opened, open};
 use super::reading::reading;
+use super::readings::{Audience, Budget, Context, Readings, Surveys};
 use super::server_figures::Clock;
 use super::setup::Setup;
-use super::survey::{Census, Subject, Surveys, look_once};
 use super::{server_figures, standby, vacuum_blockers};
 use crate::config::Sampling;
 use crate::model::{
-    Backlog, ByType, ErrorDetails, Event, FEW_QUEUES, Intent, JobDetail, JobList, JobQuery, JobRow,
-    JobState, Reading, Sample, Sink, Trouble, VacuumBlocker,
+    Backlog, ErrorDetails, Event, FEW_QUEUES, Intent, JobDetail, JobList, JobQuery, JobRow, JobState,
+    Reading, Sink, Trouble, VacuumBlocker,
 };
 use crate::postgres::{Error, Session, Slots, sqlstate};
 use crate::queue::{BATCH, Queue, QueueError};
 
 const DEADLINE: Duration = Duration::from_secs(5);
 const DEADLINE_PER_QUEUE: Duration = Duration::from_millis(200);
-/// Statements of a census that may each run into their time limit.
-const CENSUS_STATEMENTS: u32 = 4;
+/// Statements of a queue's readings that may each run into their time limit.
+const READING_STATEMENTS: u32 = 12;
 /// Opening a session takes many round trips, and there may be a thousand queues.
 const OPEN_DEADLINE: Duration = Duration::from_secs(60);
 const MAX_LISTED: i64 = 200;
 /// Payloads and errors are large, so a search by payload or by cause reads fewer jobs.
 const MAX_PAYLOADS: i64 = 2_000;
 const MAX_INCONSISTENT: i64 = 100;
-/// Maximum number of failed jobs to group by error.
-const MAX_FAILED: i64 = 1_000;
 /// Maximum number of done jobs whose timings are read.
 const MAX_DONE: i64 = 1_000;
-/// How often jobs are counted by type, unless that would use more than 1/[`COUNT_SHARE`] of the time.
-pub(super) const COUNT_EVERY: Duration = Duration::from_secs(2);
-const COUNT_SHARE: u32 = 200;
-/// The share of `sampling.budget` that full passes get while the fast pass has to read pages.
+/// Without a fast pass, how often jobs are counted.
+const COUNT_EVERY: Duration = Duration::from_secs(2);
+/// The share of `sampling.budget` that passes get while the fast pass has to read pages.
 const LARGE_TABLE_SHARE: f64 = 0.05;
-/// [`COUNT_SHARE`] for that time.
-const LARGE_COUNT_SHARE: u32 = 800;
 /// How long a pass waits for the first look at a table whose lists need it.
 const FAST_PASS_WITHIN: Duration = Duration::from_secs(5);
-/// The queues are searched this often, even if the catalog stays the same.
-const REOPEN_AFTER: Duration = Duration::from_secs(600);
 /// Longest pause after a failed pass.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
 
@@ -61,51 +54,36 @@ pub struct SlowSampler {
     setup: Setup,
     slots: Slots,
     open: Option<Opened>,
-    opened_at: Instant,
     last: HashMap<String, Backlog>,
-    /// The shortest pause that keeps counting by type within its share.
-    counting_rest: Duration,
-    /// The shortest pause that keeps full passes within the sampling budget.
-    full_rest: Duration,
     looking_back: Option<LookingBack>,
     /// Without a dashboard, no queue is shown and nothing is known of the fast pass.
     attention: Attention,
     /// Whether it runs for long, so that statements are worth preparing.
     is_lasting: bool,
-    census: Census,
-    /// Whether a fast pass surveys the tables. If not, each full pass takes a look of its own.
-    has_fast_pass: bool,
-}
-
-/// Whether the failure causes are stale: they cover more jobs than are still failed, as happens after a retry.
-fn explains_too_much(backlog: &Backlog) -> bool {
-    let (causes, failed) = (backlog.causes.current(), backlog.failed.current());
-    causes.zip(failed).is_some_and(|(causes, failed)| !failed.more && failed.seen < causes.seen)
+    surveys: Surveys,
+    /// By queue. `None` beside a fast pass, which has its own.
+    readings: Option<HashMap<String, Readings>>,
 }
 
 impl SlowSampler {
     pub fn new(setup: Setup) -> Self {
-        let (counting_rest, full_rest) = (Duration::ZERO, Duration::ZERO);
         Self {
             setup,
             slots: Slots::default(),
             open: None,
-            opened_at: Instant::now(),
             last: HashMap::new(),
-            counting_rest,
-            full_rest,
             looking_back: None,
             attention: Attention::default(),
             is_lasting: false,
-            census: Census::default(),
-            has_fast_pass: false,
+            surveys: Surveys::default(),
+            readings: Some(HashMap::new()),
         }
     }
 
     /// Uses what a fast pass finds out about large tables, and its connection if no other is free.
     #[must_use]
     pub(crate) fn beside(self, surveys: Surveys, slots: Slots) -> Self {
-        Self { census: Census::of(surveys), slots, has_fast_pass: true, ..self }
+        Self { surveys, slots, readings: None, ..self }
     }
 
     /// Opens the session ahead of the first pass.
@@ -136,9 +114,8 @@ impl SlowSampler {
                 () = wait_for_stop(&mut stop) => return,
                 ask = asks.recv(), if asking => match ask {
                     Some(Intent::Recount { outdated }) => {
-                        if let Some(queue) = outdated {
-                            self.census.surveys.mark_outdated(queue);
-                        }
+                        self.surveys.recount(outdated);
+                        self.readings.iter_mut().flat_map(HashMap::values_mut).for_each(Readings::end_rests);
                         (next, full_at) = (Instant::now(), Instant::now());
                     }
                     Some(intent) => {
@@ -156,27 +133,28 @@ impl SlowSampler {
                 }
                 () = sleep_until(next) => {
                     let is_full = full_at <= Instant::now();
-                    let read = self.read(is_full).await;
+                    let read = if is_full || self.readings.is_some() { self.read(is_full).await } else { Ok(Vec::new()) };
                     let now = Instant::now();
-                    if !is_full && read.iter().flatten().any(explains_too_much) {
-                        full_at = full_at.min(now + self.full_rest);
-                    }
                     if is_full {
                         let first = read.as_ref().ok().and_then(|all| all.first());
                         // The error is ignored here, because the fast pass reports lost connections.
                         let failed = RETRY_AFTER.min(self.setup.sampling.slow_interval);
                         full_at = now + first.map_or(failed, |b| Duration::from_millis(b.interval_ms));
                     }
-                    next = full_at.min(now + count_every.max(self.counting_rest));
+                    next = full_at.min(now + count_every.max(self.pause_of_readings()));
                     for backlog in read.unwrap_or_default() {
                         sink.emit(Event::Backlog(Box::new(backlog)));
                     }
                     if let (Some(looking_back), Some(open)) = (&mut self.looking_back, &self.open) {
-                        Box::pin(looking_back.read(open, &self.census.surveys, shown_queue.as_deref(), sink.as_ref())).await;
+                        Box::pin(looking_back.read(open, &self.surveys, shown_queue.as_deref(), sink.as_ref())).await;
                     }
                 }
             }
         }
+    }
+
+    fn pause_of_readings(&self) -> Duration {
+        self.readings.iter().flat_map(HashMap::values).map(Readings::pause).max().unwrap_or_default()
     }
 
     /// Warnings about the queues that the last pass didn't read.
@@ -194,31 +172,28 @@ impl SlowSampler {
         self.read(true).await
     }
 
-    /// Counts the jobs by type, and reads the other figures only if `is_full`.
-    pub(super) async fn read(&mut self, is_full: bool) -> Result<Vec<Backlog>, QueueError> {
+    /// Counts the jobs unless a fast pass does, and reads the other figures only if `is_full`.
+    async fn read(&mut self, is_full: bool) -> Result<Vec<Backlog>, QueueError> {
         let sampling = self.setup.sampling;
         self.follow_tables(false).await;
         let may_get_own = self.open.as_ref().is_some_and(|open| self.slots.may_replace(&open.session));
         if is_full && may_get_own {
             self.open = None;
         }
-        if let Some(open) = &mut self.open
-            && is_full
-            && self.opened_at.elapsed() > REOPEN_AFTER
-        {
-            self.opened_at = Instant::now();
-            open.search_soon();
-        }
         self.open_session().await?;
         let Some(opened) = &self.open else { return Ok(Vec::new()) };
-        let (census, attention) = (&self.census, &self.attention);
-        if self.has_fast_pass {
-            census.surveys.wait_for(&opened.known.queues, FAST_PASS_WITHIN).await;
-        } else if is_full {
-            look_once(&opened.session, &opened.known.queues, &sampling, &census.surveys).await;
+        let audience = if self.is_lasting { Audience::Exporter } else { Audience::Look };
+        let how = How {
+            sampling: &sampling,
+            attention: &self.attention,
+            surveys: &self.surveys,
+            audience,
+            is_full,
+        };
+        if self.readings.is_none() {
+            self.surveys.wait_for(&opened.known.queues, FAST_PASS_WITHIN).await;
         }
-        let how = How { sampling: &sampling, attention, census, is_full };
-        let asked = read_queues(opened, &self.last, how).await;
+        let asked = Box::pin(read_queues(opened, &self.last, self.readings.as_mut(), how)).await;
         let Pass { blockers, mut backlogs, took_ms: pass_ms } = match asked {
             Ok(done) => done,
             Err(e) => {
@@ -226,16 +201,10 @@ impl SlowSampler {
                 return Err(e.into());
             }
         };
-        let is_large = self.census.surveys.are_running();
+        let is_large = self.surveys.are_running();
         let share = if is_large { LARGE_TABLE_SHARE } else { 1.0 };
         let needed = Duration::from_secs_f64(pass_ms / 1e3 / (sampling.budget.max(1e-3) * share));
         let interval = sampling.slow_interval.max(needed.min(Duration::from_secs(300)));
-        if is_full {
-            self.full_rest = needed;
-        } else {
-            let share = if is_large { LARGE_COUNT_SHARE } else { COUNT_SHARE };
-            self.counting_rest = Duration::from_secs_f64(pass_ms / 1e3) * share;
-        }
         for backlog in &mut backlogs {
             if let Some(blockers) = &blockers {
                 backlog.vacuum_blockers = blockers.clone().or_last(&backlog.vacuum_blockers);
@@ -284,10 +253,14 @@ impl SlowSampler {
         among: i64,
     ) -> Result<(Vec<JobRow>, DateTime<Utc>), Error> {
         let (surveys, sampling, has_fast_pass) =
-            (self.census.surveys.clone(), self.setup.sampling, self.has_fast_pass);
+            (self.surveys.clone(), self.setup.sampling, self.readings.is_none());
         let (session, queue) = self.find_queue(queue).await?;
         if !has_fast_pass && queue.needs_places() {
-            look_once(session, std::slice::from_ref(queue), &sampling, &surveys).await;
+            let budget = Budget::new(Audience::Look, &sampling, 0);
+            let context =
+                Context { reads_errors: false, ..context_alone(session, &sampling, &surveys, &budget) };
+            let now = server_figures::clock(session).await?.now;
+            Box::pin(Readings::default().read_alone(context, queue, now)).await;
         }
         let queue = surveys.queue(queue);
         let run = async {
@@ -389,8 +362,11 @@ impl SlowSampler {
         let opened = match self.open.take() {
             Some(there) => there,
             None => {
-                self.opened_at = Instant::now();
-                let opened = timeout(OPEN_DEADLINE, open(&self.setup, &self.slots, &[])).await;
+                let opened = timeout(
+                    OPEN_DEADLINE,
+                    open(&self.setup, &self.slots, &[], self.setup.sampling.slow_interval),
+                )
+                .await;
                 let mut opened = opened.unwrap_or(Err(Error::Deadline(OPEN_DEADLINE).into()))?;
                 if self.is_lasting {
                     opened.session.send_once().await?;
@@ -444,7 +420,8 @@ struct Pass {
 struct How<'a> {
     sampling: &'a Sampling,
     attention: &'a Attention,
-    census: &'a Census,
+    surveys: &'a Surveys,
+    audience: Audience,
     is_full: bool,
 }
 
@@ -462,6 +439,7 @@ fn choose_queues(all: &[Queue], attention: &Attention, is_full: bool) -> Vec<Que
 async fn read_queues(
     opened: &Opened,
     last: &HashMap<String, Backlog>,
+    mut readings: Option<&mut HashMap<String, Readings>>,
     how: How<'_>,
 ) -> Result<Pass, Error> {
     let How { sampling, attention, is_full, .. } = how;
@@ -472,14 +450,28 @@ async fn read_queues(
         let run = async {
             let clock = server_figures::clock(session).await?;
             opened.ensure_same_role(clock.in_recovery)?;
-            let read = |queue: &Queue| {
-                let last = last.get(queue.name()).cloned();
-                read_queue(session, how.census.surveys.queue(queue), last, clock, how)
-            };
+            let mut counted = Vec::new();
+            for queue in batch {
+                let mut backlog = last
+                    .get(queue.name())
+                    .cloned()
+                    .unwrap_or_else(|| Backlog::empty(queue.name(), clock.now));
+                if let Some(readings) = &mut readings {
+                    let budget = Budget::new(how.audience, sampling, 0);
+                    let context = context_alone(session, sampling, how.surveys, &budget);
+                    let own = readings.entry(queue.name().to_owned()).or_default();
+                    let figures = Box::pin(own.read_alone(context, queue, clock.now)).await;
+                    backlog = backlog.with_groups(&figures.groups, clock.now);
+                } else {
+                    backlog.taken_at = clock.now;
+                }
+                counted.push(backlog);
+            }
+            let read = |(queue, last)| read_queue(session, how.surveys.queue(queue), last, clock, is_full);
             let blockers = async {
                 if reads_server { Some(vacuum_blockers::find_vacuum_blockers(session).await) } else { None }
             };
-            let ask = async { join!(blockers, join_all(batch.iter().map(read))) };
+            let ask = async { join!(blockers, join_all(batch.iter().zip(counted).map(read))) };
             let ((blockers, backlogs), took_ms) =
                 server_figures::measure(session, sampling.probe_timeout, ask).await;
             if let Some(blockers) = blockers {
@@ -491,113 +483,61 @@ async fn read_queues(
             Ok::<_, Error>(())
         };
         let deadline = DEADLINE + DEADLINE_PER_QUEUE * u32::try_from(batch.len()).unwrap_or(u32::MAX);
-        let deadline = deadline + sampling.probe_timeout * CENSUS_STATEMENTS;
+        let deadline = deadline + sampling.probe_timeout * READING_STATEMENTS;
         timeout(deadline, run).await.map_err(|_| Error::Deadline(deadline))??;
     }
     Ok(pass)
 }
 
-/// Reads only what findings need: the ready jobs by type, and, while jobs run, how long done jobs took.
-pub(super) async fn read_for_findings(
-    session: &Session,
-    queue: &Queue,
-    sample: &Sample,
-    sampling: &Sampling,
-    census: &Census,
-) -> Backlog {
-    let now = sample.taken_at;
-    let queue = &census.surveys.queue(queue);
-    let done = async {
-        match sample.counts.running.current() {
-            Some(0) => Reading::default(),
-            _ => reading(queue.by_type(session, JobState::Done, MAX_DONE).await, now),
-        }
-    };
-    let (ready, done) =
-        join!(census.by_type(Subject { session, sampling, queue, state: JobState::Ready }), done);
-    Backlog { ready: reading(ready, now), done, ..Backlog::empty(queue.name(), now) }
+fn context_alone<'a>(
+    session: &'a Session,
+    sampling: &'a Sampling,
+    surveys: &'a Surveys,
+    budget: &'a Budget,
+) -> Context<'a> {
+    Context {
+        session,
+        sampling,
+        surveys,
+        budget,
+        first_leases: Some(0),
+        reads_errors: true,
+        has_rates: true,
+    }
 }
 
-/// Reads the figures of a queue: its jobs by type, and the others only if `is_full`. Figures that fail keep their last value.
+/// Reads only what findings need: how long done jobs took.
+pub(super) async fn read_run_times(session: &Session, queue: Queue, now: DateTime<Utc>) -> Backlog {
+    let done = reading(queue.by_type(session, JobState::Done, MAX_DONE).await, now);
+    Backlog { done, ..Backlog::empty(queue.name(), now) }
+}
+
+/// Adds the expensive figures if `is_full`. Those that fail keep their last value.
 async fn read_queue(
     session: &Session,
     queue: Queue,
-    last: Option<Backlog>,
+    last: Backlog,
     clock: Clock,
-    how: How<'_>,
+    is_full: bool,
 ) -> Backlog {
-    let How { sampling, attention, census, is_full } = how;
-    let subject = |state| Subject { session, sampling, queue: &queue, state };
-    let now = clock.now;
-    let last = last.unwrap_or_else(|| Backlog::empty(queue.name(), now));
-    let others = async {
-        if !is_full {
-            return last.clone();
-        }
-        let (done, causes, table, inconsistent, triggers) = join!(
-            queue.by_type(session, JobState::Done, MAX_DONE),
-            Box::pin(census.causes(subject(JobState::Failed), MAX_FAILED)),
-            queue.table_facts(session),
-            queue.inconsistent(session, MAX_INCONSISTENT),
-            queue.notify_triggers(session),
-        );
-        let table =
-            table.and_then(|t| t.ok_or_else(|| Error::NotApplicable("not a plain table".to_owned())));
-        Backlog {
-            done: reading(done, now).or_last(&last.done),
-            causes: reading(causes, now).or_last(&last.causes),
-            table: reading(table, now).or_last(&last.table),
-            inconsistent: reading(inconsistent, now).or_last(&last.inconsistent),
-            triggers: reading(triggers, now).or_last(&last.triggers),
-            ..last.clone()
-        }
-    };
-    let by_type = async |state| {
-        let was_empty = last.jobs_in(state).current().is_some_and(|jobs| jobs.seen == 0);
-        match was_empty && attention.has_none(queue.name(), state) {
-            true => Ok(ByType::default()),
-            false => Box::pin(census.by_type(subject(state))).await,
-        }
-    };
-    let optional = async |state| match queue.has_state(state) {
-        true => reading(by_type(state).await, now).or_last(last.jobs_in(state)),
-        false => Reading::default(),
-    };
-    let ready = async {
-        let mut ready = Box::pin(census.by_type(subject(JobState::Ready))).await?;
-        // If this fails, the types beyond the limit stay unknown.
-        let _ = Box::pin(queue.add_later_types(session, &mut ready)).await;
-        Ok(ready)
-    };
-    let (running, ready, scheduled, failed, cancelled, blocked, others) = join!(
-        by_type(JobState::Running),
-        ready,
-        by_type(JobState::Scheduled),
-        by_type(JobState::Failed),
-        optional(JobState::Cancelled),
-        optional(JobState::Blocked),
-        others,
-    );
-    let mut backlog = Backlog {
-        taken_at: now,
-        ready: reading(ready, now).or_last(&last.ready),
-        scheduled: reading(scheduled, now).or_last(&last.scheduled),
-        running: reading(running, now).or_last(&last.running),
-        failed: reading(failed, now).or_last(&last.failed),
-        cancelled,
-        blocked,
-        ..others
-    };
-    // The causes stand below the total of failed jobs, so they follow it as long as that's cheap.
-    if !is_full
-        && let Some((failed, causes)) = backlog.failed.current().zip(backlog.causes.current())
-        && !failed.more
-        && failed.seen <= MAX_FAILED.unsigned_abs()
-        && failed.seen != causes.seen
-    {
-        let causes = Box::pin(census.causes(subject(JobState::Failed), MAX_FAILED)).await;
-        backlog.causes = reading(causes, now).or_last(&backlog.causes);
+    if !is_full {
+        return last;
     }
+    let now = clock.now;
+    let (done, table, inconsistent, triggers) = join!(
+        queue.by_type(session, JobState::Done, MAX_DONE),
+        queue.table_facts(session),
+        queue.inconsistent(session, MAX_INCONSISTENT),
+        queue.notify_triggers(session),
+    );
+    let table = table.and_then(|t| t.ok_or_else(|| Error::NotApplicable("not a plain table".to_owned())));
+    let mut backlog = Backlog {
+        done: reading(done, now).or_last(&last.done),
+        table: reading(table, now).or_last(&last.table),
+        inconsistent: reading(inconsistent, now).or_last(&last.inconsistent),
+        triggers: reading(triggers, now).or_last(&last.triggers),
+        ..last
+    };
     if clock.in_recovery {
         standby::clear_unknown_in_backlog(&mut backlog);
     }

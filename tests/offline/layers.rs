@@ -34,8 +34,8 @@ const SHARED: &[&str] = &["profile", "sql", "plans", "mark", "own_schema", "loca
 const NAMESAKES: &[(&str, &str)] = &[
     ("queue", "query"),
     ("queue::act::sql", "wake"),
-    ("sampler::survey::page_map", "tally"),
-    ("sampler::survey::results", "next_due"),
+    ("sampler::readings::survey::page_map", "tally"),
+    ("sampler::readings::survey::results", "next_due"),
     ("worker", "set_paused"),
 ];
 

@@ -21,7 +21,7 @@ async fn plan(
 }
 
 fn statement(queue: &Queue, name: &str) -> String {
-    let all = queue.statements();
+    let all = queue.all_statements();
     all.iter().find(|(n, _)| *n == name).unwrap_or_else(|| panic!("no statement {name}")).1.to_owned()
 }
 
@@ -101,9 +101,10 @@ async fn check(table: &str, stale: bool) {
     // The sampler uses one plan for all marks, so the mark must be an index condition. Behind an old snapshot,
     // the index may have a million dead entries before the mark.
     let (limit, mark) = (Arg::Int(1000), Arg::Float(recent));
+    let counts = [limit, mark, mark, limit, Arg::Ints(&[10_001; 7])];
     for (name, args) in [
         ("oldest_ready", &[mark][..]),
-        ("counts", &[limit, mark, mark]),
+        ("counts_from_marks", &counts),
         ("leases", &[limit, mark]),
         ("locked_rows", &[limit, mark]),
     ] {
@@ -116,7 +117,7 @@ async fn check(table: &str, stale: bool) {
     // With stale statistics the planner may sort the leased rows, but it never reads the other rows.
     assert!(text.contains(&format!(" {table}_leased")), "{text}");
     assert!(!text.contains("Seq Scan") && (stale || !text.contains("Sort")), "{}\n{text}", what("leases"));
-    let text = plan(&client, &queue, "counts", &[(&10_001_i64, Type::INT8), head.clone(), head]).await;
+    let text = kept(&session, &queue, "counts", &counts).await;
     let by_index = text.contains(&format!("using {table}_")) || text.contains(&format!("on {table}_"));
     assert!(by_index && !text.contains(&format!("Seq Scan on {table}")), "{}\n{text}", what("counts"));
     let which: &[(&(dyn ToSql + Sync), Type)] = &[
@@ -140,7 +141,7 @@ async fn check(table: &str, stale: bool) {
     listed.extend([(&200_i64 as &(dyn ToSql + Sync), Type::INT8), (&None::<&str>, Type::TEXT)]);
     listed.extend([(&None::<&str> as &(dyn ToSql + Sync), Type::TEXT), (&None::<&str>, Type::TEXT)]);
     let grouped = vec![(&1000_i64 as &(dyn ToSql + Sync), Type::INT8), (&500_i64, Type::INT8)];
-    for (name, params) in [("jobs", listed), ("causes", grouped[..1].to_vec()), ("done_by_type", grouped)] {
+    for (name, params) in [("jobs", listed), ("done_by_type", grouped)] {
         let text = plan(&client, &queue, name, &params).await;
         assert!(!text.contains(&format!("Seq Scan on {table}")), "{}\n{text}", what(name));
     }

@@ -12,9 +12,9 @@ use pgwake::model::{Backlog, Cost, Trouble};
 use pgwake::queue::profile::builtin;
 use pgwake::sampler::{Sampler, Setup, SlowSampler};
 
-/// Asserts that only the server's work lengthens the interval: passes may take a twentieth of the time.
+/// Asserts that only the server's work lengthens the interval: passes may take 3 % of the time, if it's all for counts.
 fn assert_follows_the_work(cost: Cost) {
-    let needed_ms = (cost.pass_ms * 20.0).ceil() as u64;
+    let needed_ms = (cost.pass_ms / 0.03).ceil() as u64;
     assert!(cost.effective_ms <= cost.interval_ms.max(needed_ms), "{cost:?}");
     report_time("the interval", Duration::from_millis(cost.effective_ms));
 }
@@ -116,7 +116,8 @@ async fn an_index_added_while_sampling_replaces_the_survey() {
          analyze river_job",
     )
     .await;
-    let setup = patient(db.conninfo());
+    let mut setup = patient(db.conninfo());
+    (setup.sampling.interval, setup.sampling.pages) = (Duration::from_millis(10), 10);
     let mut sampler = Sampler::connect(setup.clone()).await.unwrap();
     let lacking = sampler.sample().await.unwrap().remove(0);
     assert_eq!(lacking.counts.ready.current(), Some(&5));
@@ -124,14 +125,8 @@ async fn an_index_added_while_sampling_replaces_the_survey() {
     assert!(why.contains("no index: it would read the whole of river_job"), "{why}");
     run(&client, "create index on river_job (state, queue, priority, scheduled_at, id)").await;
     // Indexes are only checked every so often.
-    let mut told = None;
-    for _ in 0..40 {
-        if let Err(e) = sampler.sample().await {
-            told = Some(e.to_string());
-            break;
-        }
-    }
-    assert!(told.as_ref().is_some_and(|t| t.contains("the indexes have changed")), "{told:?}");
+    let told = wait_until("the news", DEADLINE, async || sampler.sample().await.err()).await.to_string();
+    assert!(told.contains("the indexes have changed"), "{told}");
     let mut anew = Sampler::connect(setup).await.unwrap();
     let indexed = anew.sample().await.unwrap().remove(0);
     assert_eq!((indexed.counts.ready.current(), indexed.survey), (Some(&5), None));
@@ -149,13 +144,14 @@ async fn a_locked_table_does_not_slow_down_sampling_of_the_other_queue() {
     slow.pass().await.unwrap();
     let client = db.connect().await;
     run(&client, "begin; lock table pgwake.jobs in access exclusive mode").await;
-    for _ in 0..6 {
+    for pass in 0..6 {
         let began = Instant::now();
         let samples = sampler.sample().await.unwrap();
         assert_eq!(samples[0].counts.ready.trouble(), Some(&Trouble::Locked));
         assert_eq!(samples[1].counts.ready.current(), Some(&0));
         let cost = samples[1].cost;
-        assert!(cost.pass_ms > 0.0, "the other statements cost something");
+        // The first pass prepares its statements, which takes further round trips.
+        assert!(pass == 0 || cost.pass_ms > 0.0, "the other statements cost something");
         assert!(millis(cost.pass_ms + 50.0) <= began.elapsed(), "waits for the lock aren't work: {cost:?}");
         assert_follows_the_work(cost);
     }

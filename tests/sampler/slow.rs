@@ -52,40 +52,6 @@ async fn the_backlog_is_counted_by_type_and_finished_jobs_are_not() {
 }
 
 #[tokio::test]
-async fn a_count_stops_at_its_limit_and_says_so() {
-    let db = migrated().await;
-    let fill = "insert into pgwake.jobs (job_type, run_at)
-                select 'old', now() - interval '1 h' from generate_series(1, 15);
-                insert into pgwake.jobs (job_type) select 'new' from generate_series(1, 1000)";
-    run(&db.connect().await, fill).await;
-    let b = SlowSampler::new(setup(&db)).pass().await.unwrap().remove(0);
-    let looked = b.ready.current().unwrap();
-    assert_eq!((looked.seen, looked.more), (20, true));
-    assert_eq!(of(&b.ready, "old").unwrap().jobs, 15, "the oldest are looked at");
-    assert!(of(&b.ready, "new").unwrap().jobs < 10);
-}
-
-#[tokio::test]
-async fn a_type_beyond_the_limit_is_counted_only_through_its_index() {
-    let db = migrated().await;
-    let client = db.connect().await;
-    let fill = "insert into pgwake.jobs (job_type, run_at)
-                select 'report', now() - interval '3 h' from generate_series(1, 100);
-                insert into pgwake.jobs (job_type, run_at)
-                select 'mail', now() - interval '5 min' from generate_series(1, 7);
-                insert into pgwake.jobs (job_type, run_at) values ('later', now() + interval '1 h')";
-    run(&client, fill).await;
-    let ready = async || SlowSampler::new(setup(&db)).pass().await.unwrap().remove(0).ready;
-    let found = ready().await.current().unwrap().clone();
-    let [mail] = &found.beyond[..] else { panic!("{found:?}") };
-    assert_eq!((mail.job_type.as_str(), mail.jobs, found.has_all_types), ("mail", 7, true));
-    assert!((300.0..3_600.0).contains(&mail.edge.unwrap()), "{mail:?}");
-    run(&client, "drop index pgwake.jobs_ready_by_type").await;
-    let found = ready().await.current().unwrap().clone();
-    assert!(found.more && found.beyond.is_empty() && !found.has_all_types, "{found:?}");
-}
-
-#[tokio::test]
 async fn a_locked_table_only_affects_its_own_figures() {
     let db = migrated().await;
     run(&db.connect().await, SOME).await;

@@ -16,24 +16,6 @@ fn jobs(db: &support::Db) -> Exporter {
 }
 
 #[tokio::test]
-async fn an_estimated_count_says_so_and_the_others_do_not() {
-    let db = migrated().await;
-    sql(
-        &db.connect().await,
-        "insert into pgwake.jobs (job_type) select 't' from generate_series(1, 60000)",
-    )
-    .await;
-    let exporter = jobs(&db);
-    let capped =
-        |page: &str, state| value(page, &format!(r#"pgwake_jobs_capped{{queue="jobs",state="{state}"}}"#));
-    // A first look that has read the whole table is exact, and one that ran out of time counts fewer jobs.
-    let is_estimate =
-        |page: &str| value(page, READY) == Some(60_000.0) && capped(page, "ready") == Some(1.0);
-    let page = exporter.until("an estimate of all jobs", is_estimate).await;
-    assert_eq!(capped(&page, "running"), Some(0.0), "{page}");
-}
-
-#[tokio::test]
 async fn figures_of_a_locked_table_are_absent_while_other_figures_remain() {
     let db = migrated().await;
     let locker = db.connect().await;

@@ -142,14 +142,6 @@ fn a_bad_deploy_shows_in_the_row_of_its_type() {
 }
 
 #[test]
-fn the_types_add_up_to_the_totals_of_the_sample() {
-    let app = watching(library(END, vec![job(END, 1, "w", 0), job(END, 2, "w", 0)]));
-    let [ready, running] =
-        [0, 2].map(|at| app.types().iter().filter_map(|line| line.jobs[at]).sum::<u64>());
-    assert_eq!((ready, running), (0, 2));
-}
-
-#[test]
 fn a_table_without_workers_gets_no_invented_one_and_no_empty_columns() {
     let mut lease = Lease { since: None, ..job(END, 1, "a worker of mail", 0) };
     lease.run.first_seen = Some(quiet(END).taken_at);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use pgwake::model::{Backlog, ByType, Event, Reading, TypeCount};
+use pgwake::model::{Event, JobState, Reading};
 use pgwake::recording;
 use pgwake::tui::state::playback::Playback;
 use pgwake::tui::state::{Msg, update};
@@ -10,7 +10,7 @@ use pgwake::tui::{Theme, draw};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
-use crate::fixtures::{END, connected, quiet, send, setup};
+use crate::fixtures::{END, connected, looked, no_backlog, quiet, send, setup};
 
 /// The tabs, the tiles, the lists, the heads of their columns, and the corners of all panels.
 const LABELS: [&str; 14] = [
@@ -103,18 +103,16 @@ fn the_holders_of_a_calm_queue_hold_still() {
 }
 
 #[test]
-fn the_tile_and_the_verdict_count_the_ready_jobs_of_the_rows_unless_those_are_stale() {
-    for (listed_s_ago, shown) in [(1, ["│ 7 ready", "· 7 ready"]), (20, ["│ 900 ready", "· 900 ready"])]
-    {
-        let mut app = connected(setup());
-        let mut sample = quiet(END);
-        sample.counts.ready = Reading::exact(900, sample.taken_at);
-        let at = quiet(END - listed_s_ago).taken_at;
-        let mut backlog = Backlog::empty(&sample.queue, at);
-        let types = vec![TypeCount { job_type: "mail".to_owned(), jobs: 7, ..TypeCount::default() }];
-        backlog.ready = Reading::exact(ByType { types, seen: 7, ..ByType::default() }, at);
-        send(&mut app, END as f64, Event::Sample(Box::new(sample)));
-        send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
-        crate::view::assert_shows(&app, (80, 24), &shown);
-    }
+fn a_slow_pass_does_not_replace_the_rows_that_a_sample_is_the_sum_of() {
+    let mut app = connected(setup());
+    let mut sample = quiet(END);
+    sample.counts.ready = Reading::exact(900, sample.taken_at);
+    sample
+        .groups
+        .by_type
+        .insert(JobState::Ready, looked(END, false, &[("mail", 893, None), ("sms", 7, None)]));
+    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
+    send(&mut app, END as f64, Event::Backlog(Box::new(no_backlog(END))));
+    crate::view::assert_shows(&app, (80, 24), &["│ 900 ready", "· 900 ready", " 893 "]);
+    assert_eq!(app.types().iter().filter_map(|line| line.jobs[0]).sum::<u64>(), 900);
 }

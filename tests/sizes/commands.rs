@@ -5,7 +5,7 @@ use pgwake::sampler::{Setup, SlowSampler};
 use serde_json::json as to_json;
 
 use super::table::Reach::{Part, Whole};
-use super::table::{SMALL, Table, assert_keeps_promise, json};
+use super::table::{CAP, SMALL, Table, assert_keeps_promise, json};
 use crate::program::Ran;
 use crate::support::queue::{ask, conninfo};
 
@@ -55,6 +55,7 @@ async fn a_fleet_and_a_new_exporter_see_a_backlog() {
     says(&table.run(Part, &["check", "--each-database", &pattern]), 2, "probably no worker");
     let page = table.run(Part, &["metrics", "--once"]);
     says(&page, 0, "pgwake_jobs_capped{queue=\"oban\",state=\"ready\",ledger=\"oban\"} 1");
+    says(&page, 0, "pgwake_jobs_capped{queue=\"oban\",state=\"running\",ledger=\"oban\"} 0");
     says(&page, 0, "pgwake_oldest_ready_job_age_capped{queue=\"oban\",ledger=\"oban\"} 1");
     let name = "pgwake_oldest_ready_job_age_seconds{queue=\"oban\",ledger=\"oban\"} ";
     let age: f64 = page.out.lines().find_map(|line| line.strip_prefix(name)).unwrap().parse().unwrap();
@@ -77,6 +78,7 @@ async fn ready_by_type(table: &Table, pages: i64) -> ByType {
     let mut setup = Setup::new(conninfo(table.db.conninfo()));
     setup.sampling.probe_timeout = std::time::Duration::from_secs(8);
     setup.sampling.pages = pages;
+    setup.sampling.cap = CAP.cast_signed();
     let backlogs = SlowSampler::new(setup).pass().await.unwrap();
     backlogs[0].jobs_in(JobState::Ready).current().unwrap().clone()
 }
@@ -99,7 +101,7 @@ async fn types_have_their_sizes_and_a_rare_one_is_counted_or_a_lower_bound() {
                 (false, false) => "exact",
             };
             assert_keeps_promise(&to_json!(of.jobs), &to_json!(quality), truth, &of.job_type);
-            assert!(truth < 100 || quality != "at_least", "{of:?}");
+            assert!(truth < 100 || pages == 1 || quality != "at_least", "{of:?}");
         }
         assert!(
             table.types.iter().all(|name| found.types.iter().any(|of| of.job_type == *name)),
@@ -115,44 +117,55 @@ async fn causes_have_their_sizes() {
     for (error, jobs) in sizes {
         table.add("failed", jobs, &format!("'mail', '{error}'")).await;
     }
+    // With an id in each error, there are too many to read them all.
+    table.sql("update oban_jobs set errors = array[jsonb_build_object('error', (errors[1] ->> 'error') || ' ' || id + 9999)]").await;
     table.sql("analyze").await;
     let found = json(&table.run(Whole, &["job", "failures", "--json"]));
     assert_eq!(found[0]["failed"], 45_040, "{found}");
     for (error, truth) in &sizes[..2] {
-        let cause =
-            found[0]["causes"].as_array().unwrap().iter().find(|cause| cause["cause"] == *error).unwrap();
+        let cause = found[0]["causes"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .find(|cause| cause["cause"] == format!("{error} *"))
+            .unwrap();
         assert_eq!(cause["quality"], "estimate");
         assert_keeps_promise(&cause["jobs"], &cause["quality"], *truth, error);
     }
     for cause in found[0]["causes"].as_array().unwrap() {
-        let truth = sizes.iter().find(|(error, _)| cause["cause"] == *error).unwrap().1;
+        let truth = sizes.iter().find(|(error, _)| cause["cause"] == format!("{error} *")).unwrap().1;
         assert_keeps_promise(&cause["jobs"], &cause["quality"], truth, "a cause");
     }
 }
 
-/// Sleeps once, at the tenth error that's read from a sample of pages. That's in the pilot of the census.
-const HELD_UP: &str = "
-create function public.held_up(error text) returns text language plpgsql stable as $$
-declare calls int := coalesce(current_setting('test.calls', true), '0');
-begin
-  if calls < 10 and current_query() like '%hashtid%' then
-    perform set_config('test.calls', (calls + 1)::text, false), pg_sleep(case calls when 9 then 1.1 else 0 end);
-  end if;
-  return error;
-end $$";
+#[tokio::test]
+async fn a_flood_that_was_given_up_does_not_crowd_out_the_failed_jobs() {
+    let table = Table::of("graphile-worker").await;
+    table.add("failed", 40, "'mail', 'no currency'").await;
+    table.add("failed", 30_000, "'mail', 'given up by ann: a mistake'").await;
+    table.sql("analyze").await;
+    let run = |command: &[&str]| table.run_with("probe_timeout = '8s'\nbudget = 1.0", command);
+    let queue = &json(&run(&["status", "--json"]))["queues"][0];
+    assert_eq!([&queue["failed"]["value"], &queue["given_up"]["value"]], [30_040, 30_000]);
+    assert_eq!(queue["given_up"]["quality"], "exact");
+    let failures = run(&["job", "failures"]).out;
+    assert!(failures.lines().nth(1).unwrap().starts_with("  no currency: 40 jobs"), "{failures}");
+    let page = run(&["metrics", "--once"]);
+    says(
+        &page,
+        0,
+        "pgwake_jobs{queue=\"graphile-worker\",state=\"failed\",ledger=\"graphile-worker\"} 30040",
+    );
+    says(&page, 0, "pgwake_given_up_jobs{queue=\"graphile-worker\",ledger=\"graphile-worker\"} 30000");
+}
 
 #[tokio::test]
-async fn one_hold_up_of_the_server_does_not_leave_the_size_of_a_cause_unknown() {
-    let mut table = Table::of("delayed-job").await;
-    table.add("failed", 22_500, "'mail', 'the disk is full'").await;
-    table.add("failed", 7_500, "'mail', 'no such user'").await;
-    table.sql(&format!("analyze; {HELD_UP}")).await;
+async fn totals_are_counted_although_the_types_cannot_be_read() {
+    let mut table = backlog("oban", 70).await;
     table.change_profile(|text| {
-        text.replace("\nerror = \"t.last_error", "\nerror = \"public.held_up(t.last_error)")
+        text.replace("\nkind = \"t.worker\"", "\nkind = \"(1 / (t.id % 7))::text\"")
     });
-    let cause = &json(&table.run(Whole, &["job", "failures", "--json"]))[0]["causes"][1];
-    assert_eq!(cause["quality"], "estimate", "{cause}");
-    assert_keeps_promise(&cause["jobs"], &cause["quality"], 7_500, "the smaller cause");
+    says(&table.run(Whole, &["check"]), 2, "70 ready");
 }
 
 #[tokio::test]

@@ -1,5 +1,6 @@
 //! Size changes how exact a figure is, and never the verdict.
 
+mod changing;
 mod commands;
 mod every_profile;
 mod library_advice;

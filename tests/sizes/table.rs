@@ -98,11 +98,21 @@ impl Table {
 
     pub fn args(&self, reach: Reach, command: &[&str]) -> Vec<String> {
         let pages = if reach == Reach::Whole { 300 } else { 1 };
-        let config = program::home().join(format!("{}-{pages}.toml", self.db.name));
+        let sampling =
+            format!("cap = {CAP}\nby_type = {CAP}\npages = {pages}\nprobe_timeout = '8s'\nbudget = 0.25");
+        self.args_with(&pages.to_string(), &sampling, command)
+    }
+
+    /// Runs a command with these settings under `[sampling]`.
+    pub fn run_with(&self, sampling: &str, command: &[&str]) -> Ran {
+        let args = self.args_with("own", sampling, command);
+        program::run(&args.iter().map(String::as_str).collect::<Vec<_>>(), &[], "")
+    }
+
+    fn args_with(&self, name: &str, sampling: &str, command: &[&str]) -> Vec<String> {
+        let config = program::home().join(format!("{}-{name}.toml", self.db.name));
         std::fs::create_dir_all(program::home()).unwrap();
-        let settings = format!(
-            "[sampling]\ncap = {CAP}\nby_type = {CAP}\npages = {pages}\nprobe_timeout = '8s'\nbudget = 0.25\n"
-        );
+        let settings = format!("[sampling]\n{sampling}\n");
         if !config.exists() {
             let unfinished = tempfile::NamedTempFile::new_in(program::home()).unwrap();
             std::fs::write(&unfinished, settings).unwrap();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use pgwake::model::{Quality, Sample};
 use pgwake::sampler::{Sampler, Setup};
 
-use super::table::{SMALL, Table};
+use super::table::{CAP, SMALL, Table};
 use crate::support::queue::{conninfo, number};
 use crate::support::{DEADLINE, wait_until};
 
@@ -14,6 +14,7 @@ async fn watch(table: &Table, pages: i64) -> Sampler {
     let mut setup = Setup::new(conninfo(table.db.conninfo()));
     setup.sampling.probe_timeout = Duration::from_secs(8);
     setup.sampling.pages = pages;
+    setup.sampling.cap = CAP.cast_signed();
     let mut sampler = Sampler::connect(setup).await.unwrap();
     for _ in 0..3 {
         sampler.sample().await.unwrap();
@@ -79,7 +80,7 @@ async fn finished_jobs_are_seen_whether_they_stay_or_are_deleted() {
         let table = Table::of(name).await;
         table.add_late(SMALL * 2, "mail").await;
         table.sql("analyze").await;
-        let mut sampler = watch(&table, 300).await;
+        let mut sampler = watch(&table, 5).await;
         wait_until("jobs that finish", DEADLINE, async || {
             table.sql(finish).await;
             let sample = sampler.sample().await.unwrap().remove(0);

@@ -342,6 +342,7 @@ pub fn no_backlog(second: u64) -> Backlog {
 
 pub fn looked(second: u64, more: bool, types: &[(&str, u64, Option<f64>)]) -> Reading<ByType> {
     let count = |(name, jobs, edge): &(&str, u64, Option<f64>)| TypeCount {
+        given_up: 0,
         is_estimate: false,
         key: format!("key of {name}"),
         job_type: clean(name),
@@ -417,7 +418,23 @@ pub fn some_backlog(second: u64) -> Backlog {
     b
 }
 
-fn slow(app: &mut App, second: u64, backlog: Backlog) {
+/// Its running jobs are those of the newest sample, as the sampler has them.
+fn slow(app: &mut App, second: u64, mut backlog: Backlog) {
+    if let Some(leases) = app.sample().and_then(|sample| sample.leases.current())
+        && let Some(running) = backlog.running.current()
+    {
+        let mut running = running.clone();
+        let all = backlog.ready.value().into_iter().flat_map(|ready| &ready.types).chain(&running.types);
+        let mut types: Vec<TypeCount> = Vec::new();
+        for of in all {
+            let jobs = leases.iter().filter(|lease| lease.job_type == of.job_type).count() as u64;
+            if jobs > 0 && types.iter().all(|known| known.key != of.key) {
+                types.push(TypeCount { jobs, edge: None, ..of.clone() });
+            }
+        }
+        (running.seen, running.types) = (types.iter().map(|of| of.jobs).sum(), types);
+        backlog.running = backlog.running.map(|_| running);
+    }
     send(app, second as f64, Event::Backlog(Box::new(backlog)));
 }
 

@@ -1,5 +1,7 @@
 //! `pgwake job failures`: why jobs failed, grouped by cause.
 
+use std::cmp::Reverse;
+
 use clap::Args;
 use serde_json::json;
 
@@ -42,7 +44,7 @@ pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcom
                 let (read, why) = (b.causes.value(), b.causes.trouble().map(ToString::to_string));
                 let (seen, more) = read.map_or((None, None), |c| (Some(c.seen), Some(c.more)));
                 let total = read.and_then(|c| if c.more { c.total.current().copied() } else { Some(c.seen) });
-                let causes = read.map(|c| c.causes.iter().map(|cause| as_json(c, cause)).collect::<Vec<_>>());
+                let causes = read.map(as_json);
                 json!({ "queue": b.queue, "read": seen, "is_sample": more, "failed": total, "causes": causes, "reason": why,
                         "is_cut": read.map(|c| c.is_cut), "cancelled": b.cancelled.current().map(|jobs| jobs.seen) })
             })
@@ -93,11 +95,18 @@ fn how_to_retry(queue: &Queue, options: &str) -> String {
     }
 }
 
-fn as_json(all: &Causes, cause: &Cause) -> serde_json::Value {
-    let mut json = json!(Cause { is_estimate: false, ..cause.clone() });
-    json["quality"] = json!(all.quality_of(cause));
-    json["example"] = json!(cause.example);
-    json
+/// The largest come first, whether they were given up or not.
+fn as_json(all: &Causes) -> Vec<serde_json::Value> {
+    let mut causes: Vec<&Cause> = all.causes.iter().collect();
+    causes.sort_by_key(|cause| (Reverse((cause.jobs, cause.retrying)), &cause.cause));
+    let mut entries = Vec::new();
+    for cause in causes {
+        let mut json = json!(Cause { is_estimate: false, ..cause.clone() });
+        json["quality"] = json!(all.quality_of(cause));
+        json["example"] = json!(cause.example);
+        entries.push(json);
+    }
+    entries
 }
 
 /// `options` are appended to the suggested command, so that it targets this queue.
@@ -123,6 +132,14 @@ fn as_text(backlog: &Backlog, options: &str) -> String {
         format!("the newest {} failed jobs only", count(found.seen))
     } else {
         counted(found.seen, "failed job")
+    };
+    let given_up: u64 =
+        backlog.failed.current().map_or(0, |failed| failed.types.iter().map(|of| of.given_up).sum());
+    let retrying: u64 = found.causes.iter().map(|cause| cause.retrying).sum();
+    let of = match (found.seen, retrying) {
+        (0, 1..) if !found.more => format!("{} to be retried", counted(retrying, "job")),
+        _ if given_up > 0 && !found.more => format!("{of}, {} of them given up", count(given_up)),
+        _ => of,
     };
     let mut text = format!("{queue}: {of}{cancelled}\n");
     if found.is_cut {

@@ -271,7 +271,7 @@ impl Database {
 
     fn add_visit(&mut self, visit: Visit, mono: Duration) {
         self.watch.add_link(Link::Up(Box::new(visit.server.clone())), mono);
-        // A visit reads the jobs by type only where some wait.
+        // A visit reads the times of done jobs only where some wait.
         for queue in &mut self.watch.queues {
             queue.backlog = None;
         }

@@ -64,7 +64,7 @@ fn is_cause_of(cause: &Cause, row: &Summary) -> bool {
 fn failed_of_type(facts: Facts<'_>, job_type: &str) -> Option<Failed> {
     let mut only = JobMatch { careful: true, ..JobMatch::default() };
     if job_type.is_empty() {
-        let all = facts.failed_total();
+        let all = &facts.sample.counts.failed;
         return Some(Failed { jobs: *all.value()?, quality: all.quality(), only });
     }
     let by_type = facts.backlog?.failed.value()?;

@@ -1,54 +1,17 @@
-//! The table of figures: every number that has a limit, or that a monitoring system may want to set a limit on.
+//! The table of figures. `status`, `check` and the metrics take their numbers from it.
 
+use super::figure_row::Limits;
+pub use super::figure_row::{Figure, Unit};
+pub(crate) use super::figure_row::{Metric, Row, Source};
 use crate::config::Thresholds;
 use crate::diagnosis::Range;
-use crate::model::{Reading, Sample, text_enum};
-
-pub struct Figure {
-    /// Name used in command-line options and performance data.
-    pub name: &'static str,
-    /// A few words, for the screen.
-    pub title: &'static str,
-    pub unit: Unit,
-    /// The inner `None` means that there's nothing to measure, which is fine.
-    pub read: fn(&Sample) -> Reading<Option<f64>>,
-    /// Default warning and critical ranges.
-    pub limits: fn(&Thresholds) -> (Option<Range>, Option<Range>),
-    /// An earlier name. Monitoring systems may still use it.
-    pub(in crate::diagnosis) old_name: Option<&'static str>,
-    /// Whether the figure is the same for all queues, so that a problem with it is reported only once.
-    pub(in crate::diagnosis) is_server_wide: bool,
-    /// Whether it needs only the list of other sessions, which hosted servers may keep from ordinary roles.
-    pub(in crate::diagnosis) needs_sessions: bool,
-}
-
-text_enum! {
-    symbol:
-    /// Unit of a figure, and its symbol in performance data.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-    pub enum Unit {
-        Count = "",
-        Seconds = "s",
-        Milliseconds = "ms",
-        Percent = "%",
-    }
-}
+use crate::diagnosis::series::Curve;
+use crate::model::{Reading, Sample};
+use Source::{Count, Jobs, Milliseconds, Rate, Reconnects, Seconds, Share};
 
 impl Figure {
     pub fn find(name: &str) -> Option<&'static Self> {
         FIGURES.iter().chain([&UNATTENDED]).find(|f| f.name == name)
-    }
-
-    const fn of_server(self) -> Self {
-        Self { is_server_wide: true, ..self }
-    }
-
-    const fn needing_sessions(self) -> Self {
-        Self { needs_sessions: true, ..self }
-    }
-
-    const fn formerly(self, name: &'static str) -> Self {
-        Self { old_name: Some(name), ..self }
     }
 }
 
@@ -59,12 +22,6 @@ pub(crate) const CLAIM_SUCCESS: &str = "claim_success_rate";
 pub(crate) const CLAIM_P99: &str = "claim_p99";
 pub(crate) const RECOVERY: &str = "reconnect_recovery_seconds";
 
-type Limits = (Option<Range>, Option<Range>);
-
-fn count(reading: &Reading<u64>) -> Reading<Option<f64>> {
-    reading.map(|n| Some(*n as f64))
-}
-
 fn no_limits(_: &Thresholds) -> Limits {
     (None, None)
 }
@@ -74,52 +31,126 @@ fn tenfold(limit: f64) -> Limits {
     (Some(Range::up_to(limit)), Some(Range::up_to(limit * 10.0)))
 }
 
-macro_rules! figure {
-    ($name:expr, $title:literal, $unit:ident, $read:expr, $limits:expr) => {
-        Figure {
-            name: $name,
-            title: $title,
-            unit: Unit::$unit,
-            read: $read,
-            limits: $limits,
-            old_name: None,
-            is_server_wide: false,
-            needs_sessions: false,
-        }
+macro_rules! row {
+    ($source:expr) => {
+        Row::new($source, |sample| $source.for_check(sample))
     };
 }
 
-/// All figures, in the order of the performance data.
+/// In the order of the text of `status`, which has two in each line.
 #[rustfmt::skip]
-pub const FIGURES: &[Figure] = &[
-    figure!("ready", "ready", Count, |s| count(&s.counts.ready), no_limits),
-    figure!(OLDEST, "oldest ready", Seconds, |s| s.vitals.oldest_ready.clone(), |t| tenfold(t.oldest_ready_s))
-        .formerly("oldest_ready"),
-    figure!("workers", "workers alive", Count, |s| s.workers_alive().map(|alive| Some(*alive as f64)), no_limits),
-    figure!("running", "running", Count, |s| count(&s.counts.running), no_limits),
-    figure!("expired", "expired leases", Count, |s| count(&s.counts.expired), no_limits),
-    figure!("failed", "failed", Count, |s| count(&s.counts.failed), no_limits),
-    figure!(QUEUE_USAGE, "NOTIFY queue", Percent, |s| s.vitals.queue_usage.map(|share| Some(share * 100.0)),
-        |t| (Some(Range::up_to(t.queue_usage_warn * 100.0)), Some(Range::up_to(t.queue_usage_critical * 100.0))))
-        .of_server(),
-    figure!(CLAIM_SUCCESS, "claim success", Percent, |s| s.vitals.claim_success.map(|share| share.map(|share| share * 100.0)), no_limits)
-        .formerly("claim_success"),
-    figure!(CLAIM_P99, "claim p99", Milliseconds, |s| s.vitals.claim_p99_ms.clone(), |t| (Some(Range::up_to(t.claim_p99_ms)), None)),
-    figure!(RECOVERY, "recovery time", Seconds, |s| s.vitals.recovery_p95.clone(), |t| tenfold(t.recovery_p95_s))
-        .formerly("recovery_p95"),
-    figure!("notify_waiters", "waiting commits", Count, |s| s.notify_lock.map(|l| Some(l.waiters as f64)), no_limits)
-        .of_server(),
-    figure!("longest_transaction", "longest transaction", Seconds, |s| s.evidence.longest_transaction.clone(), no_limits)
-        .of_server(),
-    figure!("connections", "connections", Percent, |s| s.connections.map(|(used, most)| (*most > 0).then(|| *used as f64 * 100.0 / *most as f64)), |_| (Some(Range::up_to(90.0)), None))
-        .of_server().needing_sessions(),
+pub(crate) const TABLE: &[Row] = &[
+    row!(Jobs(|s| Some(&s.counts.ready))).of_state("ready").in_check(0, "ready", "ready", no_limits),
+    row!(Seconds(|s| s.vitals.oldest_ready.clone()))
+        .in_status("oldest_ready_job_age_seconds", "oldest ready")
+        .in_check(1, OLDEST, "oldest ready", |t| tenfold(t.oldest_ready_s)).formerly_in_check("oldest_ready")
+        .in_metrics("pgwake_oldest_ready_job_age_seconds", "Age of the oldest ready job, or 0 if none is ready.").or_zero()
+        .formerly_in_metrics("pgwake_oldest_ready_seconds")
+        .with_flag("pgwake_oldest_ready_job_age_capped", "1 if a job may be older than pgwake_oldest_ready_job_age_seconds says, because that is a lower bound or an estimate."),
+    row!(Jobs(|s| Some(&s.counts.scheduled))).of_state("scheduled"),
+    row!(Seconds(|s| s.next_scheduled.clone()))
+        .in_status("next_scheduled_seconds", "next due in")
+        .in_metrics("pgwake_next_scheduled_seconds", "Time until the next scheduled job is due. Missing if none is scheduled."),
+    row!(Jobs(|s| Some(&s.counts.running))).of_state("running").in_check(3, "running", "running", no_limits),
+    row!(Jobs(|s| Some(&s.counts.expired)))
+        .in_status("expired", "expired")
+        .in_check(4, "expired", "expired leases", no_limits)
+        .in_metrics("pgwake_expired_leases", "Running jobs whose lease has expired.")
+        .with_flag("pgwake_expired_leases_capped", "1 if pgwake_expired_leases stopped counting at its limit, so there are at least that many."),
+    row!(Jobs(|s| Some(&s.counts.failed))).of_state("failed").in_check(5, "failed", "failed", no_limits),
+    row!(Count(|s| s.workers_alive().map(|alive| i64::try_from(*alive).unwrap_or(i64::MAX))))
+        .in_status("workers_alive", "workers alive")
+        .in_check(2, "workers", "workers alive", no_limits)
+        .in_metrics("pgwake_workers_alive", "Workers with a heartbeat in the last 15 s, or 60 s if they use the SQL functions. A library's own limit counts for its workers."),
+    row!(Share(|s| s.vitals.queue_usage.map(|share| Some(*share)))).of_server()
+        .in_status("queue_usage", "NOTIFY queue")
+        .in_check(6, QUEUE_USAGE, "NOTIFY queue", |t| {
+            (Some(Range::up_to(t.queue_usage_warn * 100.0)), Some(Range::up_to(t.queue_usage_critical * 100.0)))
+        })
+        .in_metrics("pgwake_notification_queue_usage_ratio", "Used share of the server's notification queue, 0 to 1. When it's full, commits that notify fail."),
+    row!(Share(|s| s.vitals.claim_success.clone()))
+        .in_status("claim_success_rate", "claim success").or_text("no attempts")
+        .in_check(7, CLAIM_SUCCESS, "claim success", no_limits).formerly_in_check("claim_success")
+        .in_metrics("pgwake_claim_success_rate", "Share of claims in the last minute that got jobs. Claims that found nothing due don't count. Missing without claims.")
+        .formerly_in_metrics("pgwake_claim_success_ratio"),
+    row!(Seconds(|s| s.vitals.recovery_p95.clone()))
+        .in_status("reconnect_recovery_seconds", "recovery time").or_text("none lately")
+        .in_check(9, RECOVERY, "recovery time", |t| tenfold(t.recovery_p95_s)).formerly_in_check("recovery_p95")
+        .in_metrics("pgwake_reconnect_recovery_seconds", "Time from a lost LISTEN connection until the first claims have returned, p95 of the slowest worker in the last minute.")
+        .formerly_in_metrics("pgwake_recovery_p95_seconds"),
+    row!(Reconnects(|s| s.vitals.reconnects.clone())).in_status("reconnects", "reconnects"),
+    row!(Rate(|s| s.flow.arrived.clone(), Curve::Arrived))
+        .in_status("arrived_per_second", "arrived")
+        .in_metrics("pgwake_arrived_jobs_per_second", "New jobs per second, estimated from the id sequence."),
+    row!(Rate(|s| s.flow.done.clone(), Curve::Done))
+        .in_status("done_per_second", "done")
+        .in_metrics("pgwake_done_jobs_per_second", "Finished jobs per second, an estimate."),
+    row!(Jobs(|s| s.counts.blocked.as_ref())).of_state("blocked"),
+    row!(Jobs(|s| s.counts.cancelled.as_ref())).of_state("cancelled"),
+    row!(Jobs(|s| s.counts.given_up.as_ref()))
+        .in_status("given_up", "given up")
+        .in_metrics("pgwake_given_up_jobs", "Those of the failed jobs that a person gave up. Missing where such jobs don't stay among the failed ones.")
+        .with_flag("pgwake_given_up_jobs_capped", "1 if pgwake_given_up_jobs is an estimate or a lower bound."),
+    row!(Rate(|s| s.flow.failed.clone(), Curve::Failed)).in_json("failed_per_second"),
+    row!(Share(|s| s.vitals.claim_errors.clone()))
+        .in_json("claim_error_rate")
+        .in_metrics("pgwake_claim_error_ratio", "Share of claims in the last minute that the server refused. Missing without claims."),
+    row!(Milliseconds(|s| s.vitals.claim_p99_ms.clone()))
+        .in_json("claim_p99_ms")
+        .in_check(8, CLAIM_P99, "claim p99", |t| (Some(Range::up_to(t.claim_p99_ms)), None))
+        .in_metrics("pgwake_claim_p99_seconds", "How long the statement that claims jobs takes, p99 of the slowest worker."),
+    row!(Share(|s| s.vitals.fallback_share.clone()))
+        .in_json("fallback_share")
+        .in_metrics("pgwake_fallback_ratio", "Share of jobs in the last minute that only the fallback scan found, although a wake-up was expected. Missing without jobs."),
+    row!(Count(|s| s.notify_lock.map(|lock| i64::try_from(lock.waiters).unwrap_or(i64::MAX)))).of_server()
+        .in_check(10, "notify_waiters", "waiting commits", no_limits)
+        .in_metrics("pgwake_notify_lock_waiters", "Transactions that notified and wait to commit, because the server lets them commit one at a time."),
+    row!(Seconds(|s| s.evidence.longest_transaction.clone())).of_server()
+        .in_check(11, "longest_transaction", "longest transaction", no_limits)
+        .in_metrics("pgwake_longest_transaction_seconds", "Age of the longest transaction of a client that this role may see, or 0.").or_zero(),
+    row!(Share(|s| s.connections.map(|(used, most)| (*most > 0).then(|| *used as f64 / *most as f64)))).of_server()
+        .in_check(12, "connections", "connections", |_| (Some(Range::up_to(90.0)), None)).needing_sessions(),
 ];
 
+/// The figures of `check`, in the order of the performance data.
+pub const FIGURES: &[Figure] = &{
+    let mut all = [UNATTENDED; of_check(&mut [])];
+    of_check(&mut all);
+    all
+};
+
+/// Writes the figures of `check` into their places, unless `all` is empty. Returns their number.
+const fn of_check(all: &mut [Figure]) -> usize {
+    let (mut row, mut count) = (0, 0);
+    while row < TABLE.len() {
+        if let Some((place, figure)) = TABLE[row].check {
+            if !all.is_empty() {
+                all[place] = figure;
+            }
+            count += 1;
+        }
+        row += 1;
+    }
+    count
+}
+
 /// Ready jobs while no worker is alive. Earlier checks set limits on it, in place of the finding `no-worker`.
-pub(in crate::diagnosis) const UNATTENDED: Figure =
-    figure!("unattended", "unattended", Count, unattended, no_limits);
+pub(in crate::diagnosis) const UNATTENDED: Figure = Figure {
+    name: "unattended",
+    title: "unattended",
+    unit: Unit::Count,
+    read: unattended,
+    limits: no_limits,
+    old_name: None,
+    is_server_wide: false,
+    needs_sessions: false,
+};
 
 fn unattended(s: &Sample) -> Reading<Option<f64>> {
     let alive = s.workers_alive();
-    if alive.current() == Some(&0) { count(&s.counts.ready) } else { alive.map(|_| Some(0.0)) }
+    if alive.current() == Some(&0) {
+        s.counts.ready.map(|jobs| Some(*jobs as f64))
+    } else {
+        alive.map(|_| Some(0.0))
+    }
 }

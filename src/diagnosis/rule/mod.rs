@@ -3,6 +3,7 @@
 pub(super) mod connections;
 pub(super) mod culprit;
 pub(super) mod failed_jobs;
+mod figure_row;
 pub mod figures;
 pub(super) mod finding;
 pub(super) mod range;

@@ -113,7 +113,7 @@ impl<'a> Facts<'a> {
 
     /// `1,204 ready, the oldest for 4m12s`.
     pub(in crate::diagnosis) fn waiting(&self) -> String {
-        let ready = quantity(&self.ready_total()).unwrap_or_else(|| "—".to_owned());
+        let ready = quantity(&self.sample.counts.ready).unwrap_or_else(|| "—".to_owned());
         match self.oldest() {
             oldest if oldest > 0.0 => {
                 let mark = self.sample.vitals.oldest_ready.quality().mark();

@@ -17,7 +17,6 @@ pub(super) mod run_count;
 pub mod series;
 mod silence;
 pub(super) mod standstill;
-pub(crate) mod totals;
 mod type_flow;
 pub(super) mod wake_chain;
 pub(super) mod wake_ups;

@@ -157,6 +157,7 @@ impl<V: Default> Watch<V> {
     pub(crate) fn add_backlog(&mut self, backlog: Backlog, mono: Duration) {
         let queue = self.queue_or_insert(&backlog.queue);
         queue.backlog = Some((Arc::new(backlog), mono));
+        queue.take_groups();
     }
 
     pub(crate) fn add_last_hour(&mut self, hour: LastHour, mono: Duration) {

@@ -116,6 +116,7 @@ impl<V: Default> QueueWatch<V> {
             self.series.forget_before(mono.saturating_sub(KEPT_IN_FLEET.max(three_samples)));
         }
         self.sample = Some((sample.clone(), mono));
+        self.take_groups();
         let mut alerts = std::mem::take(&mut self.alerts);
         let changes = alerts.observe(self.judged_once(&sample, &rules.limits, rules.fallback_s, mono));
         self.alerts = alerts;
@@ -132,6 +133,17 @@ impl<V: Default> QueueWatch<V> {
             self.problems = problems;
         }
         changes
+    }
+
+    /// Puts the groups of the newest sample into the backlog, so that no total is newer than its rows.
+    pub(crate) fn take_groups(&mut self) {
+        let Some((sample, arrived)) = self.sample.as_ref().filter(|(sample, _)| !sample.groups.is_unread())
+        else {
+            return;
+        };
+        let empty = Backlog::empty(&self.name, sample.taken_at);
+        let others = self.backlog.as_ref().map_or(&empty, |(backlog, _)| backlog);
+        self.backlog = Some((Arc::new(others.with_groups(&sample.groups, sample.taken_at)), *arrived));
     }
 
     pub(super) fn miss(&mut self, rules: &Rules, mono: Duration) -> Option<Change> {

@@ -12,6 +12,7 @@ pub(in crate::estimate) struct Balance {
     /// The passes within [`DONE_WINDOW`], oldest first.
     earlier: Vec<JobCounts>,
     inserts: LaggingCounter,
+    flow: Flow,
 }
 
 /// What one pass adds to the account.
@@ -49,7 +50,14 @@ impl Balance {
         let turnover = self.earlier.last().and_then(|last| now.turnover_since(last));
         self.earlier.retain(|earlier| now.at - earlier.at < DONE_WINDOW);
         self.earlier.push(now);
+        self.flow = flow.clone();
         Entry { flow, turnover }
+    }
+
+    /// For a pass whose counts aren't all of one moment. The next entry covers its time.
+    pub(in crate::estimate) fn repeat(&self) -> Entry {
+        let turnover = Turnover { seconds: 0.0, inserted: 0, gone: 0, failed: None };
+        Entry { flow: self.flow.clone(), turnover: (!self.earlier.is_empty()).then_some(turnover) }
     }
 
     fn arrival_rate(&self, now: &JobCounts) -> Result<f64, Trouble> {

@@ -1,8 +1,9 @@
 //! All metrics in a table. Their names follow Prometheus ("Metric and label naming"): base units, the unit last, and
 //! `_total` for counters.
 
+use crate::diagnosis::figures::{Metric, Row, TABLE};
 use crate::model::{
-    Backlog, BudgetState, Reading, Sample, SessionMark, VacuumBlocker, VacuumBlockerKind, WorkerRow, bounds,
+    Backlog, BudgetState, Sample, SessionMark, VacuumBlocker, VacuumBlockerKind, WorkerRow, bounds,
 };
 
 #[derive(Clone, Copy, Debug)]
@@ -22,7 +23,7 @@ pub struct Family {
 pub(super) enum Value {
     Sample(fn(&Sample) -> Option<f64>),
     Backlog(fn(&Backlog) -> Option<f64>),
-    /// Computed in `page.rs`, because the metric needs other data or labels.
+    /// From the table of figures, or computed in `page.rs`, because the metric needs other data or labels.
     Other,
 }
 
@@ -33,10 +34,6 @@ impl Family {
 
     const fn of_backlog(self, value: fn(&Backlog) -> Option<f64>) -> Self {
         Self { value: Value::Backlog(value), ..self }
-    }
-
-    const fn formerly(self, name: &'static str) -> Self {
-        Self { old_name: Some(name), ..self }
     }
 
     const fn of_server(self) -> Self {
@@ -66,10 +63,6 @@ const fn metric(name: &'static str, labels: &'static [&'static str], help: &'sta
     }
 }
 
-fn flat(reading: &Reading<Option<f64>>) -> Option<f64> {
-    reading.current().copied().flatten()
-}
-
 fn flag(on: bool) -> Option<f64> {
     Some(f64::from(on))
 }
@@ -94,8 +87,40 @@ const NONE: &[&str] = &[];
 const QUEUE: &[&str] = &["queue"];
 const STATE: &[&str] = &["queue", "state"];
 
+/// The metrics of the table of figures, and then the others.
+pub static FAMILIES: &[Family] = &{
+    let mut all = [metric("", NONE, ""); of_figures(&mut []) + OTHERS.len()];
+    let from = of_figures(&mut all);
+    let mut at = 0;
+    while at < OTHERS.len() {
+        all[from + at] = OTHERS[at];
+        at += 1;
+    }
+    all
+};
+
+/// Writes the metrics of the table of figures into `all`, as far as it has room. Returns their number.
+const fn of_figures(all: &mut [Family]) -> usize {
+    let (mut row, mut count) = (0, 0);
+    while row < TABLE.len() * 2 {
+        let Row { metric: of_value, capped, is_of_server, .. } = TABLE[row / 2];
+        if let Some(Metric { name, help, old_name }) = if row % 2 == 0 { of_value } else { capped } {
+            if count < all.len() {
+                all[count] = Family {
+                    old_name,
+                    is_of_server,
+                    ..metric(name, if is_of_server { NONE } else { QUEUE }, help)
+                };
+            }
+            count += 1;
+        }
+        row += 1;
+    }
+    count
+}
+
 #[rustfmt::skip]
-pub static FAMILIES: &[Family] = &[
+const OTHERS: &[Family] = &[
     metric("pgwake_build_info", &["version", "commit"], "Always 1. The labels are this exporter's version and, if known, the commit it was built from."),
     metric("pgwake_up", NONE, "1 while the database answers and the numbers are fresh, otherwise 0. \
         At 0, only metrics about the exporter itself are exported, and in a fleet the alerts that were firing."),
@@ -118,11 +143,7 @@ pub static FAMILIES: &[Family] = &[
         .of_server(),
     metric("pgwake_hidden_sessions", NONE, "Sessions that this role may not see. Whatever they do is in no other metric.").with_value(|s| s.evidence.hidden.current().map(|h| h.sessions as f64))
         .of_server(),
-    metric("pgwake_notification_queue_usage_ratio", NONE, "Used share of the server's notification queue, 0 to 1. When it's full, commits that notify fail.").with_value(|s| s.vitals.queue_usage.current().copied())
-        .of_server(),
     metric("pgwake_notification_queue_full_in_seconds", NONE, "Time until the notification queue is full, if it keeps growing like now. Missing while it doesn't grow.").with_value(|s| s.vitals.queue_usage.current().and_then(|usage| s.evidence.full_in(*usage)))
-        .of_server(),
-    metric("pgwake_notify_lock_waiters", NONE, "Transactions that notified and wait to commit, because the server lets them commit one at a time.").with_value(|s| s.notify_lock.current().map(|l| l.waiters as f64))
         .of_server(),
     metric("pgwake_notify_lock_longest_wait_seconds", NONE, "The longest of these waits, or 0.").with_value(|s| s.notify_lock.current().and_then(|l| if l.waiters == 0 { Some(0.0) } else { l.longest }))
         .of_server(),
@@ -130,8 +151,6 @@ pub static FAMILIES: &[Family] = &[
         .not_in_fleet(),
     metric("pgwake_blocked_sessions_capped", NONE, "1 if pgwake_blocked_sessions stopped counting at its limit, so there are at least that many.").with_value(|s| flag(marked(s, SessionMark::Blocked)? >= bounds::WAITS || is_cut(s)))
         .not_in_fleet(),
-    metric("pgwake_longest_transaction_seconds", NONE, "Age of the longest transaction of a client that this role may see, or 0.").with_value(|s| s.evidence.longest_transaction.current().map(|longest| longest.unwrap_or(0.0)))
-        .of_server(),
     metric("pgwake_long_transactions", NONE, "Transactions older than the limit long_transaction.").with_value(|s| marked(s, SessionMark::LongTransaction).map(|n| n as f64))
         .not_in_fleet(),
     metric("pgwake_long_transactions_capped", NONE, "1 if there may be more than pgwake_long_transactions says, because some sessions are hidden or the count stopped at its limit.").with_value(|s| marked(s, SessionMark::LongTransaction).and(flag(is_cut(s) || s.evidence.hidden.current().is_none_or(|h| h.sessions > 0))))
@@ -146,13 +165,6 @@ pub static FAMILIES: &[Family] = &[
         Large numbers are estimates, see pgwake_jobs_capped."),
     metric("pgwake_jobs_capped", STATE, "1 if there may be more jobs than pgwake_jobs says: it's an estimate, \
         the count stopped at its limit, or row security hides rows."),
-    metric("pgwake_expired_leases", QUEUE, "Running jobs whose lease has expired."),
-    metric("pgwake_expired_leases_capped", QUEUE, "1 if pgwake_expired_leases stopped counting at its limit, so there are at least that many."),
-    metric("pgwake_oldest_ready_job_age_seconds", QUEUE, "Age of the oldest ready job, or 0 if none is ready.").with_value(|s| s.vitals.oldest_ready.current().map(|oldest| oldest.unwrap_or(0.0)))
-        .formerly("pgwake_oldest_ready_seconds"),
-    metric("pgwake_oldest_ready_job_age_capped", QUEUE,
-        "1 if a job may be older than pgwake_oldest_ready_job_age_seconds says, because that is a lower bound or an estimate.")
-        .with_value(|s| s.vitals.oldest_ready.current().and(flag(s.vitals.oldest_ready.exact_value().is_none()))),
     metric("pgwake_waiting_unknown", QUEUE,
         "1 if pgwake didn't get the number or the age of the waiting jobs, so that a quiet alert proves nothing. pgwake check says why."),
     metric("pgwake_last_success_timestamp_seconds", &["queue", "type"], "When a job of this type last succeeded, \
@@ -161,29 +173,14 @@ pub static FAMILIES: &[Family] = &[
         "1 if pgwake didn't get what shows whether jobs start, succeed or end. It includes pgwake_waiting_unknown."),
     metric("pgwake_starts_unknown", QUEUE,
         "1 if jobs wait and none was seen to start within the usual pause. It comes before an alert, and is no reason to page."),
-    metric("pgwake_next_scheduled_seconds", QUEUE, "Time until the next scheduled job is due. Missing if none is scheduled.").with_value(|s| flat(&s.next_scheduled)),
-    metric("pgwake_arrived_jobs_per_second", QUEUE, "New jobs per second, estimated from the id sequence.").with_value(|s| s.flow.arrived.current().copied()),
-    metric("pgwake_done_jobs_per_second", QUEUE, "Finished jobs per second, an estimate.").with_value(|s| s.flow.done.current().copied()),
-    metric("pgwake_workers_alive", QUEUE,
-        "Workers with a heartbeat in the last 15 s, or 60 s if they use the SQL functions. A library's own limit counts for its workers.")
-        .with_value(|s| Some(*s.workers_alive().current()? as f64)),
     metric("pgwake_workers_waiting_for_budget", QUEUE, "Workers that have used up their budget of jobs and wait for the next period.").with_value(|s| Some(alive(s)?.filter(|w| w.budget == BudgetState::Waiting).count() as f64)),
     metric("pgwake_holders", QUEUE, "Workers that hold a lease, among the leases that were read.").with_value(|s| s.holders.current().map(|h| h.len() as f64)),
-    metric("pgwake_claim_error_ratio", QUEUE, "Share of claims in the last minute that the server refused. Missing without claims.").with_value(|s| flat(&s.vitals.claim_errors)),
-    metric("pgwake_claim_success_rate", QUEUE, "Share of claims in the last minute that got jobs. Claims that found nothing due don't count. Missing without claims.").with_value(|s| flat(&s.vitals.claim_success))
-        .formerly("pgwake_claim_success_ratio"),
     metric("pgwake_claims_per_second", QUEUE,
         "Claims per second of workers that don't report, from pg_stat_statements.")
         .with_value(|s| Some(s.clients.claims.current()?.per_second)),
     metric("pgwake_jobs_per_claim", QUEUE,
         "Jobs that such a claim gets on average. Missing without claims.")
         .with_value(|s| s.clients.claims.current()?.jobs_per_claim),
-    metric("pgwake_claim_p99_seconds", QUEUE, "How long the statement that claims jobs takes, p99 of the slowest worker.").with_value(|s| flat(&s.vitals.claim_p99_ms).map(|ms| ms / 1e3)),
-    metric("pgwake_reconnect_recovery_seconds", QUEUE,
-        "Time from a lost LISTEN connection until the first claims have returned, p95 of the slowest worker in the last minute.")
-        .with_value(|s| flat(&s.vitals.recovery_p95))
-        .formerly("pgwake_recovery_p95_seconds"),
-    metric("pgwake_fallback_ratio", QUEUE, "Share of jobs in the last minute that only the fallback scan found, although a wake-up was expected. Missing without jobs.").with_value(|s| flat(&s.vitals.fallback_share)),
     metric("pgwake_worker_jobs_total", &["queue", "outcome"], "Jobs by outcome, as reported by workers since this exporter started. Missing until reports can be read."),
     metric("pgwake_worker_claims_total", &["queue", "outcome"], "Claims by outcome, as reported by workers since this exporter started. Missing until reports can be read."),
     metric("pgwake_worker_found_total", &["queue", "reason"], "Jobs by the kind of scan that found them, since this exporter started."),

@@ -5,8 +5,9 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use super::families::{FAMILIES, Value, family};
+use crate::diagnosis::figures::TABLE;
 use crate::diagnosis::{Phase, Watch, WorkerTotals, is_of_all_databases, is_server_wide};
-use crate::model::{Backlog, COMMIT, ListenState, Quality, Reading, Sample, ScanReason, VERSION};
+use crate::model::{Backlog, COMMIT, ListenState, Sample, ScanReason, VERSION};
 
 /// The member of a fleet that metrics come from.
 pub(super) struct Source {
@@ -77,11 +78,21 @@ impl Page {
         self.put(name, labels, f64::from(on));
     }
 
-    /// Adds a count, and whether it may be too low.
-    fn put_count(&mut self, name: &str, capped: &str, labels: &[&str], reading: &Reading<u64>) {
-        if let Some(n) = reading.current() {
-            self.put(name, labels, *n as f64);
-            self.put_flag(capped, labels, reading.quality() != Quality::Exact);
+    /// Adds the metrics of the table of figures: those of a queue, or without one those of the server.
+    fn put_figures(&mut self, queue: Option<&str>, s: &Sample) {
+        for row in TABLE.iter().filter(|row| row.is_of_server == queue.is_none()) {
+            let Some((value, is_capped)) = row.for_metrics(s) else { continue };
+            let labels: Vec<&str> = queue.into_iter().chain(row.state).collect();
+            let (name, capped) = match row.state {
+                Some(_) => (Some("pgwake_jobs"), Some("pgwake_jobs_capped")),
+                None => (row.metric.map(|metric| metric.name), row.capped.map(|metric| metric.name)),
+            };
+            if let Some(name) = name {
+                self.put(name, &labels, value);
+            }
+            if let Some(capped) = capped {
+                self.put_flag(capped, &labels, is_capped);
+            }
         }
     }
 
@@ -158,10 +169,12 @@ pub(super) fn add_database(page: &mut Page, watch: &Watch, mono: Duration) {
         }
         // All samples of a pass have the same server-wide figures, so use the first.
         if let Some(sample) = watch.fresh(mono).next() {
+            page.put_figures(None, sample);
             page.put_known(&[], sample, fresh_backlog(watch, sample));
         }
         for (at, sample) in watch.fresh(mono).enumerate() {
-            add_queue(page, &sample.queue, fresh_backlog(watch, sample), sample);
+            page.put_figures(Some(&sample.queue), sample);
+            page.put_known(&[&sample.queue], sample, fresh_backlog(watch, sample));
             add_derived(page, watch, sample);
             add_alerts(page, watch, sample, at == 0);
         }
@@ -171,7 +184,9 @@ pub(super) fn add_database(page: &mut Page, watch: &Watch, mono: Duration) {
 /// The newest backlog, unless it's more than 2.5 sampling intervals old.
 fn fresh_backlog<'a>(watch: &'a Watch, sample: &Sample) -> Option<&'a Backlog> {
     let (backlog, _) = watch.queue(&sample.queue)?.backlog.as_ref()?;
-    let age_s = (sample.taken_at - backlog.taken_at).as_seconds_f64();
+    let age_s = (sample.taken_at
+        - backlog.vacuum_blockers.at().max(backlog.table.at()).unwrap_or(backlog.taken_at))
+    .as_seconds_f64();
     (age_s <= backlog.interval_ms as f64 / 1e3 * 2.5).then_some(backlog)
 }
 
@@ -202,22 +217,6 @@ fn add_worker_totals(page: &mut Page, name: &str, totals: &WorkerTotals) {
     }
     let reconnects = totals.knows_reconnects.then_some(totals.reconnects as f64);
     page.put("pgwake_worker_reconnects_total", &[name], reconnects);
-}
-
-fn add_queue(page: &mut Page, name: &str, backlog: Option<&Backlog>, s: &Sample) {
-    page.put_known(&[name], s, backlog);
-    for (state, reading) in [
-        ("ready", &s.counts.ready),
-        ("scheduled", &s.counts.scheduled),
-        ("running", &s.counts.running),
-        ("failed", &s.counts.failed),
-    ] {
-        page.put_count("pgwake_jobs", "pgwake_jobs_capped", &[name, state], reading);
-    }
-    for (state, reading) in s.counts.optional() {
-        page.put_count("pgwake_jobs", "pgwake_jobs_capped", &[name, state.word()], reading);
-    }
-    page.put_count("pgwake_expired_leases", "pgwake_expired_leases_capped", &[name], &s.counts.expired);
 }
 
 /// Adds the figures that the watch works out.

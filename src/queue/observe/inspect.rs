@@ -1,7 +1,7 @@
-//! Reads the backlog by type, lists of jobs, one job in full, and the table's size.
+//! Reads lists of jobs, one job in full, the times of done jobs, and the table's size.
 //!
-//! Counts and lists read only the first jobs in each state, so they can miss a rare type. Payloads are read only for a
-//! search or on request, and only the beginning of one is returned.
+//! Lists read only the first jobs in each state, so they can miss a rare type. Payloads are read only for a search or on
+//! request, and only the beginning of one is returned.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use tokio_postgres::types::Type;
 use super::evidence::read_lockers;
 use crate::model::{
     ByType, Counting, JobFacts, JobQuery, JobRow, JobState, JobTimes, PastRelease, Payload, Percentiles,
-    PlaceInLine, Reading, TableFacts, TypeCount, as_age,
+    PlaceInLine, Reading, TableFacts, TypeCount,
 };
 use crate::postgres::{Error, Fields, Param, Session, sqlstate};
 use crate::queue::{Queue, shown_id, used_params};
@@ -47,10 +47,9 @@ where r.ledger = $1 and r.job_id = $2
 limit 10";
 
 impl Queue {
-    /// Counts jobs of one state by type. For done jobs, also reads how long they waited and ran.
-    pub async fn by_type(&self, session: &Session, state: JobState, limit: i64) -> Result<ByType, Error> {
-        let sql = &self.inner.sql.by_type[state as usize];
-        self.ensure_listed(state)?;
+    /// Reads how long the newest done jobs waited and ran, by type.
+    pub(super) async fn done_by_type(&self, session: &Session, limit: i64) -> Result<ByType, Error> {
+        let sql = &self.inner.sql.done_by_type;
         if sql.is_empty() {
             // The library doesn't have this state.
             return Ok(ByType::default());
@@ -69,14 +68,13 @@ impl Queue {
                         job_type: r.clean_text(1)?.unwrap_or_default(),
                         named_queue: r.clean_text(5)?,
                         jobs: number(r, 2)?.unwrap_or(0),
-                        edge: as_age(r.field(3)?),
-                        times: (state == JobState::Done).then(|| times(r)).transpose()?,
-                        is_estimate: false,
+                        times: Some(times(r)?),
+                        ..TypeCount::default()
                     })
                 })
                 .collect::<Result<_, Error>>()?,
             seen: u64::try_from(seen.min(limit)).unwrap_or(0),
-            more: seen > limit || self.may_miss(state),
+            more: seen > limit,
             is_cut,
             ..ByType::default()
         })

@@ -1,33 +1,12 @@
 //! Types and queues that a person has paused. pgwake's workers read them with each heartbeat, and claim none of those jobs.
 
 use tokio_postgres::Row;
-use tokio_postgres::types::Type;
 
-use crate::model::{Pause, as_age};
+use crate::model::Pause;
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::Queue;
-use crate::queue::plans::Part;
 use crate::queue::profile::PausesSql;
 use crate::text::clean;
-
-/// Ready jobs that aren't paused: their number, whether there are more, and seconds since the oldest became due.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Claimable {
-    pub jobs: u64,
-    pub more: bool,
-    pub oldest: Option<f64>,
-    /// Whether the search stopped at a limit before it could find the oldest job.
-    pub is_cut: bool,
-}
-
-impl Claimable {
-    pub(crate) fn oldest_if_known(self) -> Result<Option<f64>, Error> {
-        if self.is_cut {
-            return Err(Error::Skipped("too many jobs or types to look past the paused ones".to_owned()));
-        }
-        Ok(self.oldest)
-    }
-}
 
 impl Queue {
     pub fn pauses_table(&self) -> Option<&str> {
@@ -94,18 +73,5 @@ impl Queue {
         let library = self.profile().library_name().filter(|_| statement.is_empty())?;
         let why = sql.refuse.as_deref().unwrap_or("its profile only reads pauses; do it in the library");
         Some(format!("cannot {word} jobs of {library}: {}", clean(why)))
-    }
-
-    /// Counts the ready jobs that aren't paused, up to `cap`.
-    pub async fn claimable(&self, session: &Session, cap: i64) -> Result<Claimable, Error> {
-        self.ensure_shown(crate::queue::Part::Ready)?;
-        let rows = session.query(&self.inner.sql.claimable, &[(&(cap + 1), Type::INT8)]).await?;
-        let row = rows.first().ok_or_else(|| Error::NotApplicable("not counted here".to_owned()))?;
-        let (jobs, oldest, more): (i64, Option<f64>, bool) =
-            (row.field(0)?, as_age(row.field(1)?), row.field(2)?);
-        // If jobs are read oldest first, any job that isn't paused is the right one. Ours are read type by type.
-        let is_oldest_first = self.pauses_named_queues() && !self.inner.missing.has(Part::ReadyOrder);
-        let is_cut = more && (oldest.is_none() || !is_oldest_first);
-        Ok(Claimable { jobs: jobs.min(cap).unsigned_abs(), more: more || jobs > cap, oldest, is_cut })
     }
 }

@@ -1,4 +1,4 @@
-//! Reads figures for the monitor: capped counts, the next due job, and leases.
+//! Reads what an index gives at any size of table: the first due job, the next one, and leases.
 
 use std::time::Duration;
 
@@ -9,24 +9,7 @@ use crate::model::{Counting, JobState, Lease, RunClues, as_age};
 use crate::postgres::{Error, Fields, Param, Session, column};
 use crate::queue::plans::Part;
 use crate::queue::profile::AttemptsCount;
-use crate::queue::{Queue, ReadFrom, shown_id, used_params};
-
-/// Jobs per state: the count, and whether it was capped. `None` if unavailable, see [`Queue::missing_figures`].
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct CappedCounts {
-    pub ready: Option<(u64, bool)>,
-    pub scheduled: Option<(u64, bool)>,
-    /// Includes jobs whose lease has expired.
-    pub running: Option<(u64, bool)>,
-    pub expired: Option<(u64, bool)>,
-    pub failed: Option<(u64, bool)>,
-    /// Also `None` if the queue has no such state.
-    pub cancelled: Option<(u64, bool)>,
-    /// Also `None` if the queue has no such state.
-    pub blocked: Option<(u64, bool)>,
-    /// Execution time on the server.
-    pub took: Duration,
-}
+use crate::queue::{Queue, shown_id, used_params};
 
 impl Queue {
     /// Whether jobs of this queue can be in that state, even if they can't be counted.
@@ -35,38 +18,19 @@ impl Queue {
         !library.sources(state).is_empty() || library.unknown.contains_key(&state)
     }
 
+    /// Whether the table has jobs in this state, and an index or its pages lead to them.
+    pub(crate) fn can_count(&self, state: JobState) -> bool {
+        !self.inner.library.sources(state).is_empty() && !self.inner.missing.lacks_state(state)
+    }
+
+    /// Whether jobs that a person gave up stay among the failed ones.
+    pub(crate) fn has_given_up_jobs(&self) -> bool {
+        self.inner.library.job.given_up.is_some() && self.can_count(JobState::Failed)
+    }
+
     /// Whether the table has no due times, or none in a known time zone.
     pub(crate) fn lacks_due_times(&self) -> bool {
         self.inner.library.unknown_times.due.is_some()
-    }
-
-    pub async fn counts(&self, session: &Session, cap: i64) -> Result<CappedCounts, Error> {
-        if let Some(schema) = &self.inner.index_schema {
-            // A fleet keeps its queues open while their sessions come and go.
-            session.set_index_schema(&self.profile().relation(), Some(schema));
-        }
-        let sql = &self.inner.sql.counts;
-        // If every count lacks an index, the statement has no parameter.
-        let ReadFrom { ready, leases } = self.read_from;
-        let params: [Param<'_>; 3] =
-            [(&(cap + 1), Type::INT8), (&ready.0, Type::FLOAT8), (&leases.0, Type::FLOAT8)];
-        let rows = session.query(sql, used_params(sql, &params)).await?;
-        let Some(row) = rows.first() else { return Ok(CappedCounts::default()) };
-        let at = |i: usize| {
-            Ok::<_, Error>(row.field::<Option<i64>>(i)?.map(|n| (n.min(cap).unsigned_abs(), n > cap)))
-        };
-        // The last column says whether expired leases were counted only among the first running jobs.
-        let more = row.field::<Option<bool>>(8)?.unwrap_or(false);
-        Ok(CappedCounts {
-            ready: at(0)?,
-            scheduled: at(1)?,
-            running: at(2)?,
-            expired: at(3)?.map(|(n, capped)| (n, capped || more)),
-            failed: at(4)?,
-            cancelled: at(5)?,
-            blocked: at(6)?,
-            took: Duration::try_from_secs_f64(row.field(7)?).unwrap_or_default(),
-        })
     }
 
     /// Seconds since the oldest ready job became due; `None` if no job is ready. Also returns the execution time.
@@ -101,7 +65,7 @@ impl Queue {
         }
     }
 
-    pub(super) fn leases_sql(&self) -> Result<&str, Error> {
+    fn leases_sql(&self) -> Result<&str, Error> {
         if !self.has_places(JobState::Running) {
             self.ensure_shown(Part::Leases)?;
             if self.is_placed(JobState::Running) {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::try_join_all;
 
-use super::explain::{AS_MONITOR, Affordable, flaw, relations, sizes, walk};
+use super::explain::{AS_MONITOR, Affordable, flaw, relations, sizes};
 use crate::model::{JobState, Trouble, text_enum};
 use crate::postgres::{Error, Session};
 use crate::queue::profile::{Library, Profile, UnknownTimes};
@@ -45,8 +45,6 @@ pub struct MissingFigures {
     unindexed: BTreeMap<Part, String>,
     /// States without an index whose jobs can be read by pages.
     placed: Vec<JobState>,
-    /// Whether not even a poor index leads to the ready jobs.
-    scans_for_ready: bool,
     /// Whether the index check was skipped because the table was locked or EXPLAIN timed out.
     is_unchecked: bool,
 }
@@ -107,6 +105,16 @@ impl MissingFigures {
         Some(if is_unrecorded { Trouble::NotApplicable(why) } else { Trouble::Skipped(why) })
     }
 
+    /// The same, unless only an index is missing.
+    pub(crate) fn unrecorded(&self, figure: Part) -> Option<Trouble> {
+        self.trouble(figure).filter(|_| self.unknown.contains_key(&figure))
+    }
+
+    /// Why a state can't be counted through an index.
+    pub(crate) fn trouble_of(&self, state: JobState) -> Option<Trouble> {
+        self.trouble(*figures_of(state).first()?)
+    }
+
     /// Whether figures have become known, because the rows show their time zone by now.
     pub(crate) fn knows_more_than(&self, other: &Self) -> bool {
         self.unknown.len() < other.unknown.len()
@@ -145,10 +153,6 @@ impl MissingFigures {
         }
     }
 
-    pub(in crate::queue) fn scans_for_ready(&self) -> bool {
-        self.scans_for_ready
-    }
-
     /// Treats these figures as if they had no index.
     pub(in crate::queue) fn avoid_indexes(&mut self, figures: impl Iterator<Item = Part>, why: &str) {
         for figure in figures {
@@ -156,7 +160,6 @@ impl MissingFigures {
                 self.unindexed.insert(figure, why.to_owned());
             }
         }
-        self.scans_for_ready = true;
     }
 
     pub fn why(&self, figure: Part) -> Option<&str> {
@@ -230,9 +233,6 @@ pub(in crate::queue) async fn find_missing(
     for (figure, plan) in plans {
         let plan = &plan[0]["Plan"];
         if let Some(flaw) = flaw(plan, &sizes, Affordable::every_second(library)) {
-            if figure == Part::Ready {
-                walk(plan, &mut |node| missing.scans_for_ready |= node["Node Type"] == "Seq Scan");
-            }
             let todo =
                 library.index_for(figure.key()).map_or_else(String::new, |sql| format!("; add: {sql}"));
             missing.unindexed.insert(figure, format!("no index: {flaw}{todo}"));

@@ -46,7 +46,8 @@ impl GiveUpNote {
                 Some(length) => format!("left({whole}, {length})"),
                 None => whole,
             },
-            is_there: format!("{error} like '{START}%'"),
+            // Unlike LIKE, it doesn't unpack all of a long error.
+            is_there: format!("starts_with({error}, '{START}')"),
             removed: format!(
                 "case when {at} > 0 then substr({error}, {at} + length({SEPARATOR})) else {none} end"
             ),

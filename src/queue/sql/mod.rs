@@ -12,7 +12,7 @@ use super::profile::{Clock, LayoutSql, Library, Profile, Role, Shape, WorkSql, W
 use crate::text::quote_literal;
 pub(super) use due_rows::{DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, nested};
 pub(super) use expressions::LibraryBuilder;
-pub(super) use statements::{ANY_ID, Example, Shown, Statements, Usage};
+pub(super) use statements::{ANY_ID, Example, GROUPS, Shown, Statements, Usage};
 pub(super) use template::fill;
 
 /// Facts from the catalog that decide how statements are written.

@@ -1,6 +1,5 @@
 //! The list of a queue's statements: their names, who runs them, and examples of their parameters.
 
-use crate::model::JobState;
 use crate::queue::observe::ActivityStatements;
 use crate::queue::profile::ActionCase;
 use Usage::{EveryPass, Sometimes, Work};
@@ -17,7 +16,16 @@ const NEVER: Example = ("timestamptz", "null");
 const NO: Example = ("bool", "false");
 
 const LIST: &[Example] = &[("int8", "10000"), NULL, ("int8", "200"), NULL, NULL, NULL, ("text", "'%x%'")];
-const BY_TYPE: &[Example] = &[("int8", "10000"), ("int8", "500")];
+pub(in crate::queue) const GROUPS: &[Example] = &[
+    ("int8", "1000"),
+    HEAD,
+    HEAD,
+    ("int8", "50"),
+    ("int8[]", "array_fill(10001, array[7])"),
+    ("int8[]", "'{0}'"),
+    ("int8", "1"),
+    ("int8", "-1"),
+];
 const MATCHING: &[Example] = &[
     ("int8", "100000"),
     NULL,
@@ -65,8 +73,6 @@ macro_rules! statements {
             pub foresee: [String; ActionCase::ALL.len()],
             /// Finds the jobs for an action. In the order of [`ActionCase::ALL`].
             pub matching: [String; ActionCase::ALL.len()],
-            /// In the order of [`JobState::ALL`].
-            pub by_type: [String; JobState::ALL.len()],
             pub activity: ActivityStatements,
         }
 
@@ -107,7 +113,7 @@ statements! {
         prune: Work,
         prune_after: Work,
         find_to_change: Sometimes(&[ANY_ID]),
-        counts: EveryPass(&[("int8", "10001"), HEAD, HEAD]),
+        counts: EveryPass(GROUPS),
         oldest_ready: EveryPass(&[HEAD]),
         next_scheduled: EveryPass(&[]),
         leases: EveryPass(&[("int8", "1000"), HEAD]),
@@ -115,7 +121,7 @@ statements! {
         inconsistent: Sometimes(&[("int8", "101")]),
         enqueue: Work,
         enqueue_quiet: Work,
-        causes: Sometimes(&[("int8", "10000")]),
+        done_by_type: Sometimes(&[("int8", "10000"), ("int8", "500")]),
         jobs: Sometimes(LIST),
         search_payloads: Sometimes(LIST),
         job: Sometimes(&[ANY_ID]),
@@ -123,8 +129,8 @@ statements! {
     }
     internal {
         claim_waiting claim_waiting_types claim_due_at claim_due_at_types claim_one pick pick_types
-        earliest_waiting earliest_waiting_types claimable mark_scratch tally first_of_type job_lockers ahead
-        match_given_up job_log later_types whole_row row_excerpt
+        earliest_waiting earliest_waiting_types counts_from_marks mark_scratch tally first_of_type job_lockers ahead
+        match_given_up job_log whole_row row_excerpt
     }
 }
 
@@ -140,10 +146,6 @@ impl Statements {
                 usage: Sometimes(MATCHING),
             });
             all.push(Shown { name, sql: &self.change[case as usize], usage: Sometimes(CHANGE) });
-        }
-        for state in JobState::ALL {
-            let name = format!("{}_by_type", state.word());
-            all.push(Shown { name, sql: &self.by_type[state as usize], usage: Sometimes(BY_TYPE) });
         }
         all.retain(|statement| !statement.sql.is_empty());
         all

@@ -14,18 +14,14 @@ use crate::model::{FleetEvent, Member, MemberKind, Sample, Trouble, Visit};
 use crate::postgres::{Conninfo, Error, Session, sqlstate};
 use crate::queue::profile::Profile;
 use crate::queue::{BATCH, CatalogStamp, Queue, QueueError, Skipped};
+use crate::sampler::catalog_watch::CatalogWatch;
 use crate::sampler::known::{Known, limit_passes};
 use crate::sampler::passes::{Extent, Passes, Site};
+use crate::sampler::readings::Audience;
 use crate::sampler::server_figures;
 use crate::sampler::setup::Setup;
 use crate::sampler::unknown_tables::find_tables;
 
-/// The queues are opened again after about this long, even if the catalog seems the same.
-const REOPEN_AFTER: Duration = Duration::from_secs(600);
-/// The same, if the rows may still show a channel or a time zone.
-const REOPEN_UNSETTLED_AFTER: Duration = Duration::from_secs(120);
-/// The same, if nothing would show a change of the catalog, or a lock was in the way.
-const REOPEN_UNSTAMPED_AFTER: Duration = Duration::from_secs(30);
 /// Opening the queues may take this many times as long as reading them.
 const OPENING_EFFORT: u32 = 3;
 /// Seconds after which a ready job counts as waiting.
@@ -44,8 +40,9 @@ struct Visitor<'a> {
     setup: Setup,
     /// `None` if the database has no queue, or hasn't been searched.
     known: Option<Known>,
-    /// The catalog at the last search, and when to search again anyway.
-    searched: Option<(Option<CatalogStamp>, Instant)>,
+    catalog: CatalogWatch,
+    /// The catalog at the last look.
+    stamp: Option<CatalogStamp>,
     left_out: Vec<String>,
     passes: Passes,
     had_waiting: bool,
@@ -107,17 +104,17 @@ impl Reader for Visitor<'_> {
 
     fn effort(&self) -> u32 {
         let batches = self.known.as_ref().map_or(1, |known| known.queues.len().div_ceil(BATCH));
-        let opening = if self.is_search_due() { OPENING_EFFORT } else { 1 };
+        let opening = if self.catalog.is_due() { OPENING_EFFORT } else { 1 };
         u32::try_from(batches).unwrap_or(1) * opening
     }
 
     async fn read(&mut self, session: &Session) -> Result<Option<Visit>, QueueError> {
-        let was_search_due = self.is_search_due();
+        let was_search_due = self.catalog.is_due();
         self.follow_catalog(session).await?;
         if let Some(known) = self.known.as_ref().filter(|_| !was_search_due)
             && !known.in_other_zones(session, |_| Instant::now()).await?.is_empty()
         {
-            self.searched = self.searched.map(|(stamp, _)| (stamp, Instant::now()));
+            self.catalog.search_soon();
             Box::pin(self.follow_catalog(session)).await?;
         }
         let Some(known) = &self.known else { return Ok(None) };
@@ -125,6 +122,8 @@ impl Reader for Visitor<'_> {
         let site = Site { session, known, setup: &self.setup };
         let figures = self.gate.figures.of_server(self.server_started());
         let extent = Extent {
+            audience: Audience::Fleet,
+            reads_errors: &|_| false,
             checks_history: false,
             first_leases: Some(FIRST_LEASES),
             is_unseen: true,
@@ -139,8 +138,8 @@ impl Reader for Visitor<'_> {
         }
         let backlogs = self.passes.read_waiting(site, &samples, WAITS_S).await;
         let is_missing = |sample: &Sample| sample.counts.ready.trouble() == Some(&Trouble::Missing);
-        if let Some((_, again_at)) = self.searched.as_mut().filter(|_| samples.iter().any(is_missing)) {
-            *again_at = Instant::now();
+        if samples.iter().any(is_missing) {
+            self.catalog.search_soon();
         }
         let waits = samples.iter().any(has_waiting);
         let looks_again = !std::mem::replace(&mut self.had_waiting, waits) && waits;
@@ -168,7 +167,8 @@ impl<'a> Visitor<'a> {
                 ..Setup::new(conninfo)
             },
             known: None,
-            searched: None,
+            catalog: CatalogWatch::new(sampling.interval),
+            stamp: None,
             left_out: Vec::new(),
             passes: Passes::default(),
             had_waiting: false,
@@ -176,12 +176,7 @@ impl<'a> Visitor<'a> {
     }
 
     fn server_started(&self) -> Option<DateTime<Utc>> {
-        let (stamp, _) = self.searched?;
-        Some(stamp?.server_started)
-    }
-
-    fn is_search_due(&self) -> bool {
-        self.searched.is_none_or(|(_, again_at)| again_at <= Instant::now())
+        Some(self.stamp?.server_started)
     }
 
     /// Opens the queues again if the catalog has changed. Otherwise it costs one round trip.
@@ -192,7 +187,7 @@ impl<'a> Visitor<'a> {
             server_figures::read_only_default(session)
         );
         limited?;
-        let (stamp, before) = (stamp.ok(), self.searched.and_then(|(stamp, _)| stamp));
+        let (stamp, before) = (stamp.ok(), self.stamp);
         let is_same_place = stamp.zip(before).map(|(stamp, before)| stamp.is_same_place(&before));
         if is_same_place != Some(true) {
             session.forget_approvals();
@@ -203,22 +198,22 @@ impl<'a> Visitor<'a> {
         if let Some(known) = &mut self.known {
             known.read_only_default = read_only.ok();
         }
-        if stamp == before && !self.is_search_due() {
+        if stamp == before && !self.catalog.needs_search(stamp) {
             return Ok(());
         }
         // Until a search succeeds, each look starts with one.
-        self.searched = None;
+        self.catalog.search_soon();
+        self.stamp = None;
+        let began = Instant::now();
         session.forget_refusals();
         if stamp != before {
             session.forget_plans();
         }
         self.known = Box::pin(self.search(session)).await?;
-        let is_settled = self.known.iter().flat_map(|known| &known.queues).all(Queue::is_settled);
-        let mut pause = if is_settled { REOPEN_AFTER } else { REOPEN_UNSETTLED_AFTER };
-        if stamp.is_none() || self.known.as_ref().is_some_and(|known| known.stamp.is_none()) {
-            pause = REOPEN_UNSTAMPED_AFTER;
-        }
-        self.searched = Some((stamp, Instant::now() + pause.mul_f64(0.5 + fastrand::f64())));
+        let of_search = self.known.as_ref().map_or(stamp, |known| known.stamp.and(stamp));
+        let queues = self.known.as_ref().map_or(&[][..], |known| &known.queues);
+        self.catalog.note_search(of_search, queues, began.elapsed());
+        self.stamp = stamp;
         Ok(())
     }
 
@@ -241,13 +236,7 @@ impl<'a> Visitor<'a> {
             found => found?,
         };
         known.queues.iter_mut().for_each(|queue| self.share(queue));
-        for old in self.known.iter().flat_map(|known| &known.queues) {
-            if !known.queues.iter().any(|new| new.name() == old.name() && new.means_the_same_as(old)) {
-                self.passes.histories.remove(old.name());
-            }
-        }
-        self.passes.activity.forget_plans();
-        self.passes.census.surveys.forget_queues();
+        self.passes.follow_queues(self.known.as_ref().map_or(&[], |known| &known.queues), &known.queues);
         self.left_out = known.left_out(session);
         Ok(Some(known))
     }

@@ -23,6 +23,9 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         let all =
             COUNTED.into_iter().zip(line.jobs).chain(optional.into_iter().filter(|(_, n)| n.is_some()));
         page.fields(all.map(|(state, jobs)| (state.word(), jobs_in(backlog, line, state, jobs))));
+        page.fields(
+            line.given_up.map(|jobs| ("given up", jobs_in(backlog, line, JobState::Failed, Some(jobs)))),
+        );
     }
     page.fields([("waited", spread(&line.times.wait)), ("ran", spread(&line.times.run))]);
     if let Some(at) = ui.app.sample().and_then(|s| s.activity.successes.by_type.get(name)) {
@@ -67,9 +70,6 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
 
 /// The number of this type's jobs in one state, or why it's unknown.
 fn jobs_in(backlog: &Backlog, line: &TypeLine, state: JobState, jobs: Option<u64>) -> String {
-    if line.of_sample.contains(&state) {
-        return counted(jobs.unwrap_or(0), "job");
-    }
     let reading = backlog.jobs_in(state);
     let Some(found) = reading.value() else {
         return format!("— {}", reading.trouble().map(ToString::to_string).unwrap_or_default());

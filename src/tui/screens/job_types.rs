@@ -3,7 +3,6 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
-use crate::diagnosis::TOTALS_RECENT_S;
 use crate::diagnosis::series::Curve;
 use crate::model::{Backlog, JobState, Quality, TableFacts, kind_within};
 use crate::text::{age, ago, bytes_count, count, counted, millis, percent, rate, width};
@@ -13,7 +12,6 @@ use crate::tui::state::lists::{COUNTED, List, TypeLine};
 use crate::tui::state::table::{Column, Row};
 use crate::tui::widgets::grid::{self, Grid, filter_title};
 use crate::tui::widgets::reading::{empty_list, format_cap, row_role, with_quality};
-use crate::tui::widgets::totals;
 use crate::tui::{Role, Ui};
 
 const BARS: [&str; 7] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"];
@@ -21,6 +19,8 @@ const BARS: [&str; 7] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"];
 const BORDER: usize = 8;
 /// The rates are those of a minute, so a few seconds hardly change them.
 const RATES_ARE_STALE_S: f64 = 30.0;
+/// Counts that were read up to this many seconds before the sample aren't dated.
+pub(super) const SAME_MOMENT_S: f64 = 2.5;
 
 pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let is_current = ui.app.list() == List::Types;
@@ -113,6 +113,9 @@ fn queue_rates(ui: Ui<'_>) -> Vec<Piece> {
 fn backlog_age(ui: Ui<'_>) -> Option<(f64, bool)> {
     let (backlog, at) = ui.app.queue()?.backlog.as_ref()?;
     let seconds = ui.app.shown_now(ui.now).mono.saturating_sub(*at).as_secs_f64();
+    if ui.app.sample().is_some_and(|sample| !sample.groups.is_unread()) {
+        return Some((seconds, ui.app.is_stale(ui.now)));
+    }
     Some((seconds, seconds > backlog.interval_ms as f64 / 500.0 + 5.0))
 }
 
@@ -130,7 +133,7 @@ fn types_title(ui: Ui<'_>) -> Vec<Piece> {
         let text = if looked.types.iter().any(|of| of.is_estimate) {
             " · ready jobs by a sample".to_owned()
         } else {
-            format!(" · oldest {} ready jobs only", format_cap(looked.seen))
+            format!(" · first {} ready jobs only", format_cap(looked.seen))
         };
         pieces.push(ui.piece(text, Role::Accent));
     }
@@ -153,17 +156,27 @@ fn types_title(ui: Ui<'_>) -> Vec<Piece> {
     pieces
 }
 
-/// Dates the counts and the rates of the types, if they're stale or the tile has a newer count.
+/// Dates the counts and the rates of the types, if they're older than the sample.
 fn ages(ui: Ui<'_>, b: &Backlog) -> Vec<Piece> {
     let mut pieces = Vec::new();
     let (Some((seconds, is_old)), Some(sample)) = (backlog_age(ui), ui.app.sample()) else { return pieces };
-    let listed = b.ready.value().filter(|ready| !ready.more).map(|ready| ready.seen);
-    let total = totals::waiting(ui, JobState::Ready, &sample.counts.ready);
-    let differs = total.value().is_some_and(|total| *total > 0 && Some(*total) != listed);
-    if is_old || differs && seconds > TOTALS_RECENT_S {
-        pieces.push(
-            ui.piece(format!(" · counted {}", ago(seconds)), if is_old { Role::Warn } else { Role::Dim }),
-        );
+    let earlier = |state: JobState| {
+        let at =
+            b.jobs_in(state).at().filter(|at| (sample.taken_at - *at).as_seconds_f64() > SAME_MOMENT_S)?;
+        Some((at, state))
+    };
+    if is_old {
+        pieces.push(ui.piece(format!(" · counted {}", ago(seconds)), Role::Warn));
+    } else if sample.groups.is_unread() {
+        // An older recording.
+        if seconds > SAME_MOMENT_S * 2.0
+            && b.ready.value().map(|ready| &ready.seen) != sample.counts.ready.value()
+        {
+            pieces.push(ui.piece(format!(" · counted {}", ago(seconds)), Role::Dim));
+        }
+    } else if let Some((at, state)) = JobState::OPEN_OR_FAILED.into_iter().filter_map(earlier).min() {
+        let seconds = (ui.app.server_now(ui.now) - at).as_seconds_f64();
+        pieces.push(ui.piece(format!(" · {} counted {}", state.word(), ago(seconds)), Role::Dim));
     }
     if let Some(at) = sample.activity.attempts.at()
         && (sample.taken_at - at).as_seconds_f64() > RATES_ARE_STALE_S
@@ -205,7 +218,6 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Pi
     let kind = kind_within(&line.job_type, shown_queue);
     let (oldest, oldest_role) = match line.oldest {
         _ if ui.app.pause_of(&line.job_type).is_some() => ("paused".to_owned(), Role::Accent),
-        None if line.of_sample.contains(&JobState::Ready) => ("none".to_owned(), Role::Dim),
         None if b.ready.value().is_none_or(|ready| ready.may_miss_types()) => {
             ("?".to_owned(), Role::Unknown)
         }
@@ -227,15 +239,27 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Pi
         rate_cell(ui, line.rates.and_then(|rates| rates.done), w[5], Role::Text),
         rate_cell(ui, line.rates.map(|rates| rates.failed), w[6], Role::Failed),
         jobs(JobState::Failed, line.jobs[3], w[7]),
-        jobs(JobState::Scheduled, line.jobs[1], w[8]),
-        jobs(JobState::Blocked, line.blocked, w[9]),
-        jobs(JobState::Cancelled, line.cancelled, w[10]),
-        time(line.times.wait.p50, w[11]),
-        time(line.times.wait.p95, w[12]),
-        time(line.times.run.p50, w[13]),
-        time(line.times.run.p95, w[14]),
-        trend_cell(ui, &line.job_type, w[15]),
+        given_up_cell(ui, b, line, w[8]),
+        jobs(JobState::Scheduled, line.jobs[1], w[9]),
+        jobs(JobState::Blocked, line.blocked, w[10]),
+        jobs(JobState::Cancelled, line.cancelled, w[11]),
+        time(line.times.wait.p50, w[12]),
+        time(line.times.wait.p95, w[13]),
+        time(line.times.run.p50, w[14]),
+        time(line.times.run.p95, w[15]),
+        trend_cell(ui, &line.job_type, w[16]),
     ]
+}
+
+/// They need no attention, so they don't have the colour of failed jobs.
+fn given_up_cell(ui: Ui<'_>, b: &Backlog, line: &TypeLine, cells: usize) -> Vec<Piece> {
+    let quality = b.failed.value().map_or(Quality::Exact, |failed| failed.quality_of(&line.key));
+    grid::right_cell(
+        ui,
+        &with_quality(quality, &quality.digits(line.given_up.unwrap_or(0))),
+        cells,
+        Role::Dim,
+    )
 }
 
 fn count_cell(
@@ -246,20 +270,15 @@ fn count_cell(
     found: Option<u64>,
     cells: usize,
 ) -> Vec<Piece> {
-    let mut quality = Quality::Exact;
-    let mut is_old = ui.app.is_stale(ui.now);
-    if !line.of_sample.contains(&state) {
-        let reading = b.jobs_in(state);
-        let Some(counted) = reading.value() else {
-            return grid::right_cell(ui, "—", cells, Role::Unknown);
-        };
-        if found.is_some() {
-            quality = counted.quality_of(&line.key);
-        } else if counted.may_miss_types() {
-            return grid::right_cell(ui, "?", cells, Role::Unknown);
-        }
-        is_old = !reading.is_current() || backlog_age(ui).is_some_and(|(_, is_old)| is_old);
+    let reading = b.jobs_in(state);
+    let Some(counted) = reading.value() else { return grid::right_cell(ui, "—", cells, Role::Unknown) };
+    if found.is_none() && counted.may_miss_types() {
+        return grid::right_cell(ui, "?", cells, Role::Unknown);
     }
+    let quality = if found.is_some() { counted.quality_of(&line.key) } else { Quality::Exact };
+    let is_old = ui.app.is_stale(ui.now)
+        || !reading.is_current()
+        || backlog_age(ui).is_some_and(|(_, is_old)| is_old);
     let jobs = found.unwrap_or(0);
     let role = match state {
         _ if jobs == 0 || is_old => Role::Dim,

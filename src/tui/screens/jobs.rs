@@ -3,9 +3,9 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
+use super::job_types::SAME_MOMENT_S;
 pub(super) use super::job_types::draw_types;
 use crate::config::keys::Action;
-use crate::diagnosis::TOTALS_RECENT_S;
 use crate::diagnosis::why_job_waits::is_growing;
 use crate::model::{Cause, Holder, JobRow, JobState, Reading};
 use crate::text::{ago, count, counted, fit, fit_apart};
@@ -36,7 +36,7 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let mut title = vec![ui.piece("Why jobs failed", Role::Title)];
     title.extend(filter_title(ui, List::Causes));
     let all = ui.app.backlog().and_then(|b| b.causes.value()).map_or(&[][..], |found| &found.causes);
-    let failed = ui.app.finding_facts(ui.now).map(|facts| facts.failed_total()).unwrap_or_default();
+    let failed = ui.app.sample().map(|sample| sample.counts.failed.clone()).unwrap_or_default();
     title.extend(failed_title(ui, &failed, all));
     let retrying: u64 = all.iter().map(|cause| cause.retrying).sum();
     if retrying > 0 {
@@ -67,7 +67,7 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         && let Some(at) = causes.at()
     {
         let seconds = (ui.app.server_now(ui.now) - at).as_seconds_f64();
-        if seconds > TOTALS_RECENT_S {
+        if seconds > SAME_MOMENT_S {
             title.push(ui.piece(format!(" · grouped {}", ago(seconds)), Role::Dim));
         }
     }
@@ -94,13 +94,15 @@ fn failed_title(ui: Ui<'_>, failed: &Reading<u64>, causes: &[Cause]) -> Vec<Piec
     let Some(&total) = failed.value().filter(|jobs| **jobs > 0 || !failed.is_bound()) else {
         return pieces;
     };
-    let sum = |is_given_up: bool| -> u64 {
-        causes.iter().filter(|cause| cause.is_given_up() == is_given_up).map(|cause| cause.jobs).sum()
+    let counted = ui.app.sample().and_then(|sample| sample.counts.given_up.as_ref());
+    // Older recordings have only the causes.
+    let of_causes = causes.iter().filter(|cause| cause.is_given_up()).map(|cause| cause.jobs).sum();
+    let given_up = counted.and_then(Reading::value).copied().unwrap_or(of_causes);
+    let is_known = match counted {
+        Some(counted) => counted.exact_value().is_some(),
+        None => ui.app.backlog().and_then(|backlog| backlog.causes.value()).is_none_or(|found| !found.more),
     };
-    let given_up = sum(true);
-    let is_cut =
-        ui.app.backlog().and_then(|backlog| backlog.causes.value()).is_some_and(|found| found.more);
-    if given_up > 0 && is_cut {
+    if given_up > 0 && !is_known {
         // Not all jobs were read, so the two can't be told apart.
         let jobs = format_reading(ui, failed, |jobs| failed.quality().digits(*jobs));
         return vec![ui.piece(format!(" · {} failed or given up", jobs.value), jobs.role)];

@@ -11,7 +11,6 @@ use crate::tui::state::table::Row;
 use crate::tui::widgets::grid::{self, Grid, filter_title};
 use crate::tui::widgets::lease::{expiry_bar, held_text, worker_state};
 use crate::tui::widgets::reading::{empty_list, format_count, format_reading, row_role, title_note};
-use crate::tui::widgets::totals;
 use crate::tui::{Role, Ui};
 
 /// The heads and two leases.
@@ -74,7 +73,7 @@ fn title(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
 /// ` · 12 running · 2 expired`.
 pub(in crate::tui) fn held_and_expired(ui: Ui<'_>, s: &Sample) -> Vec<Piece> {
     let [held, expired] =
-        [&totals::running(s), &s.counts.expired].map(|r| format_reading(ui, r, format_count(r)).value);
+        [&s.counts.running, &s.counts.expired].map(|r| format_reading(ui, r, format_count(r)).value);
     let mut pieces = vec![ui.piece(format!(" · {held} running"), Role::Dim)];
     if !s.ways.lacks_lease_ends {
         let role = if s.counts.expired.current() == Some(&0) { Role::Dim } else { Role::Critical };

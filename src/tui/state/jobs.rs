@@ -10,6 +10,9 @@ use super::listing::table::Table;
 use super::{App, Dialog, Screen, change_filter, ensure_connected};
 use crate::model::{Event, Intent, JobList, JobQuery, JobState, Now};
 
+/// A sample has an open list of jobs read again once it's this old.
+pub(super) const LIST_EVERY: Duration = Duration::from_millis(1_500);
+
 #[derive(Clone, Debug, PartialEq)]
 pub struct JobsView {
     pub queue: String,
@@ -106,21 +109,29 @@ pub(super) fn refresh_job(app: &mut App) -> Option<Intent> {
     (!std::mem::replace(&mut view.is_asked, true)).then_some(Intent::Job { queue, id, payload: false })
 }
 
+/// Arranges the lists of types and causes anew. Returns the request for the open list of jobs, if that's `stale_after` old.
+pub(super) fn follow_counts(app: &mut App, name: &str, stale_after: Duration, now: Now) -> Option<Intent> {
+    let queue = app.world.queue_or_insert(name);
+    let (backlog, _) = queue.backlog.clone()?;
+    queue.seen_causes.note(&backlog);
+    queue.seen_types.note(type_lines(&backlog), now.mono);
+    if app.queue().is_none_or(|shown| shown.name == name) {
+        arrange(app, List::Types);
+        arrange(app, List::Causes);
+    }
+    let open = app.jobs.as_ref().filter(|view| view.queue == name && app.frozen.is_none())?;
+    let age = open.list.as_ref().map_or(Duration::ZERO, |(_, at)| now.mono.saturating_sub(*at));
+    (age >= stale_after).then(|| open.intent())
+}
+
 pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent> {
     match event {
         Event::Backlog(backlog) => {
             let name = backlog.queue.clone();
             app.past.keep_backlog(&backlog, now);
-            let queue = app.world.queue_or_insert(&name);
-            queue.seen_causes.note(&backlog);
-            queue.seen_types.note(type_lines(&backlog), now.mono);
             app.world.add_backlog(*backlog, now.mono);
-            arrange(app, List::Types);
-            arrange(app, List::Causes);
             arrange(app, List::Sessions);
-            // refresh the open list of jobs together with the backlog
-            let open = app.jobs.as_ref().filter(|j| j.queue == name && app.frozen.is_none());
-            return open.map(JobsView::intent);
+            return follow_counts(app, &name, Duration::ZERO, now);
         }
         Event::Jobs(list) => {
             if let Some(view) = &mut app.jobs

@@ -10,7 +10,9 @@ use super::dialogs::table_view::Next;
 use super::dialogs::tables::{explain_table, on_table_event};
 use super::embedded_worker::{choose_command, on_handler, on_no_start, toggle_worker};
 use super::incoming::{on_sample, on_silence, on_wake, on_worker};
-use super::jobs::{on_answer, open_job, open_selected_job, refresh_job, search_jobs};
+use super::jobs::{
+    LIST_EVERY, follow_counts, on_answer, open_job, open_selected_job, refresh_job, search_jobs,
+};
 use super::lessons::guide::{close_guide, follow_fault, note_evidence, on_guide};
 use super::listing::lists::{List, arrange};
 use super::listing::{alert_list, board};
@@ -136,6 +138,9 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
         Event::Sample(sample) => {
             let sample = sample.into();
             intents.extend(on_sample(app, &sample, now));
+            if !sample.groups.is_unread() {
+                ask = follow_counts(app, &sample.queue, LIST_EVERY, now);
+            }
             Palette::refresh_queue(app, &sample.queue);
         }
         Event::Wake(wake) => on_wake(world, &wake, now),

@@ -21,5 +21,4 @@ pub(super) mod session;
 mod table_reading;
 pub(super) mod tiles;
 pub(super) mod time_axis;
-pub(super) mod totals;
 pub(super) mod worker;

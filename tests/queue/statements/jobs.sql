@@ -15,9 +15,9 @@ with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as mate
           date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
           h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end, false
    from (select t."id", null::text, t."job_type",
-          case when ((t."status" = 'done')) then 'succeeded' when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') is not true then 'failed' end,
-          coalesce(t."finished_at", case when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') is not true then t."started_at" end), greatest(t."run_at", t."created_at"), t."started_at", (t."attempts"::int8)::int8,
-          case when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') is not true then (t."last_error")::text end
+          case when ((t."status" = 'done')) then 'succeeded' when ((t."status" = 'failed')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then 'failed' end,
+          coalesce(t."finished_at", case when ((t."status" = 'failed')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then t."started_at" end), greatest(t."run_at", t."created_at"), t."started_at", (t."attempts"::int8)::int8,
+          case when ((t."status" = 'failed')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then (t."last_error")::text end
    from (
      (select * from "pgwake"."jobs" t order by t."id" desc limit $1)
      union all
@@ -195,34 +195,6 @@ from types t(kind, done_now, failed_now, done_minute, failed_minute, last_succes
 
 -- became_due
 select (select count(*) from (select from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and (t."run_at") > now() - interval '10 seconds' limit $1) new);
-
--- causes
-select left(f.id, 1024), left(f.kind, 512), (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (f.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), f.ended, f.waits, f.is_given_up
-from (
-(select (t."id")::text, coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, false, ((t."last_error"::text like 'given up by %') is true) from "pgwake"."jobs" t where (t."status" = 'failed') order by t."id" desc limit $1)
-union all
-(select (t."id")::text, coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true, false from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
-union all
-(select (t."id")::text, coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true, false from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
-union all
-(select (t."id")::text, coalesce((t."job_type")::text, ''), (t."last_error")::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, true, false from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') order by t."locked_until", t."id" limit $1) t where (t."attempts"::int8) > 1 and (t."last_error")::text <> '')
-) f(id, kind, error, ended, waits, is_given_up);
 
 -- claim
 with due as materialized (
@@ -634,47 +606,176 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
       and g.tgname <> 'pgwake_plain_sql'))) is not null;
 
--- claimable
-with recursive known as (
-  (select t."job_type"::text as kind from "pgwake"."jobs" t where t."status" = 'ready' order by t."job_type"::text limit 1)
-  union all
-  select (select t."job_type"::text from "pgwake"."jobs" t where t."status" = 'ready' and t."job_type"::text > n.kind order by t."job_type"::text limit 1)
-  from known n where n.kind is not null
-), k as materialized (
-  select n.kind as job_type from known n where n.kind is not null and not exists (
-    select from pgwake.pauses p where p.queue = 'jobs' and p.job_type in ('', n.kind)) limit 1000
-)
-select (select count(*) from (select 1 from k cross join lateral (
-  select 1
-from "pgwake"."jobs" t
-where t."status" = 'ready' and (t."job_type"::text, t."run_at") >= (k.job_type, to_timestamp('-infinity'::float8))
-  and (t."job_type"::text, t."run_at") <= (k.job_type, now()::timestamptz)
-order by t."job_type"::text, t."run_at", t."id"
-limit $1
-
-  ) r limit $1) c),
-       (select extract(epoch from now() - min(r.run_at))::float8 from k cross join lateral (
-  select t."run_at" as run_at
-from "pgwake"."jobs" t
-where t."status" = 'ready' and (t."job_type"::text, t."run_at") >= (k.job_type, to_timestamp('-infinity'::float8))
-  and (t."job_type"::text, t."run_at") <= (k.job_type, now()::timestamptz)
-order by t."job_type"::text, t."run_at", t."id"
-limit 1
-
-  ) r),
-       (select count(*) >= 1000 from k);
-
 -- counts
-select (select count(*) from (select 1 from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and t."run_at" >= to_timestamp($2::float8) limit $1) capped),
-       (select count(*) from (select 1 from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) limit $1) capped),
-       (select count(*) from (select 1 from "pgwake"."jobs" t where (t."status" = 'running') and t."locked_until" >= to_timestamp($3::float8) limit $1) capped) + (select count(*) from (select 1 from "pgwake"."jobs" t where (t."status" = 'running') and t."locked_until" is null and $3::float8 = '-infinity' limit $1) capped),
-       e.n,
-       (select count(*) from (select 1 from "pgwake"."jobs" t where (t."status" = 'failed') limit $1) capped),
-       null::int8,
-       null::int8,
-       extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took,
-       e.more
-from (select (select count(*) from (select 1 from "pgwake"."jobs" t where (t."status" = 'running') and (t."locked_until") <= now() and t."locked_until" >= to_timestamp($3::float8) limit $1) capped), false) e(n, more);
+-- Counts jobs in groups. Each branch reads one state through its index, or ranges of pages for the states without one.
+with pgwake_groups as materialized (
+select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
+  unnest(array[date_part('epoch', now()), date_part('epoch', clock_timestamp())]) as clock
+union all
+select 1,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+from (
+  select r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
+  from (select (t."job_type")::text as kind, (t."run_at") as due, (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
+        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) limit ($5::int8[])[2]) r group by r.kind, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
+from (
+  select r.kind, r.held_by, r.has_failed, r.hashed, count(*) as jobs, count(*) filter (where r.until <= now()) as expired, min(r.until) filter (where (r.until) > '-infinity' and (r.until) < '10000-01-01') as first_expiry, min(r.started) filter (where (r.started) > '-infinity' and (r.started) < '10000-01-01') as first_start, sum(r.version) as version
+  from (select (t."job_type")::text as kind, (t."locked_until") as until, (t."started_at") as started, (left(coalesce((t."locked_by")::text, ''), 512)) as held_by, ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
+        from "pgwake"."jobs" t where (t."status" = 'running') limit ($5::int8[])[1]) r group by r.kind, r.held_by, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 2,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+from (
+  select r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
+  from (select (t."job_type")::text as kind, (t."run_at") as due, (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
+        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) limit ($5::int8[])[3]) r group by r.kind, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 3,null,coalesce(g.kind, '') collate "C",null,null,null,g.is_given_up,g.has_failed,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null
+from (
+  select r.kind, r.is_given_up, r.has_failed, r.hashed, count(*) as jobs, sum(r.version) as version
+  from (select (t."job_type")::text as kind, ((starts_with(t."last_error"::text, 'given up by ')) is true) as is_given_up, true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
+        from "pgwake"."jobs" t where (t."status" = 'failed') limit ($5::int8[])[4]) r group by r.kind, r.is_given_up, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+)
+select l.*, g.part, g.state, g.start, md5(g.kind) as type_key, left(g.kind, 512) as type_name, g.queue as type_queue,
+       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.error, g.jobs, g.expired, g.ranges, g.version,
+       g.first_due, g.first_start, g.first_expiry, g.first_end, g.last_end, left(g.example[2], 1024) as example_id,
+       g.first_page, g.last_page, g.clocks
+from (
+  select *, row_number() over (partition by part, state order by jobs desc, kind) as rank
+  from (
+    select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
+                when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
+           state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, error,
+           sum(jobs)::int8 as jobs, sum(expired)::int8 as expired, count(*) as ranges, sum(version)::int8 as version,
+           date_part('epoch', min(first_due)) as first_due, min(first_start) as first_start, min(first_expiry) as first_expiry,
+           min(first_end) as first_end, max(last_end) as last_end, max(example) as example,
+           min(first_page) as first_page, max(last_page) as last_page,
+           array_agg(clock) filter (where clock is not null) as clocks
+    from pgwake_groups
+    group by grouping sets ((), (state, is_paused, is_given_up, has_failed), (state, held_by), (state, is_paused, start),
+                            (state, is_paused, is_given_up, has_failed, kind, error))
+    having grouping(state) = 1 or state is not null
+       and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
+  ) g
+) g
+full join (
+  -- Of thousands, only the first $4 are listed, and those that a finding may be about.
+  with n as materialized (
+    select l.*, row_number() over () as place
+    from ((select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."job_type")::text, ''), 512), case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, null::int8 as expiries, case when (t."started_at") is null then greatest(case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool, null::timestamptz, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due from "pgwake"."jobs" t where (t."status" = 'running') and t."locked_until" >= to_timestamp($2::float8) order by t."locked_until", t."id" limit $1)
+union all
+(select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."job_type")::text, ''), 512), case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, null::int8 as expiries, case when (t."started_at") is null then greatest(case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool, null::timestamptz, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due from "pgwake"."jobs" t where (t."status" = 'running') and t."locked_until" is null and $2::float8 = '-infinity' order by t."locked_until", t."id" limit $1)) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due)
+    where exists (select from pgwake_groups where state = 0)
+  )
+  select * from n where place <= $4 or (select count(*) from n) <= 300 or place in (
+    (select distinct on (kind) place from n order by kind, coalesce(started, hint), place limit 200)
+    union all (select place from n where unlocked limit 200)
+    union all (select place from n where beat is not null order by beat limit 200)
+    union all (select distinct on (kind) place from n order by kind, started desc nulls last, place limit 200))
+) l on false
+where g.rank is null or g.rank <= case g.part when 'type' then 600 when 'range' then 100000 else greatest($1, 8) end;
+
+-- counts_from_marks
+-- Counts jobs in groups. Each branch reads one state through its index, or ranges of pages for the states without one.
+with pgwake_groups as materialized (
+select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
+  unnest(array[date_part('epoch', now()), date_part('epoch', clock_timestamp())]) as clock
+union all
+select 1,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+from (
+  select r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
+  from (select (t."job_type")::text as kind, (t."run_at") as due, (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
+        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and t."run_at" >= to_timestamp($3::float8) limit ($5::int8[])[2]) r group by r.kind, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
+from (
+  select r.kind, r.held_by, r.has_failed, r.hashed, count(*) as jobs, count(*) filter (where r.until <= now()) as expired, min(r.until) filter (where (r.until) > '-infinity' and (r.until) < '10000-01-01') as first_expiry, min(r.started) filter (where (r.started) > '-infinity' and (r.started) < '10000-01-01') as first_start, sum(r.version) as version
+  from (select (t."job_type")::text as kind, (t."locked_until") as until, (t."started_at") as started, (left(coalesce((t."locked_by")::text, ''), 512)) as held_by, ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
+        from "pgwake"."jobs" t where (t."status" = 'running') and t."locked_until" >= to_timestamp($2::float8) limit ($5::int8[])[1]) r group by r.kind, r.held_by, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
+from (
+  select r.kind, r.held_by, r.has_failed, r.hashed, count(*) as jobs, count(*) filter (where r.until <= now()) as expired, min(r.until) filter (where (r.until) > '-infinity' and (r.until) < '10000-01-01') as first_expiry, min(r.started) filter (where (r.started) > '-infinity' and (r.started) < '10000-01-01') as first_start, sum(r.version) as version
+  from (select (t."job_type")::text as kind, (t."locked_until") as until, (t."started_at") as started, (left(coalesce((t."locked_by")::text, ''), 512)) as held_by, ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
+        from "pgwake"."jobs" t where (t."status" = 'running') and t."locked_until" is null and $2::float8 = '-infinity' limit ($5::int8[])[1]) r group by r.kind, r.held_by, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 2,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+from (
+  select r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
+  from (select (t."job_type")::text as kind, (t."run_at") as due, (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
+        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) limit ($5::int8[])[3]) r group by r.kind, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 3,null,coalesce(g.kind, '') collate "C",null,null,null,g.is_given_up,g.has_failed,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null
+from (
+  select r.kind, r.is_given_up, r.has_failed, r.hashed, count(*) as jobs, sum(r.version) as version
+  from (select (t."job_type")::text as kind, ((starts_with(t."last_error"::text, 'given up by ')) is true) as is_given_up, true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
+        from "pgwake"."jobs" t where (t."status" = 'failed') limit ($5::int8[])[4]) r group by r.kind, r.is_given_up, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+)
+select l.*, g.part, g.state, g.start, md5(g.kind) as type_key, left(g.kind, 512) as type_name, g.queue as type_queue,
+       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.error, g.jobs, g.expired, g.ranges, g.version,
+       g.first_due, g.first_start, g.first_expiry, g.first_end, g.last_end, left(g.example[2], 1024) as example_id,
+       g.first_page, g.last_page, g.clocks
+from (
+  select *, row_number() over (partition by part, state order by jobs desc, kind) as rank
+  from (
+    select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
+                when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
+           state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, error,
+           sum(jobs)::int8 as jobs, sum(expired)::int8 as expired, count(*) as ranges, sum(version)::int8 as version,
+           date_part('epoch', min(first_due)) as first_due, min(first_start) as first_start, min(first_expiry) as first_expiry,
+           min(first_end) as first_end, max(last_end) as last_end, max(example) as example,
+           min(first_page) as first_page, max(last_page) as last_page,
+           array_agg(clock) filter (where clock is not null) as clocks
+    from pgwake_groups
+    group by grouping sets ((), (state, is_paused, is_given_up, has_failed), (state, held_by), (state, is_paused, start),
+                            (state, is_paused, is_given_up, has_failed, kind, error))
+    having grouping(state) = 1 or state is not null
+       and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
+  ) g
+) g
+full join (
+  -- Of thousands, only the first $4 are listed, and those that a finding may be about.
+  with n as materialized (
+    select l.*, row_number() over () as place
+    from ((select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."job_type")::text, ''), 512), case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, null::int8 as expiries, case when (t."started_at") is null then greatest(case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool, null::timestamptz, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due from "pgwake"."jobs" t where (t."status" = 'running') and t."locked_until" >= to_timestamp($2::float8) order by t."locked_until", t."id" limit $1)
+union all
+(select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."job_type")::text, ''), 512), case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, null::int8 as expiries, case when (t."started_at") is null then greatest(case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool, null::timestamptz, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due from "pgwake"."jobs" t where (t."status" = 'running') and t."locked_until" is null and $2::float8 = '-infinity' order by t."locked_until", t."id" limit $1)) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due)
+    where exists (select from pgwake_groups where state = 0)
+  )
+  select * from n where place <= $4 or (select count(*) from n) <= 300 or place in (
+    (select distinct on (kind) place from n order by kind, coalesce(started, hint), place limit 200)
+    union all (select place from n where unlocked limit 200)
+    union all (select place from n where beat is not null order by beat limit 200)
+    union all (select distinct on (kind) place from n order by kind, started desc nulls last, place limit 200))
+) l on false
+where g.rank is null or g.rank <= case g.part when 'type' then 600 when 'range' then 100000 else greatest($1, 8) end;
 
 -- defer
 with held as materialized (
@@ -873,15 +974,6 @@ select * from did where (select count(set_config('search_path', current_setting(
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
       and g.tgname <> 'pgwake_plain_sql'))) is not null;
 
--- failed_by_type
-select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue)
-from (select * from (
-(select coalesce((t."job_type")::text, '') as kind, null::text as queue, null::float8 as edge from "pgwake"."jobs" t where (t."status" = 'failed') order by t."id" desc limit $1)
-) r limit $1) s
-group by s.kind
-order by 3 desc, 2
-limit $2;
-
 -- find_to_change
 select * from (
 (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version from "pgwake"."jobs" t where (t."id" = $1::text::bigint) limit 1)
@@ -909,13 +1001,13 @@ union all
 -- followed_jobs
 select pgwake_followed.id, f.state, f.attempts
 from unnest($1::text[]) pgwake_followed(id), lateral (
-  select * from ((select case when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') then 'cancelled'
+  select * from ((select case when ((t."status" = 'failed')) and (starts_with(t."last_error"::text, 'given up by ')) then 'cancelled'
      when (t."status" = 'running') then 'running'
      when (t."status" = 'ready' and t."run_at" <= now()) then 'ready'
      when (t."status" = 'ready' and t."run_at" > now()) then 'scheduled'
      when (t."status" = 'done') then 'done'
      when (t."status" = 'failed') then 'failed' end,
-     case when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') then null else (t."attempts"::int8)::int8 end
+     case when ((t."status" = 'failed')) and (starts_with(t."last_error"::text, 'given up by ')) then null else (t."attempts"::int8)::int8 end
    from "pgwake"."jobs" t where (t."id" = pgwake_followed.id::text::bigint) limit 1)) f(state, attempts) limit 1
 ) f;
 
@@ -1186,9 +1278,9 @@ with logged as materialized (
           date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
           h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end, false
    from (select t."id", null::text, t."job_type",
-          case when ((t."status" = 'done')) then 'succeeded' when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') is not true then 'failed' end,
-          coalesce(t."finished_at", case when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') is not true then t."started_at" end), greatest(t."run_at", t."created_at"), t."started_at", (t."attempts"::int8)::int8,
-          case when ((t."status" = 'failed')) and (t."last_error"::text like 'given up by %') is not true then (t."last_error")::text end
+          case when ((t."status" = 'done')) then 'succeeded' when ((t."status" = 'failed')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then 'failed' end,
+          coalesce(t."finished_at", case when ((t."status" = 'failed')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then t."started_at" end), greatest(t."run_at", t."created_at"), t."started_at", (t."attempts"::int8)::int8,
+          case when ((t."status" = 'failed')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then (t."last_error")::text end
    from (
      (select * from "pgwake"."jobs" t order by t."id" desc limit $1)
      union all
@@ -1214,7 +1306,7 @@ with logged as materialized (
    from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') order by t."locked_until", t."id" limit 1000) t where (t."attempts"::int8) > 1 and (t."last_error")::text <> '')
   union all
   (select f.id, f.kind, f.ago, f.ago, true, true
-   from (select (t."id")::text, coalesce((t."job_type")::text, ''), coalesce(date_part('epoch', now()) - date_part('epoch', (t."finished_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."run_at")::timestamptz), null::float8), t."last_error"::text like 'given up by %'
+   from (select (t."id")::text, coalesce((t."job_type")::text, ''), coalesce(date_part('epoch', now()) - date_part('epoch', (t."finished_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."run_at")::timestamptz), null::float8), starts_with(t."last_error"::text, 'given up by ')
          from "pgwake"."jobs" t where (t."status" = 'failed') order by t."id" desc limit 1000) f(id, kind, ago, is_given_up)
    where f.is_given_up is not true and f.ago is not null)
 ), bounds as materialized (
@@ -1251,21 +1343,6 @@ with logged as materialized (
 select left(t.kind, 512) as kind, t.last_failure, t.results, t.are_logged, t.jobs, t.newest, t.oldest,
        b.n as logged, b.reach, b.is_dense, f.ids, f.first_id, f.last_id
 from bounds b cross join failed f left join types t on true;
-
--- later_types
-with recursive pgwake_types(name) as (
-  (select (t."job_type") from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."job_type") limit 1)
-  union all
-  select (select (t."job_type") from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and (t."job_type") > k.name order by (t."job_type") limit 1)
-  from pgwake_types k where k.name is not null
-)
-select md5(k.name::text), left(k.name::text, 512), c.jobs, c.edge
-from (select name from pgwake_types where name is not null limit $2) k, lateral (
-  select count(*), extract(epoch from now() - min(r.due) filter (where isfinite(r.due)))::float8
-  from (select (t."job_type"), (t."run_at") from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and (t."job_type") >= k.name and md5(k.name::text) <> all ($3::text[])
-        order by (t."job_type"), (t."run_at") limit $1) r(name, due)
-  where r.name = k.name
-) c(jobs, edge);
 
 -- leases
 (select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."job_type")::text, ''), 512), case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, null::int8 as expiries, case when (t."started_at") is null then greatest(case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool, null::timestamptz, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end as due from "pgwake"."jobs" t where (t."status" = 'running') and t."locked_until" >= to_timestamp($2::float8) order by t."locked_until", t."id" limit $1)
@@ -1423,7 +1500,7 @@ from (
   from (select * from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
-     from "pgwake"."jobs" t where (t."status" = 'failed') and (t."last_error"::text like 'given up by %')
+     from "pgwake"."jobs" t where (t."status" = 'failed') and (starts_with(t."last_error"::text, 'given up by '))
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
        and ($5::float8 is null or (t."run_at")::timestamptz <= now() - make_interval(secs => $5::float8))
@@ -1495,7 +1572,7 @@ from (
   from (select * from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
-     from "pgwake"."jobs" t where (t."status" = 'failed') and (t."last_error"::text like 'given up by %') is not true
+     from "pgwake"."jobs" t where (t."status" = 'failed') and (starts_with(t."last_error"::text, 'given up by ')) is not true
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
        and ($5::float8 is null or (t."run_at")::timestamptz <= now() - make_interval(secs => $5::float8))
@@ -1544,7 +1621,7 @@ where fits or n >= $1;
 
 -- newest_given_up
 select count(*) as jobs, count(*) filter (where is_given_up) as given_up
-from ((select t."last_error"::text like 'given up by %' from "pgwake"."jobs" t where (t."status" = 'failed') order by t."id" desc limit $1)) f(is_given_up);
+from ((select starts_with(t."last_error"::text, 'given up by ') from "pgwake"."jobs" t where (t."status" = 'failed') order by t."id" desc limit $1)) f(is_given_up);
 
 -- next_scheduled
 select (select extract(epoch from due - now())::float8 from ((select (t."run_at") as due from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) and isfinite((t."run_at")) order by (t."run_at") limit 1)) firsts order by due limit 1),
@@ -1682,15 +1759,6 @@ from page where (select count(set_config('search_path', current_setting('pgwake.
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
       and g.tgname <> 'pgwake_plain_sql'))) is not null;
 
--- ready_by_type
-select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue)
-from (select * from (
-(select coalesce((t."job_type")::text, '') as kind, null::text as queue, case when isfinite((t."run_at")) then extract(epoch from now() - (t."run_at"))::float8 end as edge from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $1)
-) r limit $1) s
-group by s.kind
-order by 3 desc, 2
-limit $2;
-
 -- release
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t."id")::text as pgwake_id, coalesce((t."lease_token"::text)::text, '') as pgwake_token, (t."locked_by")::text as pgwake_holder,
@@ -1810,7 +1878,7 @@ with pgwake_found as materialized (
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
 ), freed as (
-  update "pgwake"."jobs" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'ready', "run_at" = now(), "max_attempts" = case when t."attempts" >= nullif(t."max_attempts", 0) and t."attempts" < 32000 then t."attempts" + 1 else t."max_attempts" end, "finished_at" = null, "last_error" = case when t."last_error"::text like 'given up by %' then case when strpos(t."last_error"::text, E'\nbefore: ') > 0 then substr(t."last_error"::text, strpos(t."last_error"::text, E'\nbefore: ') + length(E'\nbefore: ')) else null end else t."last_error" end
+  update "pgwake"."jobs" t set "locked_by" = null, "locked_until" = null, "lease_token" = null, "status" = 'ready', "run_at" = now(), "max_attempts" = case when t."attempts" >= nullif(t."max_attempts", 0) and t."attempts" < 32000 then t."attempts" + 1 else t."max_attempts" end, "finished_at" = null, "last_error" = case when starts_with(t."last_error"::text, 'given up by ') then case when strpos(t."last_error"::text, E'\nbefore: ') > 0 then substr(t."last_error"::text, strpos(t."last_error"::text, E'\nbefore: ') + length(E'\nbefore: ')) else null end else t."last_error" end
   from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
   returning g.pgwake_id as id
 ), noted as (
@@ -1857,24 +1925,6 @@ select (select count(*) from freed), (select count(*) from pgwake_found), (selec
        array(select pgwake_version from pgwake_found),
        array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', current_setting('pgwake.usual_path'), true)) is not null;
-
--- running_by_type
-select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue)
-from (select * from (
-(select coalesce((t."job_type")::text, '') as kind, null::text as queue, null::float8 as edge from "pgwake"."jobs" t where (t."status" = 'running') order by t."locked_until", t."id" limit $1)
-) r limit $1) s
-group by s.kind
-order by 3 desc, 2
-limit $2;
-
--- scheduled_by_type
-select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue)
-from (select * from (
-(select coalesce((t."job_type")::text, '') as kind, null::text as queue, null::float8 as edge from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit $1)
-) r limit $1) s
-group by s.kind
-order by 3 desc, 2
-limit $2;
 
 -- search_payloads
 (select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e

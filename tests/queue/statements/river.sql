@@ -414,75 +414,125 @@ from types t(kind, done_now, failed_now, done_minute, failed_minute, last_succes
 -- became_due
 select (select count(*) from (select from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and (t.scheduled_at) > now() - interval '10 seconds' limit $1) new);
 
--- blocked_by_type
-select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue)
-from (select * from (
-(select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, null::float8 as edge from "public"."river_job" t where (t.state = 'pending') limit $1)
-) r limit $1) s
-group by s.kind
-order by 3 desc, 2
-limit $2;
-
--- cancelled_by_type
-select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue)
-from (select * from (
-(select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, null::float8 as edge from "public"."river_job" t where (t.state = 'cancelled') limit $1)
-) r limit $1) s
-group by s.kind
-order by 3 desc, 2
-limit $2;
-
--- causes
-select left(f.id, 1024), left(f.kind, 512), (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (f.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), f.ended, f.waits, f.is_given_up
-from (
-(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, false, false from "public"."river_job" t where (t.state = 'discarded') limit $1)
-union all
-(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true, false from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
-union all
-(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true, false from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
-union all
-(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true, false from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
-union all
-(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true, false from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $1) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
-union all
-(select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, true, false from (select t.* from "public"."river_job" t where (t.state = 'running') limit $1) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '')
-) f(id, kind, error, ended, waits, is_given_up);
-
--- claimable
-select count(*) filter (where r.is_open),
-       extract(epoch from now() - min(r.due) filter (where r.is_open and isfinite(r.due)))::float8,
-       count(*) >= $1
-from (
-(select ((t.queue)::text = any (array(select p.name::text from (select q.name, q.paused_at, '' from "public".river_queue q where q.paused_at is not null) p(name)))) is not true as is_open, (t.scheduled_at) as due from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) order by (t.scheduled_at) limit $1)
-) r;
-
 -- counts
-select (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $1) capped),
-       (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'scheduled') limit $1) capped) + (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'retryable') limit $1) capped) + (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) limit $1) capped),
-       (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'running') limit $1) capped),
-       e.n,
-       (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'discarded') limit $1) capped),
-       (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'cancelled') limit $1) capped),
-       (select count(*) from (select 1 from "public"."river_job" t where (t.state = 'pending') limit $1) capped),
-       extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took,
-       e.more
-from (select count(*) filter (where over), count(*) >= $1 from ((select (t.attempted_at + '3600 seconds'::interval) <= now() as over from "public"."river_job" t where (t.state = 'running') limit $1)) held) e(n, more);
+-- Counts jobs in groups. Each branch reads one state through its index, or ranges of pages for the states without one.
+with pgwake_groups as materialized (
+select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
+  unnest(array[date_part('epoch', now()), date_part('epoch', clock_timestamp())]) as clock
+union all
+select 1,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+from (
+  select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
+  from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.scheduled_at) as due, ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
+        from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit ($5::int8[])[2]) r group by r.queue, r.kind, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 0,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
+from (
+  select r.queue, r.kind, r.held_by, r.has_failed, r.hashed, count(*) as jobs, count(*) filter (where r.until <= now()) as expired, min(r.until) filter (where (r.until) > '-infinity' and (r.until) < '10000-01-01') as first_expiry, min(r.started) filter (where (r.started) > '-infinity' and (r.started) < '10000-01-01') as first_start, sum(r.version) as version
+  from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.attempted_at + '3600 seconds'::interval) as until, (t.attempted_at) as started, (left(coalesce((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, ''), 512)) as held_by, ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
+        from "public"."river_job" t where (t.state = 'running') limit ($5::int8[])[1]) r group by r.queue, r.kind, r.held_by, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+from (
+  select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
+  from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.scheduled_at) as due, ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
+        from "public"."river_job" t where (t.state = 'scheduled') limit ($5::int8[])[3]) r group by r.queue, r.kind, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+from (
+  select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
+  from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.scheduled_at) as due, ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
+        from "public"."river_job" t where (t.state = 'retryable') limit ($5::int8[])[3]) r group by r.queue, r.kind, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+from (
+  select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
+  from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.scheduled_at) as due, ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
+        from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) limit ($5::int8[])[3]) r group by r.queue, r.kind, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 6,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,null,null,g.jobs,null,null,null,null,null,null,null,null,null,null,null
+from (
+  select r.queue, r.kind, r.hashed, count(*) as jobs
+  from (select (t.queue)::text as queue, (t.kind)::text as kind, '0'::xid as hashed
+        from "public"."river_job" t where (t.state = 'pending') limit ($5::int8[])[7]) r group by r.queue, r.kind, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 3,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null
+from (
+  select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, sum(r.version) as version
+  from (select (t.queue)::text as queue, (t.kind)::text as kind, true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
+        from "public"."river_job" t where (t.state = 'discarded') limit ($5::int8[])[4]) r group by r.queue, r.kind, r.has_failed, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+union all
+select 5,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,null,null,g.jobs,null,null,null,null,null,null,null,null,null,null,null
+from (
+  select r.queue, r.kind, r.hashed, count(*) as jobs
+  from (select (t.queue)::text as queue, (t.kind)::text as kind, '0'::xid as hashed
+        from "public"."river_job" t where (t.state = 'cancelled') limit ($5::int8[])[6]) r group by r.queue, r.kind, r.hashed
+) g where g.jobs > 0
+union all
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+)
+select l.*, g.part, g.state, g.start, md5(g.kind) as type_key, left(g.kind, 512) as type_name, g.queue as type_queue,
+       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.error, g.jobs, g.expired, g.ranges, g.version,
+       g.first_due, g.first_start, g.first_expiry, g.first_end, g.last_end, left(g.example[2], 1024) as example_id,
+       g.first_page, g.last_page, g.clocks
+from (
+  select *, row_number() over (partition by part, state order by jobs desc, kind) as rank
+  from (
+    select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
+                when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
+           state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, error,
+           sum(jobs)::int8 as jobs, sum(expired)::int8 as expired, count(*) as ranges, sum(version)::int8 as version,
+           date_part('epoch', min(first_due)) as first_due, min(first_start) as first_start, min(first_expiry) as first_expiry,
+           min(first_end) as first_end, max(last_end) as last_end, max(example) as example,
+           min(first_page) as first_page, max(last_page) as last_page,
+           array_agg(clock) filter (where clock is not null) as clocks
+    from pgwake_groups
+    group by grouping sets ((), (state, is_paused, is_given_up, has_failed), (state, held_by), (state, is_paused, start),
+                            (state, is_paused, is_given_up, has_failed, kind, error))
+    having grouping(state) = 1 or state is not null
+       and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
+  ) g
+) g
+full join (
+  -- Of thousands, only the first $4 are listed, and those that a finding may be about.
+  with n as materialized (
+    select l.*, row_number() over () as place
+    from (select * from (
+(select left((t.id)::text, 1024), left(coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, ''), 1024), left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512), left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512), case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end, (t.attempt)::int8, (t.max_attempts)::int8, left((t.queue)::text, 512), case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end, null::int8 as expiries, case when (t.attempted_at) is null then greatest(case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end) end, (null)::float8, (null)::bool, null::timestamptz, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due from "public"."river_job" t where (t.state = 'running') limit greatest($1, 2000))
+) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due)
+order by until nulls last, id limit $1) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due)
+    where exists (select from pgwake_groups where state = 0)
+  )
+  select * from n where place <= $4 or (select count(*) from n) <= 300 or place in (
+    (select distinct on (kind) place from n order by kind, coalesce(started, hint), place limit 200)
+    union all (select place from n where unlocked limit 200)
+    union all (select place from n where beat is not null order by beat limit 200)
+    union all (select distinct on (kind) place from n order by kind, started desc nulls last, place limit 200))
+) l on false
+where g.rank is null or g.rank <= case g.part when 'type' then 600 when 'range' then 100000 else greatest($1, 8) end;
+
+-- counts_from_marks: the same as counts
 
 -- done_by_type
 select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue),
@@ -500,15 +550,6 @@ from (select * from (
   from (select * from "public"."river_job" t where t.id <= (select r.id from ((select t.id as id from "public"."river_job" t where false) union all (select t.id as id from "public"."river_job" t where (t.state = 'running') limit $1) union all (select t.id as id from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) order by (t.scheduled_at) limit 1)) r order by r.id desc limit 1) order by t.id desc limit $1) t
   where ((t.state = 'completed')) and case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end is not null
   ) d order by d.ended desc limit $1) s
-group by s.kind
-order by 3 desc, 2
-limit $2;
-
--- failed_by_type
-select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue)
-from (select * from (
-(select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, null::float8 as edge from "public"."river_job" t where (t.state = 'discarded') limit $1)
-) r limit $1) s
 group by s.kind
 order by 3 desc, 2
 limit $2;
@@ -1349,15 +1390,6 @@ select count(*), max(o.ago) from (
    and (t.scheduled_at) < now() - interval '5 seconds' and isfinite((t.scheduled_at)) order by (t.scheduled_at) limit $1)
 ) o(ago);
 
--- ready_by_type
-select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue)
-from (select * from (
-(select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, case when isfinite((t.scheduled_at)) then extract(epoch from now() - (t.scheduled_at))::float8 end as edge from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) order by (t.scheduled_at) limit $1)
-) r limit $1) s
-group by s.kind
-order by 3 desc, 2
-limit $2;
-
 -- release
 with pgwake_found as materialized (
   select t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, (t.id)::text as pgwake_id, coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as pgwake_token, (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text as pgwake_holder,
@@ -1520,28 +1552,6 @@ select (select count(*) from freed), (select count(*) from pgwake_found), (selec
        array(select pgwake_version from pgwake_found),
        array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', 'pg_catalog, "public", ' || current_setting('pgwake.usual_path'), true)) is not null;
-
--- running_by_type
-select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue)
-from (select * from (
-(select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, null::float8 as edge from "public"."river_job" t where (t.state = 'running') limit $1)
-) r limit $1) s
-group by s.kind
-order by 3 desc, 2
-limit $2;
-
--- scheduled_by_type
-select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue)
-from (select * from (
-(select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, null::float8 as edge from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $1)
-union all
-(select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, null::float8 as edge from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $1)
-union all
-(select concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, left((t.queue)::text, 512) as queue, null::float8 as edge from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $1)
-) r limit $1) s
-group by s.kind
-order by 3 desc, 2
-limit $2;
 
 -- search_payloads
 (select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e

@@ -1,14 +1,12 @@
 //! Reads errors. The server only cuts them to size. [`crate::text::error`] finds their causes, so that lists, the
 //! verdict and a retry all agree on them.
 
-use crate::model::JobState;
-use crate::queue::plans::MissingFigures;
-use crate::queue::sql::{ID, LibraryBuilder, NAME, Types};
+use crate::queue::sql::{LibraryBuilder, NAME, Types};
 use crate::text::error::{GAP, INNER_MARKS, PYTHON_CHAIN, PYTHON_FRAME};
 use crate::text::quote_literal;
 
 /// An error up to this size is read whole. Of a longer one, these many characters are read from each part that counts.
-const SHORT: u32 = 2_000;
+pub(super) const SHORT: u32 = 2_000;
 const START: u32 = 1_200;
 const END: u32 = 700;
 /// An error of more bytes than this is only searched if it starts like a trace or like JSON.
@@ -92,36 +90,6 @@ fn literal(text: &str) -> String {
 impl LibraryBuilder<'_> {
     pub(super) fn error(&self) -> &str {
         self.l.job.error.as_deref().unwrap_or("null")
-    }
-
-    /// The newest $1 failed jobs, and the first that wait for a retry: id, type, error, end, and whether it waits.
-    pub(super) fn causes(&self, missing: &MissingFigures) -> String {
-        if missing.lacks_state(JobState::Failed) {
-            return String::new();
-        }
-        let (id, kind, error) = (self.id(), self.kind(), self.error());
-        let given_up = self.is_given_up();
-        let failed = self.select_each(JobState::Failed, "\nunion all\n", |source| {
-            let (rows, ended) = (self.rows(source), self.finite(self.l.job.finished_at.as_ref()));
-            let order = self.order_by(source, JobState::Failed, missing);
-            format!("(select {id}, {kind}, ({error})::text, {ended}, false, {given_up} from {rows}{order} limit $1)")
-        });
-        let mut sources = Vec::from_iter((!failed.is_empty()).then_some(failed));
-        let ended = self.finite(self.failed_at());
-        for rows in self.retried_rows("$1", missing) {
-            sources
-                .push(format!("(select {id}, {kind}, ({error})::text, {ended}, true, false from {rows})"));
-        }
-        if sources.is_empty() {
-            return String::new();
-        }
-        format!(
-            "select {}, {}, {}, f.ended, f.waits, f.is_given_up\nfrom (\n{}\n) f(id, kind, error, ended, waits, is_given_up)",
-            self.types.excerpt("f.id", ID),
-            self.types.excerpt("f.kind", NAME),
-            self.types.error_excerpt("f.error"),
-            sources.join("\nunion all\n"),
-        )
     }
 
     /// The newest $2 attempts of the job with id $1, newest first. Empty if the profile has no `job_log`.

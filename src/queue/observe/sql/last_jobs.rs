@@ -90,22 +90,25 @@ impl LibraryBuilder<'_> {
     }
 
     /// For each source, `FROM … WHERE …` for those of its first jobs that wait for a retry, or that run one.
-    pub(super) fn retried_rows(&self, limit: &str, missing: &MissingFigures) -> Vec<String> {
+    fn retried_rows(&self, limit: &str, missing: &MissingFigures) -> Vec<String> {
         let Some(has_failed) = self.has_failed() else { return Vec::new() };
         let mut all = Vec::new();
         for rows in self.first_rows_up_to(limit, &[JobState::Scheduled, JobState::Ready], missing) {
             all.push(format!("{rows} where {has_failed}"));
         }
-        // Without an error, a later attempt may as well follow a deploy.
-        if let Some(error) = &self.l.job.error
-            && let Some(attempts) = &self.l.job.attempts
-        {
-            let earlier = u8::from(self.p.attempts_count != AttemptsCount::Failures);
+        if let Some(runs_a_retry) = self.runs_a_retry() {
             for rows in self.first_rows_up_to(limit, &[JobState::Running], missing) {
-                all.push(format!("{rows} where ({attempts}) > {earlier} and ({error})::text <> ''"));
+                all.push(format!("{rows} where {runs_a_retry}"));
             }
         }
         all
+    }
+
+    /// The condition that a running job has failed before. Without an error, a later attempt may as well follow a deploy.
+    pub(super) fn runs_a_retry(&self) -> Option<String> {
+        let (error, attempts) = (self.l.job.error.as_ref()?, self.l.job.attempts.as_ref()?);
+        let earlier = u8::from(self.p.attempts_count != AttemptsCount::Failures);
+        Some(format!("({attempts}) > {earlier} and ({error})::text <> ''"))
     }
 
     fn failed_jobs(&self, missing: &MissingFigures) -> Vec<String> {

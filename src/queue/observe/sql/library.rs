@@ -1,10 +1,10 @@
-//! Statements for the monitor: counts, the next due job, leases, lists of jobs, and one job in full. Payloads are never
+//! Statements for the monitor: the next due job, leases, lists of jobs, and one job in full. Payloads are never
 //! listed.
 //!
 //! Every statement reads a limited number of rows from each `RowSource`. Figures without a suitable index are
 //! [`MissingFigures`]: they read as null, and the lists of their states read only the pages that the sampler names.
 
-use super::list_parts::{group_by_type, matches_query};
+use super::list_parts::matches_query;
 use crate::model::{JobState, Trouble};
 use crate::postgres::raw_text;
 use crate::queue::observe::inspect::PAYLOAD;
@@ -18,25 +18,24 @@ const UNORDERED_LEASES: i64 = 2_000;
 /// The limit with which an order is tried. With a large one, the planner would rather sort a table of middling size.
 const ORDER_TRIAL: i64 = 100;
 
-/// The statement's execution time so far, in seconds. It follows the count columns, so it's evaluated after them.
+/// The statement's execution time so far, in seconds. It follows the other columns, so it's evaluated after them.
 const TOOK: &str = "extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took";
 
 impl LibraryBuilder<'_> {
     pub(in crate::queue) fn monitor_statements(&self, missing: &MissingFigures) -> Statements {
         // For the statements that read only the first jobs of a state.
         let lists = LibraryBuilder { placed: missing.placed(), ..*self };
+        let leases = lists.leases(missing);
         Statements {
             activity: self.activity(&lists, missing),
-            counts: self.counts(missing),
+            counts: self.usual_groups(missing, &leases, false),
+            counts_from_marks: self.usual_groups(missing, &leases, true),
             oldest_ready: self.edge(JobState::Ready, missing.has(Part::Oldest)),
             next_scheduled: self.edge(JobState::Scheduled, missing.has(Part::Next)),
-            leases: lists.leases(missing),
+            leases,
             locked_rows: lists.locked_rows(missing),
-            claimable: self.claimable(missing),
-            by_type: JobState::ALL.map(|state| lists.by_type(state, missing)),
-            causes: lists.causes(missing),
+            done_by_type: lists.done_by_type(missing),
             job_log: self.job_log(),
-            later_types: self.later_types(),
             jobs: lists.jobs(missing, false),
             search_payloads: lists.jobs(missing, true),
             first_of_type: self.first_of_type(missing),
@@ -85,7 +84,7 @@ impl LibraryBuilder<'_> {
 
     /// Condition that skips jobs before a [`crate::queue::ReadFrom`] mark. Only plain tables use marks. The condition
     /// must not contain an OR, or the server would scan the index from the start.
-    fn since_mark(&self, time: &str, mark: &str) -> String {
+    pub(super) fn since_mark(&self, time: &str, mark: &str) -> String {
         if self.p.library.is_some() {
             return String::new();
         }
@@ -93,7 +92,7 @@ impl LibraryBuilder<'_> {
     }
 
     /// Two conditions for running jobs: the lease expires at or after the mark, or it has no expiry and no mark is set.
-    fn leased_since(&self, mark: &str) -> Vec<String> {
+    pub(super) fn leased_since(&self, mark: &str) -> Vec<String> {
         if !self.p.has_lease() {
             return vec![String::new()];
         }
@@ -101,18 +100,9 @@ impl LibraryBuilder<'_> {
         vec![self.since_mark(until, mark), format!(" and {until} is null and {mark}::float8 = '-infinity'")]
     }
 
-    /// $1 the cap plus one, for each source.
+    /// A count up to $1 for each source. Only its plan is of interest.
     fn count(&self, state: JobState) -> String {
-        if self.l.sources(state).is_empty() {
-            // The library has no such state, so there are no such jobs.
-            return "0::int8".to_owned();
-        }
-        let from_mark = match state {
-            JobState::Ready => vec![self.since_mark(&self.l.job.run_at, "$2")],
-            JobState::Running => self.leased_since("$3"),
-            _ => vec![String::new()],
-        };
-        from_mark.iter().map(|also| self.count_if(state, also)).collect::<Vec<_>>().join(" + ")
+        if self.l.sources(state).is_empty() { "0::int8".to_owned() } else { self.count_if(state, "") }
     }
 
     fn count_if(&self, state: JobState, also: &str) -> String {
@@ -127,43 +117,19 @@ impl LibraryBuilder<'_> {
         })
     }
 
-    /// $1 the cap plus one. Counts expired leases. Without an index on expiry, only the first running jobs are checked,
-    /// and the second column says whether there are more.
-    fn expired(&self) -> String {
-        let (until, is_expired) = (&self.l.lease.until, self.is_expired());
-        if self.l.lease.order.as_ref().is_some_and(|order| order.starts_with(until)) {
-            let also = format!(" and {is_expired}{}", self.since_mark(until, "$3"));
-            return format!("select {}, false", self.count_if(JobState::Running, &also));
-        }
-        let running = self.select_each(JobState::Running, " union all ", |source| {
-            format!("(select {is_expired} as over from {} limit $1)", self.rows(source))
-        });
-        format!("select count(*) filter (where over), count(*) >= $1 from ({running}) held")
+    pub(in crate::queue) fn has_leases_by_expiry(&self) -> bool {
+        self.l.lease.order.as_ref().is_some_and(|order| order.starts_with(&self.l.lease.until))
     }
 
-    /// Ready, scheduled, running, expired, failed, cancelled and blocked jobs, the execution time, and whether more are
-    /// running than were checked for expiry.
-    fn counts(&self, missing: &MissingFigures) -> String {
-        let each = |figure, state| {
-            if missing.has(figure) { "null::int8".to_owned() } else { self.count(state) }
-        };
-        let (expired, more, from) = if missing.has(Part::Expired) {
-            ("null::int8", "null::bool", String::new())
-        } else {
-            ("e.n", "e.more", format!("\nfrom ({}) e(n, more)", self.expired()))
-        };
-        let [cancelled, blocked] = OPTIONAL.map(|(figure, state)| match self.l.sources(state) {
-            [] => "null::int8".to_owned(),
-            _ => each(figure, state),
-        });
-        format!(
-            "select {},\n       {},\n       {},\n       {expired},\n       {},\n       \
-             {cancelled},\n       {blocked},\n       {TOOK},\n       {more}{from}",
-            each(Part::Ready, JobState::Ready),
-            each(Part::Scheduled, JobState::Scheduled),
-            each(Part::Running, JobState::Running),
-            each(Part::Failed, JobState::Failed),
-        )
+    /// Finds expired leases, for the plan. Without an index on expiry, only the first running jobs are checked.
+    fn expired(&self) -> String {
+        let is_expired = self.is_expired();
+        if self.has_leases_by_expiry() {
+            return format!("select {}", self.count_if(JobState::Running, &format!(" and {is_expired}")));
+        }
+        self.select_each(JobState::Running, " union all ", |source| {
+            format!("(select {is_expired} from {} limit $1)", self.rows(source))
+        })
     }
 
     /// Seconds since the first job of a state became due, or until it does, and the execution time. $1 mark for ready jobs.
@@ -243,7 +209,7 @@ impl LibraryBuilder<'_> {
         }
     }
 
-    fn run_start(&self) -> Option<&String> {
+    pub(super) fn run_start(&self) -> Option<&String> {
         self.l.job.started_at.as_ref().or(self.l.job.running_since.as_ref())
     }
 
@@ -276,34 +242,6 @@ impl LibraryBuilder<'_> {
         let mut times: Vec<String> = times.into_iter().map(|time| self.finite(Some(time))).collect();
         times.push(self.finite(job.created_at.as_ref()));
         format!("case when {applies} then greatest({}) end", times.join(", "))
-    }
-
-    /// $1 limit of rows to read, $2 limit of types.
-    fn by_type(&self, state: JobState, missing: &MissingFigures) -> String {
-        if state == JobState::Done {
-            return self.done_by_type(missing);
-        }
-        if self.l.sources(state).is_empty() || missing.lacks_state(state) {
-            return String::new();
-        }
-        let rows = self.select_each(state, "\nunion all\n", |source| {
-            let edge =
-                if state == JobState::Ready { self.waited(source) } else { "null::float8".to_owned() };
-            format!(
-                "(select {} as kind, {} as queue, {edge} as edge from {}{} limit $1)",
-                self.kind(),
-                self.queue_of_kind(),
-                self.rows(source),
-                self.order_by(source, state, missing)
-            )
-        });
-        group_by_type(self.types, &format!("select * from (\n{rows}\n) r limit $1"), "")
-    }
-
-    /// Seconds since a ready job became due.
-    pub(super) fn waited(&self, source: &RowSource) -> String {
-        let (due, now) = (self.due(source), self.l.now());
-        format!("case when isfinite({due}) then extract(epoch from {now} - {due})::float8 end")
     }
 
     /// ` order by …`, or an empty string if no index provides that order.
@@ -439,29 +377,6 @@ impl LibraryBuilder<'_> {
         is_paused
     }
 
-    /// $1 limit of rows to read. Counts ready jobs that aren't paused, and finds the age of the oldest. The last column
-    /// says whether there are more ready jobs than were read.
-    fn claimable(&self, missing: &MissingFigures) -> String {
-        let Some(pauses) = self.l.pauses.as_ref().filter(|_| !missing.has(Part::Ready)) else {
-            return String::new();
-        };
-        let is_paused = self.is_paused(pauses);
-        let rows = self.select_each(JobState::Ready, "\nunion all\n", |source| {
-            let (due, rows) = (self.due(source), self.rows(source));
-            let order = self.order_by(source, JobState::Ready, missing);
-            format!(
-                "(select ({is_paused}) is not true as is_open, {due} as due from {rows}{order} limit $1)"
-            )
-        });
-        format!(
-            "select count(*) filter (where r.is_open),\n       \
-             extract(epoch from {now} - min(r.due) filter (where r.is_open and isfinite(r.due)))::float8,\n       \
-             count(*) >= $1\n\
-             from (\n{rows}\n) r",
-            now = self.l.now(),
-        )
-    }
-
     /// Finds the transaction that has locked a job. $1 limit, $2 id.
     fn job_lockers(&self) -> String {
         let (relation, by_id) = (self.p.relation(), self.by_id("$2"));
@@ -551,7 +466,7 @@ impl LibraryBuilder<'_> {
     }
 }
 
-/// States that only some queues have. Where a queue lacks one, its count is null rather than 0.
+/// States that only some queues have.
 const OPTIONAL: [(Part, JobState); 2] =
     [(Part::Cancelled, JobState::Cancelled), (Part::Blocked, JobState::Blocked)];
 

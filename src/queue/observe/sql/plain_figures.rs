@@ -2,11 +2,7 @@
 
 use super::library::lockers_of;
 use crate::queue::plans::{MissingFigures, Part};
-use crate::queue::sql::{Builder, DUE_NOW, Listed, PICK, Params, Statements, nested};
-use crate::text::quote_literal;
-
-/// Maximum number of job types included in the count of unpaused jobs.
-const MAX_TYPES: u32 = 1000;
+use crate::queue::sql::{Builder, DUE_NOW, Listed, Params, Statements, nested};
 
 impl Builder<'_> {
     pub(in crate::queue) fn with_plain_figures(
@@ -14,39 +10,11 @@ impl Builder<'_> {
         mut all: Statements,
         missing: &MissingFigures,
     ) -> Statements {
-        all.claimable = self.claimable();
         all.inconsistent = self.inconsistent();
         if !missing.is_unindexed(Part::Ready) {
             all.locked_rows = self.locked_rows();
         }
         all
-    }
-
-    /// $1 the cap plus one. Counts ready jobs of types that aren't paused, and finds the age of the oldest.
-    ///
-    /// A loose index scan jumps from one type to the next, so a long paused backlog doesn't slow this down.
-    fn claimable(&self) -> String {
-        let p = self.p;
-        let (rel, ready, run_at) = (p.relation(), p.is_ready(), p.run_at());
-        let kind = self.text_or_null(p.columns.job_type.as_ref(), "text");
-        let all = Params { limit: "$1", mark: "'-infinity'", ..PICK };
-        let first = Params { limit: "1", ..all };
-        format!(
-            "with recursive known as (\n  \
-               (select {kind} as kind from {rel} t where {ready} order by {kind} limit 1)\n  union all\n  \
-               select (select {kind} from {rel} t where {ready} and {kind} > n.kind order by {kind} limit 1)\n  \
-               from known n where n.kind is not null\n\
-             ), k as materialized (\n  \
-               select n.kind as job_type from known n where n.kind is not null and not exists (\n    \
-                 select from pgwake.pauses p where p.queue = {queue} and p.job_type in ('', n.kind)) limit {MAX_TYPES}\n\
-             )\n\
-             select (select count(*) from (select 1 from k cross join lateral (\n  {each}\n  ) r limit $1) c),\n       \
-             (select extract(epoch from now() - min(r.run_at))::float8 from k cross join lateral (\n  {oldest}\n  ) r),\n       \
-             (select count(*) >= {MAX_TYPES} from k)",
-            queue = quote_literal(&p.table),
-            each = self.rows("1", &all).ready_of_type(""),
-            oldest = self.rows(&format!("{run_at} as run_at"), &first).ready_of_type(""),
-        )
     }
 
     /// Finds the transactions that have locked the first due jobs. $1 row limit, $2 mark. `pg_locks` doesn't list row

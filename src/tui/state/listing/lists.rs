@@ -68,7 +68,11 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
             let found = queue.and_then(|q| q.backlog.as_ref()).and_then(|(b, _)| b.causes.value());
             let mut rows: Vec<_> = found.into_iter().flat_map(|c| &c.causes).enumerate().collect();
             rows.sort_by_cached_key(|(_, cause)| {
-                (Reverse(app.cause_mark(cause)), queue.map(|q| q.seen_causes.place_of(cause)))
+                (
+                    cause.is_given_up(),
+                    Reverse(app.cause_mark(cause)),
+                    queue.map(|q| q.seen_causes.place_of(cause)),
+                )
             });
             app.lists[at].hidden = empty_columns::of_causes(app);
             app.lists[at].arrange_indexed(rows);

@@ -34,6 +34,7 @@ impl Row for TypeLine {
         fixed("done/s", 6, true, 2).by(|t| number(t.rates?.done?)),
         fixed("fail/s", 6, true, 1).by(|t| number(t.rates?.failed)),
         fixed("failed", 6, true, 1).by(|t| number(t.jobs[3]? as f64)),
+        fixed("given up", 8, true, 2).by(|t| number(t.given_up? as f64)),
         fixed("scheduled", 9, true, 3).by(|t| number(t.jobs[1]? as f64)),
         fixed("blocked", 7, true, 2).by(|t| number(t.blocked? as f64)),
         fixed("cancelled", 9, true, 3).by(|t| number(t.cancelled? as f64)),

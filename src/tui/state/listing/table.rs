@@ -35,7 +35,7 @@ pub const QUEUE: &str = "queue";
 pub(super) const LABEL: &str = "label";
 pub(super) const TREND: &str = "last 5 min";
 /// Headers of the columns that are shown only while a row has a value for them.
-const ON_DEMAND: [&str; 4] = [QUEUE, LABEL, "blocked", "cancelled"];
+const ON_DEMAND: [&str; 5] = [QUEUE, LABEL, "blocked", "cancelled", "given up"];
 
 /// A column of a list with rows of type `R`.
 pub struct Column<R: 'static> {

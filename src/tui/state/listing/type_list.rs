@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::type_trends::TypeRates;
-use crate::model::{Backlog, JobState, JobTimes, Sample};
+use crate::model::{Backlog, JobState, JobTimes};
 use crate::tui::state::App;
 
 /// Job states in the order of `TypeLine::jobs`.
@@ -17,16 +17,15 @@ pub struct TypeLine {
     /// Name on the screen, `queue/type` if there are several queues.
     pub job_type: String,
     pub named_queue: Option<String>,
-    /// Number of jobs in each state of [`COUNTED`]. `None`: no jobs found.
+    /// Number of jobs in each state of [`COUNTED`], without those that were given up. `None`: no jobs found.
     pub jobs: [Option<u64>; 4],
+    pub(crate) given_up: Option<u64>,
     pub blocked: Option<u64>,
     pub cancelled: Option<u64>,
     /// Seconds since the oldest ready job became due.
     pub oldest: Option<f64>,
     pub times: JobTimes,
     pub(crate) rates: Option<TypeRates>,
-    /// The states whose counts are exact and come from the newest sample.
-    pub(crate) of_sample: Vec<JobState>,
 }
 
 /// One line per type, sorted by name.
@@ -48,10 +47,11 @@ pub fn type_lines(backlog: &Backlog) -> Vec<TypeLine> {
             });
             let Some(line) = lines.get_mut(i) else { continue };
             if let Some(jobs) = line.jobs.get_mut(column) {
-                *jobs = Some(t.jobs);
+                *jobs = Some(t.jobs.saturating_sub(t.given_up));
             }
             match state {
                 JobState::Ready => line.oldest = t.edge,
+                JobState::Failed => line.given_up = Some(t.given_up).filter(|jobs| *jobs > 0),
                 JobState::Blocked => line.blocked = Some(t.jobs),
                 JobState::Cancelled => line.cancelled = Some(t.jobs),
                 _ => {}
@@ -69,15 +69,8 @@ pub(super) fn shown_types(app: &App) -> Vec<TypeLine> {
     let mut lines = type_lines(backlog);
     lines.extend(queue.seen_types.missing_from(&lines));
     if let Some(sample) = app.sample() {
-        count_running(&mut lines, sample);
         for line in &mut lines {
             line.rates = TypeRates::of_type(sample, &line.job_type);
-            // The total leaves out paused jobs.
-            if sample.counts.ready.exact_value() == Some(&0) && app.pause_of(&line.job_type).is_none() {
-                line.jobs[0] = None;
-                line.oldest = None;
-                line.of_sample.push(JobState::Ready);
-            }
         }
     }
     lines.sort_by_cached_key(|line| {
@@ -86,25 +79,6 @@ pub(super) fn shown_types(app: &App) -> Vec<TypeLine> {
         (!is_failing, app.type_mark(name).is_none(), app.pause_of(name).is_none(), name.clone())
     });
     lines
-}
-
-/// Counts the running jobs by the sample's leases, if it has them all, so that they add up to its total.
-fn count_running(lines: &mut [TypeLine], sample: &Sample) {
-    let Some(leases) = sample.leases.exact_value() else { return };
-    if !sample.has_all_leases()
-        || sample.activity.are_leases_cut
-        || sample.counts.running.exact_value().is_none()
-    {
-        return;
-    }
-    let mut running: HashMap<&str, u64> = HashMap::new();
-    for lease in leases {
-        *running.entry(&lease.job_type).or_default() += 1;
-    }
-    for line in lines {
-        line.jobs[2] = running.remove(line.job_type.as_str());
-        line.of_sample.push(JobState::Running);
-    }
 }
 
 impl App {

@@ -7,13 +7,12 @@ use chrono::{DateTime, TimeDelta, Utc};
 use crate::diagnosis::figures::{CLAIM_SUCCESS, OLDEST, QUEUE_USAGE};
 use crate::diagnosis::series::Curve;
 use crate::diagnosis::{FINDINGS, Facts, Level, Verdict};
-use crate::model::{Holder, JobState, Quality, Reading, Sample};
+use crate::model::{Holder, Quality, Reading, Sample};
 use crate::text::{age, count, counted, percent, rate, wrap};
 use crate::tui::paint::level_symbol;
 use crate::tui::state::Tile;
 use crate::tui::widgets::chart::spark;
 use crate::tui::widgets::reading::{format_count, format_reading, whole_seconds};
-use crate::tui::widgets::totals;
 use crate::tui::{Role, Ui};
 
 /// The time that one cell of a trend stands for.
@@ -55,11 +54,7 @@ pub(super) fn lines(ui: Ui<'_>, tile: Tile, cells: usize) -> [Line; 2] {
 
 fn queue(ui: Ui<'_>, facts: Facts<'_>) -> [Line; 2] {
     let Sample { counts, vitals, .. } = facts.sample;
-    let ready = format_reading(
-        ui,
-        &totals::waiting(ui, JobState::Ready, &counts.ready),
-        format_count(&counts.ready),
-    );
+    let ready = format_reading(ui, &counts.ready, format_count(&counts.ready));
     let mut first = Line::new([format!("{} ready", ready.value), ready.value], ready.role);
     for more in other_waiting(ui, facts.sample) {
         first.wordings.insert(0, format!("{} · {more}", first.wordings[0]));
@@ -84,8 +79,9 @@ fn other_waiting(ui: Ui<'_>, sample: &Sample) -> Vec<String> {
     if let paused @ 1.. = paused_jobs(ui) {
         all.push(format!("{} paused", count(paused)));
     }
-    let scheduled = totals::waiting(ui, JobState::Scheduled, &sample.counts.scheduled);
-    for (word, jobs) in [("blocked", sample.counts.blocked.as_ref()), ("scheduled", Some(&scheduled))] {
+    for (word, jobs) in
+        [("blocked", sample.counts.blocked.as_ref()), ("scheduled", Some(&sample.counts.scheduled))]
+    {
         if let Some(jobs) = jobs
             && jobs.value() > Some(&0)
         {
@@ -102,7 +98,7 @@ pub(in crate::tui) fn paused_jobs(ui: Ui<'_>) -> u64 {
 }
 
 fn oldest(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
-    let reading = &totals::oldest_ready(ui, facts.sample);
+    let reading = &facts.sample.vitals.oldest_ready;
     let limit_s = facts.thresholds().oldest_ready_s;
     let text = format_reading(ui, reading, |oldest| age(oldest.unwrap_or(0.0)));
     let first = match reading.value() {
@@ -119,7 +115,7 @@ fn oldest(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
 }
 
 fn leases(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
-    let running = &totals::running(facts.sample);
+    let running = &facts.sample.counts.running;
     let text = format_reading(ui, running, format_count(running));
     if running.value().is_none() {
         return unknown(text.note, cells);
@@ -127,7 +123,10 @@ fn leases(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
     let held = text.value;
     let mut wordings = Vec::new();
     if let holders @ 1.. = named_holders(facts.sample) {
-        let mark = if facts.sample.activity.are_leases_cut { "≥" } else { "" };
+        let listed: u64 =
+            facts.sample.holders.value().into_iter().flatten().map(|holder| holder.held).sum();
+        let is_cut = facts.sample.activity.are_leases_cut && running.exact_value() != Some(&listed);
+        let mark = if is_cut { "≥" } else { "" };
         wordings.push(format!("{held} held by {mark}{}", counted(holders, "worker")));
     }
     wordings.extend([format!("{held} held"), held]);

@@ -1,6 +1,5 @@
 //! Reads one scan's pages: first a sample, then the slices where jobs move, then as many others as are affordable.
 
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -12,14 +11,13 @@ use super::spread::{Estimate, Spread, unevenness};
 use crate::config::Sampling;
 use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Session};
-use crate::queue::{Bucket, Extent, PageTally, Queue, Scan};
-use crate::sampler::server_figures;
+use crate::queue::{Bucket, Extent, PageTally, Question, Queue, Scan};
 
 const SAMPLE_PAGES: f64 = 400.0;
 const SAMPLE_EVERY: TimeDelta = TimeDelta::seconds(15);
 /// A map whose slices are all younger than this needs no sample to vouch for it.
 const TRUSTED_FOR: TimeDelta = TimeDelta::seconds(30);
-/// How long a slice rests if an index counts up to the cap, and only the size beyond it is asked for.
+/// How long a slice rests if an index finds the state's first jobs, and only its size is asked for.
 const REST: TimeDelta = TimeDelta::seconds(30);
 /// Shares of the reserve: a table up to the first is read whole in each pass of a first look. One up to the second is
 /// read whole once, even if no waiting job depends on it.
@@ -43,6 +41,7 @@ pub(super) struct Reader<'a> {
     pub sampling: &'a Sampling,
     pub surveys: &'a Surveys,
     pub now: DateTime<Utc>,
+    pub has_pauses: bool,
 }
 
 /// What a pass needs from a scan.
@@ -50,7 +49,7 @@ pub(super) struct Reader<'a> {
 pub(super) struct Wanted {
     /// States whose size is asked for.
     pub states: Vec<JobState>,
-    /// Whether an index is missing, and not only the size beyond the cap.
+    /// Whether an index is missing, and not only the size.
     pub lacks_index: bool,
     /// Whether only the pages can tell if a job is late.
     pub is_blind: bool,
@@ -68,11 +67,10 @@ struct PageSample {
 }
 
 pub(super) struct Sweep {
-    pub scan: Arc<Scan>,
+    pub scan: Scan,
     pub extent: Extent,
     pub map: PageMap,
     sample: Option<PageSample>,
-    is_prepared: bool,
     seconds_per_page: f64,
     last_pass: Option<Instant>,
     /// The server's time for this pass, in seconds.
@@ -82,11 +80,10 @@ pub(super) struct Sweep {
 impl Sweep {
     pub(super) fn new(scan: Scan) -> Self {
         Self {
-            scan: Arc::new(scan),
+            scan,
             extent: Extent::default(),
             map: PageMap::default(),
             sample: None,
-            is_prepared: false,
             seconds_per_page: ASSUMED_SPEED,
             last_pass: None,
             took_s: 0.0,
@@ -109,7 +106,7 @@ impl Sweep {
         let left = self.slices_for(reader.surveys.allowance(reader.sampling));
         let routine =
             self.slices_for(Effort::routine(reader.sampling, pause, reader.surveys.sweeps())).min(left);
-        // Counting up to the cap has its own cost.
+        // The statements on the index have their own cost.
         let routine = if wanted.lacks_index { routine } else { routine / 2 };
         let reserve = Effort::reserve(reader.sampling);
         let is_small = self.extent.all_pages as f64 <= reserve.pages * SMALL_SHARE;
@@ -290,16 +287,16 @@ impl Sweep {
         if starts.is_empty() {
             return Ok(Vec::new());
         }
-        if !self.is_prepared {
-            // A statement's first run takes further round trips, which its time would leave out.
-            reader.queue.tallies(reader.session, &self.scan, &[], length).await?;
-            self.is_prepared = true;
-        }
-        let ask = reader.queue.tallies(reader.session, &self.scan, starts, length);
-        let (tallies, took_ms) =
-            server_figures::measure(reader.session, reader.sampling.probe_timeout, ask).await;
+        let question =
+            Question { tells_paused: reader.has_pauses, ..self.scan.tallies(starts.to_vec(), length) };
+        let found = reader.queue.groups(reader.session, &question).await;
+        let seconds = match &found {
+            Ok(found) => found.took().as_secs_f64(),
+            Err(e) if e.trouble() == Trouble::TimedOut => reader.sampling.probe_timeout.as_secs_f64(),
+            Err(_) => 0.0,
+        };
+        let tallies = found.map(|found| found.tallies);
         let pages = (starts.len() as u64 * length) as f64;
-        let seconds = took_ms / 1e3;
         reader.surveys.spend(Effort { pages: pages * self.partitions(), seconds });
         self.took_s += seconds;
         let speed = (seconds / pages).max(1e-6);

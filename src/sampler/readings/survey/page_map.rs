@@ -9,9 +9,14 @@ use crate::model::JobState;
 use crate::queue::{Bucket, PageTally, StatePlaces};
 
 /// Pages in a slice.
-pub(super) const SLICE: u64 = 16;
+pub(in crate::sampler) const SLICE: u64 = 16;
 /// Due times that differ by less than this many seconds are the same.
 const SAME_S: f64 = 1.0;
+/// A list reads the pages of this many jobs, but no more than this many pages.
+const LISTED_JOBS: u64 = 1_000;
+const LISTED_PAGES: usize = 64;
+/// Leases are all listed, as long as they are on this many pages.
+const LEASE_PAGES: usize = 256;
 const READY: Bucket = Bucket::Of(JobState::Ready);
 const SCHEDULED: Bucket = Bucket::Of(JobState::Scheduled);
 const DONE: Bucket = Bucket::Of(JobState::Done);
@@ -50,6 +55,39 @@ pub(super) fn epoch(at: DateTime<Utc>) -> f64 {
 /// The buckets of the jobs that a list of this state shows.
 pub(super) fn listed_buckets(state: JobState) -> Vec<Bucket> {
     if state == JobState::Ready { vec![READY, Bucket::Paused] } else { vec![Bucket::Of(state)] }
+}
+
+/// The pages with the first jobs of a state's list, until there are enough of either.
+pub(in crate::sampler) fn places_among<'a>(
+    all: impl IntoIterator<Item = &'a PageTally>,
+    state: JobState,
+) -> StatePlaces {
+    let (enough_jobs, enough_pages) =
+        if state == JobState::Running { (u64::MAX, LEASE_PAGES) } else { (LISTED_JOBS, LISTED_PAGES) };
+    let buckets = listed_buckets(state);
+    let mut tallies: Vec<&PageTally> =
+        all.into_iter().filter(|tally| buckets.contains(&tally.bucket)).collect();
+    if matches!(state, JobState::Ready | JobState::Scheduled) {
+        let due = |tally: &PageTally| tally.due.unwrap_or(f64::INFINITY);
+        tallies.sort_by(|a, b| due(a).total_cmp(&due(b)).then(a.start.cmp(&b.start)));
+    } else {
+        tallies.sort_by_key(|tally| Reverse(tally.start));
+    }
+    let mut places = StatePlaces { pages: Vec::new(), is_whole: true };
+    let mut jobs = 0;
+    for tally in tallies {
+        if jobs >= enough_jobs || places.pages.len() >= enough_pages {
+            places.is_whole = false;
+            break;
+        }
+        jobs += tally.jobs;
+        for page in tally.first_page.cast_signed()..=tally.last_page.cast_signed() {
+            if !places.pages.contains(&page) {
+                places.pages.push(page);
+            }
+        }
+    }
+    places
 }
 
 #[derive(Debug, Default)]
@@ -128,6 +166,11 @@ impl PageMap {
         self.known().map(|(_, slice)| slice.jobs(bucket)).sum()
     }
 
+    /// Those in the slices that were read `now`. Any others may be gone.
+    pub(super) fn confirmed_jobs(&self, bucket: Bucket, now: DateTime<Utc>) -> u64 {
+        self.known().filter(|(_, slice)| slice.read_at == now).map(|(_, slice)| slice.jobs(bucket)).sum()
+    }
+
     /// The earliest due time of a scheduled job that's still to come.
     pub(super) fn next_due(&self, now: DateTime<Utc>) -> Option<f64> {
         let dues = self.known().filter_map(|(_, slice)| slice.tally(SCHEDULED)?.due);
@@ -183,30 +226,9 @@ impl PageMap {
         next
     }
 
-    /// The pages with the first jobs of a state's list, until there are enough of either.
-    pub(super) fn places(&self, state: JobState, enough_jobs: u64, enough_pages: usize) -> StatePlaces {
-        let buckets = listed_buckets(state);
-        let all = self.known().rev().flat_map(|(_, slice)| &slice.tallies);
-        let mut tallies: Vec<&PageTally> = all.filter(|tally| buckets.contains(&tally.bucket)).collect();
-        if matches!(state, JobState::Ready | JobState::Scheduled) {
-            let due = |tally: &PageTally| tally.due.unwrap_or(f64::INFINITY);
-            tallies.sort_by(|a, b| due(a).total_cmp(&due(b)).then(a.start.cmp(&b.start)));
-        }
-        let mut places = StatePlaces { pages: Vec::new(), is_whole: self.is_complete() };
-        let mut jobs = 0;
-        for tally in tallies {
-            if jobs >= enough_jobs || places.pages.len() >= enough_pages {
-                places.is_whole = false;
-                break;
-            }
-            jobs += tally.jobs;
-            for page in tally.first_page.cast_signed()..=tally.last_page.cast_signed() {
-                if !places.pages.contains(&page) {
-                    places.pages.push(page);
-                }
-            }
-        }
-        places
+    pub(super) fn places(&self, state: JobState) -> StatePlaces {
+        let places = places_among(self.known().flat_map(|(_, slice)| &slice.tallies), state);
+        StatePlaces { is_whole: places.is_whole && self.is_complete(), ..places }
     }
 
     /// The pages that have jobs of this state, or may have.

@@ -8,7 +8,7 @@ const SIGMAS: f64 = 3.0;
 
 /// Pages that stand for more pages.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Spread {
+pub(in crate::sampler) struct Spread {
     pub pages: Vec<u64>,
     /// The pages that each of them stands for. It's 1 if none was left out.
     pub stride: f64,
@@ -17,7 +17,7 @@ pub(super) struct Spread {
 impl Spread {
     /// Divides the ranges into `wanted` equal parts, and takes any one page of each, so that no rhythm in the table
     /// can mislead it. The same ranges give the same pages, which keeps estimates from flickering.
-    pub(super) fn over(ranges: &[Range<u64>], wanted: u64) -> Self {
+    pub(in crate::sampler) fn over(ranges: &[Range<u64>], wanted: u64) -> Self {
         let all: u64 = ranges.iter().map(|range| range.end - range.start).sum();
         let wanted = wanted.clamp(1, all.max(1));
         let mut chance = fastrand::Rng::with_seed(1);

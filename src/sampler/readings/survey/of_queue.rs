@@ -8,26 +8,18 @@ use futures_util::future::join_all;
 use tokio::join;
 
 use super::finished::{Finished, Totals};
-use super::needs::Needs;
-use super::results::StateSweeps;
-use super::shared::{Published, Surveys};
+use super::results::{StateSweeps, Whereabouts};
+use super::shared::Surveys;
 use super::sweep::{Reader, Sweep, Wanted};
 use crate::config::Sampling;
 use crate::model::{JobState, Quality, Reading, Surveyed};
 use crate::postgres::{Error, Session};
 use crate::queue::{Bucket, Part, Places, Queue};
-use crate::sampler::job_figures::JobFigures;
-use crate::sampler::long_lists::LeaseList;
 use crate::sampler::reading::only_if;
+use crate::sampler::readings::job_figures::JobFigures;
 
 /// `status` and `check` take this many samples.
 const FIRST_LOOK: u32 = 3;
-/// Ready jobs that are read through an index for a lower bound of the age.
-const FIRST_JOBS: i64 = 200;
-/// A pass looks for locked jobs on this many pages.
-const LOCK_CHECK_PAGES: usize = 4;
-/// If counting is slow in a table with fewer pages than this, the server is slow, and pages wouldn't be any quicker.
-const SMALL_TABLE: u64 = 2_000;
 /// After a longer pause, such as an outage, the map is worthless.
 const LONGEST_PAUSE: Duration = Duration::from_secs(120);
 
@@ -37,12 +29,19 @@ pub(in crate::sampler) struct SurveyPass<'a> {
     pub sampling: &'a Sampling,
     pub surveys: &'a Surveys,
     pub now: DateTime<Utc>,
-    /// The limit at which this pass stopped counting.
-    pub cap: i64,
     /// Whether counting through the indexes has proved too slow.
     pub avoids_indexes: bool,
     /// Whether the table's own times say how fast jobs finish.
     pub has_rates: bool,
+}
+
+/// What has to come from the pages.
+struct Needs<'a> {
+    states: &'a [JobState],
+    /// Whether the age of the oldest ready job does.
+    age: bool,
+    /// Whether only the pages can tell if a job is late.
+    is_blind: bool,
 }
 
 #[derive(Default)]
@@ -52,7 +51,6 @@ pub(in crate::sampler) struct Survey {
     /// For each state that was asked for, whether the sweeps find all its jobs.
     planned: BTreeMap<JobState, bool>,
     has_ordered_key: Option<bool>,
-    without_indexes: Option<Queue>,
     sweeps: Vec<Sweep>,
     places: Places,
     finished: Finished,
@@ -65,54 +63,46 @@ impl Survey {
         Self { finished: Finished::after_action(at), ..Self::default() }
     }
 
-    /// The queue whose statements the next pass runs. Leases without an index are read after the pages.
-    pub(in crate::sampler) fn queue_to_ask(&self, opened: &Queue, avoids_indexes: bool) -> Queue {
-        if self.planned_for.as_ref().is_none_or(|(queue, _)| !queue.is_copy_of(opened)) {
-            return opened.clone();
-        }
-        let mut places = self.places.clone();
-        places.remove(&JobState::Running);
-        places.entry(JobState::Ready).and_modify(|ready| ready.pages.truncate(LOCK_CHECK_PAGES));
-        self.reader(opened, avoids_indexes).with_places(places)
+    /// For the states that have no index.
+    pub(in crate::sampler) fn places(&self) -> &Places {
+        &self.places
     }
 
-    fn reader<'a>(&'a self, opened: &'a Queue, avoids_indexes: bool) -> &'a Queue {
-        self.without_indexes.as_ref().filter(|_| avoids_indexes).unwrap_or(opened)
+    pub(in crate::sampler) fn sweeps(&self) -> usize {
+        self.sweeps.len()
     }
 
-    /// Replaces the figures that are missing or capped. One that the pages don't give either stays as it is.
+    /// Replaces the figures of these states. One that the pages don't give either stays as it is.
     pub(in crate::sampler) async fn complete(
         &mut self,
         pass: SurveyPass<'_>,
-        opened: &Queue,
+        queue: &Queue,
+        states: &[JobState],
         figures: &mut JobFigures,
-    ) {
-        self.follow(opened, figures, pass.sampling);
-        let avoids_indexes = pass.avoids_indexes;
-        if avoids_indexes && self.without_indexes.is_none() {
-            self.without_indexes = Box::pin(without_indexes(pass.session, opened)).await.ok().flatten();
-        }
-        let queue = self.reader(opened, avoids_indexes).clone();
-        let mut needs = Needs::of(figures, &queue, pass.cap.unsigned_abs());
-        let mut states = BTreeMap::new();
-        if needs.states().is_empty() {
-            if !avoids_indexes {
+    ) -> BTreeMap<JobState, Whereabouts> {
+        self.follow(queue, figures, pass.sampling);
+        self.places.retain(|state, _| states.contains(state));
+        let mut whereabouts = BTreeMap::new();
+        if states.is_empty() {
+            // Now and then a pass tries the indexes again, but the next one needs the map.
+            if !pass.avoids_indexes {
                 *self = Self { planned_for: self.planned_for.take(), ..Self::default() };
             }
-        } else {
-            self.passes += 1;
-            let hint = self.read_first_jobs(pass, &queue, &mut needs, figures).await;
-            // The error doesn't matter: the figures keep their own reasons, and the fast pass notices a lost session.
-            if Box::pin(self.sweep(pass, &queue, &needs, figures, hint)).await.is_ok() {
-                Box::pin(self.fill_in(pass, &queue, &needs, figures)).await;
-                for state in needs.states() {
-                    states
-                        .extend(self.sweeps_of(state, pass.now).map(|found| (state, found.whereabouts())));
-                }
+            return whereabouts;
+        }
+        self.passes += 1;
+        let has_ready = states.contains(&JobState::Ready);
+        let age = has_ready && figures.oldest.exact_value().is_none() && !queue.lacks_due_times();
+        let needs = Needs { states, age, is_blind: age || has_ready && !figures.counts.ready.is_current() };
+        // The error doesn't matter: the figures keep their own reasons, and the fast pass notices a lost session.
+        if Box::pin(self.sweep(pass, queue, &needs, figures)).await.is_ok() {
+            Box::pin(self.fill_in(pass, queue, &needs, figures)).await;
+            for state in states {
+                whereabouts
+                    .extend(self.sweeps_of(*state, pass.now).map(|found| (*state, found.whereabouts())));
             }
         }
-        let (queue, failed) = (queue.with_places(self.places.clone()), figures.counts.failed.clone());
-        pass.surveys.publish(Published { queue, failed, states, sweeps: self.sweeps.len() });
+        whereabouts
     }
 
     /// Forgets what no longer holds because the queue was opened again, a pause has changed, or much time has passed.
@@ -126,7 +116,6 @@ impl Survey {
             Some((queue, _)) if !queue.is_copy_of(opened) => {
                 self.planned.clear();
                 self.has_ordered_key = None;
-                self.without_indexes = None;
             }
             _ => {}
         }
@@ -134,60 +123,23 @@ impl Survey {
         self.last_pass = Some(Instant::now());
     }
 
-    /// Asks an index for its first ready jobs. That settles the age if there are few, and else gives a lower bound.
-    /// Returns the page of the oldest.
-    async fn read_first_jobs(
-        &self,
-        pass: SurveyPass<'_>,
-        queue: &Queue,
-        needs: &mut Needs,
-        figures: &mut JobFigures,
-    ) -> Option<u64> {
-        let ready = &figures.counts.ready;
-        let is_swept =
-            self.sweeps_of(JobState::Ready, pass.now).is_some_and(|found| found.swept_since().is_some());
-        let limit = match ready.exact_value() {
-            Some(_) => pass.cap + 1,
-            None if is_swept => return None,
-            // An index that doesn't lead straight to the jobs may take long, so it's tried only once.
-            None if !ready.is_current() && self.passes > 1 => return None,
-            None => FIRST_JOBS,
-        };
-        if !needs.age || figures.has_pauses() || !queue.has_way_to_ready() {
-            return None;
-        }
-        let first = queue.first_jobs(pass.session, limit).await.ok()?;
-        if first.is_whole {
-            figures.oldest = Reading::exact(first.waited_s, pass.now);
-            needs.age = false;
-        } else if first.waited_s.is_some() {
-            figures.oldest = Reading::at_least(first.waited_s, pass.now);
-        }
-        first.page
-    }
-
     /// Makes sure that there's a sweep for each state that can be read by pages, and none for any other.
-    async fn plan(
-        &mut self,
-        session: &Session,
-        queue: &Queue,
-        states: &[JobState],
-        has_pauses: bool,
-    ) -> Result<(), Error> {
-        if self.planned.keys().eq(states) {
+    async fn plan(&mut self, session: &Session, queue: &Queue, states: &[JobState]) -> Result<(), Error> {
+        if self.planned.len() == states.len() && states.iter().all(|state| self.planned.contains_key(state))
+        {
             return Ok(());
         }
-        let mut scans = Vec::from_iter(queue.scan_of_job_table(has_pauses).filter(|_| !states.is_empty()));
+        let mut scans = Vec::from_iter(queue.scan_of_job_table());
         let mut planned = BTreeMap::new();
         for state in states {
-            let of_state = queue.scans(session, *state, has_pauses).await?;
+            let of_state = queue.scans(session, *state).await?;
             planned.insert(*state, of_state.is_some());
             scans.extend(of_state.into_iter().flatten());
         }
         self.planned = planned;
         self.sweeps.retain(|sweep| scans.contains(&sweep.scan));
         for scan in scans {
-            if self.sweeps.iter().all(|sweep| *sweep.scan != scan) {
+            if self.sweeps.iter().all(|sweep| sweep.scan != scan) {
                 self.sweeps.push(Sweep::new(scan));
             }
         }
@@ -198,33 +150,30 @@ impl Survey {
         &mut self,
         pass: SurveyPass<'_>,
         queue: &Queue,
-        needs: &Needs,
+        needs: &Needs<'_>,
         figures: &JobFigures,
-        first_page: Option<u64>,
     ) -> Result<(), Error> {
         let SurveyPass { session, sampling, surveys, now, .. } = pass;
-        let states = needs.states();
-        let mut kept = states.clone();
-        if self.without_indexes.is_some() {
+        let states = needs.states;
+        let mut kept = states.to_vec();
+        if pass.avoids_indexes {
             // Now and then a pass tries the indexes again, and then needs less.
             kept = JobState::ALL
                 .into_iter()
                 .filter(|state| states.contains(state) || queue.is_placed(*state))
                 .collect();
         }
-        self.plan(session, queue, &kept, figures.has_pauses()).await?;
+        self.plan(session, queue, &kept).await?;
         if self.has_ordered_key.is_none() && !self.sweeps.is_empty() {
             self.has_ordered_key = Some(queue.has_ordered_key(session).await?);
         }
         // With dead rows, the key's index is as slow as the others.
-        let uses_key = self.has_ordered_key == Some(true)
-            && !figures.skips_dead_rows
-            && self.without_indexes.is_none();
+        let uses_key =
+            self.has_ordered_key == Some(true) && !figures.skips_dead_rows && !pass.avoids_indexes;
         let extents = join_all(self.sweeps.iter().map(|sweep| queue.extent(session, &sweep.scan)));
         let (extents, by_key) = join!(extents, only_if(uses_key, queue.pages_by_key(session)));
-        let hints: Vec<u64> =
-            first_page.into_iter().chain(by_key.and_then(Result::ok).unwrap_or_default()).collect();
-        let reader = Reader { session, queue, sampling, surveys, now };
+        let hints: Vec<u64> = by_key.and_then(Result::ok).unwrap_or_default();
+        let reader = Reader { session, queue, sampling, surveys, now, has_pauses: figures.has_pauses() };
         for (sweep, extent) in self.sweeps.iter_mut().zip(extents) {
             sweep.begin(extent?);
             let own: Vec<JobState> =
@@ -235,8 +184,8 @@ impl Survey {
                 continue;
             }
             let wanted = Wanted {
-                lacks_index: own.is_empty() || own.iter().any(|state| needs.lacks_index(*state)),
-                is_blind: needs.is_blind() && own.contains(&JobState::Ready),
+                lacks_index: own.is_empty() || own.iter().any(|state| queue.is_placed(*state)),
+                is_blind: needs.is_blind && own.contains(&JobState::Ready),
                 is_first_look: self.passes <= FIRST_LOOK,
                 hints: if sweep.scan.is_of_job_table() { hints.clone() } else { Vec::new() },
                 states: own,
@@ -263,12 +212,12 @@ impl Survey {
         &mut self,
         pass: SurveyPass<'_>,
         queue: &Queue,
-        needs: &Needs,
+        needs: &Needs<'_>,
         figures: &mut JobFigures,
     ) {
         let now = pass.now;
         let found: Vec<StateSweeps<'_>> =
-            needs.states().into_iter().filter_map(|s| self.sweeps_of(s, now)).collect();
+            needs.states.iter().filter_map(|s| self.sweeps_of(*s, now)).collect();
         if found.is_empty() {
             return;
         }
@@ -278,7 +227,7 @@ impl Survey {
         for of_state in &found {
             let state = of_state.state;
             surveyed.swept_since = surveyed.swept_since.min(of_state.swept_since());
-            surveyed.has_waiting |= state == JobState::Ready && needs.is_blind();
+            surveyed.has_waiting |= state == JobState::Ready && needs.is_blind;
             if queue.is_placed(state) {
                 places.insert(state, of_state.places());
             }
@@ -291,23 +240,22 @@ impl Survey {
             }
             match state {
                 JobState::Ready if needs.age => fill_in_age(of_state, figures),
-                JobState::Scheduled if needs.next => {
+                JobState::Scheduled if !figures.next.is_current() && !queue.lacks_due_times() => {
                     figures.next = of_state.next().unwrap_or(figures.next.clone())
                 }
                 _ => {}
             }
         }
         let running = found.iter().find(|of_state| of_state.state == JobState::Running);
-        if let Some(running) = running.filter(|_| needs.leases) {
-            fill_in_leases(pass, &queue.with_places(places.clone()), needs, running.quality(), figures)
-                .await;
+        if let Some(running) = running.filter(|_| queue.is_placed(JobState::Running)) {
+            fill_in_leases(pass, &queue.with_places(places.clone()), running.quality(), figures).await;
         }
         self.places = places;
         figures.done = self.measure_done(queue, figures, now);
         surveyed.last_finish = self.finished.last_finish;
         surveyed.last_change = self.finished.last_change;
         figures.survey = Some(surveyed);
-        figures.survey_ms = self.sweeps.iter().map(|sweep| sweep.took_s * 1e3).sum();
+        figures.later_took += Duration::from_secs_f64(self.sweeps.iter().map(|sweep| sweep.took_s).sum());
     }
 
     fn measure_done(
@@ -337,15 +285,6 @@ impl Survey {
     }
 }
 
-/// The queue to read while its indexes are too slow. `None` if its table is small, or can't be read by pages.
-async fn without_indexes(session: &Session, opened: &Queue) -> Result<Option<Queue>, Error> {
-    let Some(scan) = opened.scan_of_job_table(false) else { return Ok(None) };
-    if opened.extent(session, &scan).await?.all_pages < SMALL_TABLE {
-        return Ok(None);
-    }
-    opened.without_indexes(session).await.map(Some)
-}
-
 fn fill_in_age(ready: &StateSweeps<'_>, figures: &mut JobFigures) {
     let Some(found) = ready.oldest() else { return };
     let by_index = figures.oldest.current().copied().flatten();
@@ -353,13 +292,7 @@ fn fill_in_age(ready: &StateSweeps<'_>, figures: &mut JobFigures) {
 }
 
 /// Reads the leases on the pages that have running jobs. `quality` is that of the search for those pages.
-async fn fill_in_leases(
-    pass: SurveyPass<'_>,
-    queue: &Queue,
-    needs: &Needs,
-    quality: Quality,
-    figures: &mut JobFigures,
-) {
+async fn fill_in_leases(pass: SurveyPass<'_>, queue: &Queue, quality: Quality, figures: &mut JobFigures) {
     let leases = match queue.leases(pass.session, pass.sampling.leases).await {
         Ok(leases) => leases,
         Err(e) => {
@@ -369,12 +302,12 @@ async fn fill_in_leases(
     };
     let is_whole = !queue.may_miss(JobState::Running) && (leases.len() as i64) < pass.sampling.leases;
     let quality = if is_whole { quality } else { Quality::AtLeast };
-    if is_whole && needs.uncounted.contains(&JobState::Running) {
+    if is_whole {
         figures.counts.running = Reading::new(leases.len() as u64, quality, pass.now);
     }
-    if needs.expired {
+    if queue.missing_figures().unrecorded(Part::Expired).is_none() {
         let expired = leases.iter().filter(|lease| lease.is_expired(pass.now)).count();
         figures.counts.expired = Reading::new(expired as u64, quality, pass.now);
     }
-    figures.leases = Reading::new(LeaseList::Whole(leases), quality, pass.now);
+    figures.leases = Reading::new(leases, quality, pass.now);
 }

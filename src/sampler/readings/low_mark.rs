@@ -10,7 +10,8 @@ use std::time::{Duration, Instant};
 use chrono::{DateTime, Utc};
 
 use crate::model::{OldSnapshot, VacuumBlocker};
-use crate::queue::{Mark, Queue, ReadFrom};
+use crate::postgres::Session;
+use crate::queue::{Extent, Groups, Mark, Question, Queue, ReadFrom, Rows};
 
 /// Marks are used if reading everything takes the server longer than this.
 const SLOW: Duration = Duration::from_millis(20);
@@ -19,13 +20,17 @@ const SHARE: u32 = 200;
 /// Indexes are avoided after this many slow reads, or after one that reached its time limit.
 const SLOW_READS: u32 = 3;
 /// A table with fewer pages can't have enough dead rows to be slow.
-const SMALL_TABLE: f64 = 64.0;
+const SMALL_TABLE: u64 = 64;
+/// The time for each job that was counted that's no sign of dead rows. It's less if the statistics know of many.
+const ROW_AT_MOST: Duration = Duration::from_micros(50);
+const ROW_IF_BLOATED: Duration = Duration::from_micros(2);
+/// How often the VACUUM blockers and the table's size are read while reads are slow.
 const BLOCKERS_EVERY: Duration = Duration::from_secs(5);
 /// Marks trail the first job by this much, because concurrent producers don't commit in due order.
 const SLACK: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
-pub(super) struct LowMark {
+pub(in crate::sampler) struct LowMark {
     from: ReadFrom,
     /// How long the server took to read everything.
     full_took: Duration,
@@ -41,10 +46,22 @@ pub(super) struct LowMark {
     blockers_read_at: Option<Instant>,
     /// No VACUUM blocker was found, so the server is slow for another reason.
     has_no_blocker: bool,
+    extent: Option<(Option<Extent>, Instant)>,
+}
+
+/// The time that the indexes took beyond what the jobs that they gave explain.
+pub(super) fn unexplained_time(question: &Question, found: &Groups, is_bloated: bool) -> Duration {
+    let (mut took, mut jobs) = (Duration::ZERO, 0);
+    for wanted in question.wanted.iter().filter(|wanted| wanted.rows != Rows::OnPages) {
+        let timings = found.timings.iter().filter(|timing| timing.states == [wanted.state]);
+        took += timings.map(|timing| timing.took).sum::<Duration>();
+        jobs += found.jobs(wanted.state);
+    }
+    took.saturating_sub(if is_bloated { ROW_IF_BLOATED } else { ROW_AT_MOST }.mul_f64(jobs as f64))
 }
 
 pub(super) struct Found {
-    /// How long counting took. `None`: the statement reached its time limit.
+    /// See [`unexplained_time`]. `None`: the statement reached its time limit.
     pub took: Option<Duration>,
     /// How long it took to find the oldest ready job.
     pub first_job_took: Duration,
@@ -57,7 +74,8 @@ pub(super) struct Found {
 impl LowMark {
     /// Where the next pass begins.
     pub(super) fn start(&self) -> ReadFrom {
-        if self.is_resting() && !self.has_no_blocker { self.from } else { ReadFrom::default() }
+        let has_evidence = self.is_confirmed && !self.has_no_blocker;
+        if self.is_resting() && has_evidence { self.from } else { ReadFrom::default() }
     }
 
     /// Whether it's too early to read everything again.
@@ -70,8 +88,26 @@ impl LowMark {
         self.slow_reads >= SLOW_READS && (queue.profile().library.is_some() || self.blocker.is_none())
     }
 
-    pub(super) fn is_slow(&self) -> bool {
-        self.full_took > SLOW
+    /// Whether reads should be as short as they can be.
+    pub(super) fn is_sick(&self, queue: &Queue) -> bool {
+        self.is_confirmed && self.blocker.is_some() || self.avoids_indexes(queue)
+    }
+
+    fn is_slow(&self) -> bool {
+        Self::is_slow_time(self.full_took)
+    }
+
+    pub(super) fn is_slow_time(took: Duration) -> bool {
+        took > SLOW
+    }
+
+    /// The size of the job table. `None` for a view.
+    pub(super) async fn extent(&mut self, session: &Session, queue: &Queue) -> Option<Extent> {
+        if self.extent.is_none_or(|(_, at)| at.elapsed() >= BLOCKERS_EVERY) {
+            let extent = queue.extent(session, &queue.scan_of_job_table()?).await.ok();
+            self.extent = Some((extent, Instant::now()));
+        }
+        self.extent?.0
     }
 
     /// Moves the marks after a pass. `limit` is the statement timeout.
@@ -103,25 +139,20 @@ impl LowMark {
         self.from = ReadFrom { ready: mark(found.first_ready), leases: mark(found.first_lease) };
     }
 
-    /// Whether the last full read was slow, but did end.
-    pub(super) fn needs_table_size(&self) -> bool {
-        self.slow_reads > 0 && self.back.is_none()
-    }
-
     /// If a small table was slow, the server was busy. Marks would only make its counts inexact.
-    pub(super) fn set_table_size(&mut self, pages: f64) {
+    pub(super) fn set_table_size(&mut self, pages: u64) {
         if pages < SMALL_TABLE {
             *self = Self::default();
         }
     }
 
     /// Whether to query the VACUUM blockers again. That query costs as much as all other figures together.
-    pub(super) fn needs_blockers(&self) -> bool {
+    pub(in crate::sampler) fn needs_blockers(&self) -> bool {
         self.is_slow() && self.blockers_read_at.is_none_or(|at| at.elapsed() >= BLOCKERS_EVERY)
     }
 
     /// Stores the oldest VACUUM blocker. If it's no longer the previous blocker, the next pass is a full read.
-    pub(super) fn set_blocker(&mut self, oldest: Option<&VacuumBlocker>) {
+    pub(in crate::sampler) fn set_blocker(&mut self, oldest: Option<&VacuumBlocker>) {
         let is_same = |blocker: &VacuumBlocker| {
             oldest.is_some_and(|o| (o.pid, &o.name) == (blocker.pid, &blocker.name))
         };
@@ -133,7 +164,7 @@ impl LowMark {
         self.blockers_read_at = Some(Instant::now());
     }
 
-    pub(super) fn old_snapshot(&self) -> Option<OldSnapshot> {
+    pub(in crate::sampler) fn old_snapshot(&self) -> Option<OldSnapshot> {
         let read_ms = self.full_took.as_secs_f64() * 1e3;
         self.blocker.clone().filter(|_| self.is_confirmed).map(|blocker| OldSnapshot { blocker, read_ms })
     }
@@ -166,10 +197,9 @@ mod tests {
     #[test]
     fn a_small_table_is_read_in_full_on_a_busy_server() {
         let mut mark = after_reads(&[900, 900], 900);
-        assert!(mark.needs_table_size());
-        mark.set_table_size(10_000.0);
+        mark.set_table_size(10_000);
         assert!(mark.is_resting());
-        mark.set_table_size(1.0);
+        mark.set_table_size(1);
         assert!(!mark.is_resting() && !mark.is_confirmed);
     }
 

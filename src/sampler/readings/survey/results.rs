@@ -1,19 +1,25 @@
 //! Turns what the sweeps know into figures, each with the quality that it deserves.
 
+use std::ops::Range;
+
 use chrono::{DateTime, Utc};
 
 use super::page_map::{epoch, listed_buckets};
-use super::shared::{Candidates, Whereabouts};
 use super::spread::Estimate;
 use super::sweep::Sweep;
 use crate::model::{JobState, Quality, Reading};
 use crate::queue::{Bucket, StatePlaces};
 
-/// A list reads the pages of this many jobs, but no more than this many pages.
-const LISTED_JOBS: u64 = 1_000;
-const LISTED_PAGES: usize = 64;
-/// Leases are all listed, as long as they are on this many pages.
-const LEASE_PAGES: usize = 256;
+/// Where the jobs of one state are.
+#[derive(Clone, Debug)]
+pub(in crate::sampler) struct Whereabouts {
+    /// Paused jobs count, too. `None` if nothing is known.
+    pub jobs: Option<Reading<u64>>,
+    /// The pages that have such jobs, or may have. Of several tables, those of the largest.
+    pub ranges: Vec<Range<u64>>,
+    /// The pages that are really read for one page of a range.
+    pub partitions: f64,
+}
 
 /// The sweeps that together find all jobs of a state.
 pub(super) struct StateSweeps<'a> {
@@ -48,15 +54,18 @@ impl StateSweeps<'_> {
 
     fn count_of(&self, buckets: &[Bucket]) -> Option<Reading<u64>> {
         let mut sum = Estimate::default();
+        let mut confirmed = 0;
         for sweep in &self.sweeps {
             for bucket in buckets {
                 sum = sum.plus(sweep.estimate(*bucket));
+                confirmed += sweep.map.confirmed_jobs(*bucket, self.now);
             }
         }
         let at = self.oldest_read();
         match (self.quality(), sum.precise()) {
             (Quality::AtLeast, _) if sum.seen == 0 => None,
             (Quality::AtLeast, Some(jobs)) => Some(Reading::estimate(jobs, at)),
+            (Quality::AtLeast, None) => (confirmed > 0).then(|| Reading::at_least(confirmed, self.now)),
             (quality, _) => Some(Reading::new(sum.seen, quality, at)),
         }
     }
@@ -83,10 +92,7 @@ impl StateSweeps<'_> {
     pub(super) fn places(&self) -> StatePlaces {
         let mut all = StatePlaces { pages: Vec::new(), is_whole: true };
         for sweep in &self.sweeps {
-            let places = match self.state {
-                JobState::Running => sweep.map.places(self.state, u64::MAX, LEASE_PAGES),
-                _ => sweep.map.places(self.state, LISTED_JOBS, LISTED_PAGES),
-            };
+            let places = sweep.map.places(self.state);
             all.is_whole &= places.is_whole;
             for page in places.pages {
                 if !all.pages.contains(&page) {
@@ -98,12 +104,11 @@ impl StateSweeps<'_> {
     }
 
     pub(super) fn whereabouts(&self) -> Whereabouts {
-        let mut parts = Vec::new();
-        for sweep in &self.sweeps {
-            let ranges = sweep.map.ranges(self.state);
-            parts.push(Candidates { scan: sweep.scan.clone(), ranges, partitions: sweep.partitions() });
+        let largest = self.sweeps.iter().max_by_key(|sweep| sweep.extent.pages);
+        Whereabouts {
+            jobs: self.count_of(&listed_buckets(self.state)),
+            ranges: largest.map(|sweep| sweep.map.ranges(self.state)).unwrap_or_default(),
+            partitions: largest.map_or(1.0, |sweep| sweep.partitions()),
         }
-        let jobs = self.count_of(&listed_buckets(self.state));
-        Whereabouts { jobs: jobs.unwrap_or(Reading::at_least(0, self.now)), parts }
     }
 }

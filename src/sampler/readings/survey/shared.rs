@@ -1,44 +1,23 @@
-//! What the surveys of one database share: their allowance, and their results, which the slow pass reads.
+//! What the surveys of one database share: their allowance, the places that lists need, and requests to read again.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
-use std::ops::Range;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
+use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::allowance::{Allowance, Effort};
 use crate::config::Sampling;
-use crate::model::{JobState, Reading};
-use crate::queue::{Queue, Scan};
-
-/// Where the jobs of one state are.
-#[derive(Clone, Debug)]
-pub(super) struct Whereabouts {
-    /// Paused jobs count, too.
-    pub jobs: Reading<u64>,
-    pub parts: Vec<Candidates>,
-}
-
-/// The pages of one scan that have jobs of a state, or may have.
-#[derive(Clone, Debug)]
-pub(super) struct Candidates {
-    pub scan: Arc<Scan>,
-    pub ranges: Vec<Range<u64>>,
-    /// The pages that are really read for one page of a range.
-    pub partitions: f64,
-}
+use crate::queue::Queue;
 
 /// The result of a queue's last pass.
 #[derive(Debug)]
-pub(super) struct Published {
+struct Published {
     /// With the places that its lists need.
-    pub queue: Queue,
-    pub failed: Reading<u64>,
-    /// Only the states whose counts come from the pages.
-    pub states: BTreeMap<JobState, Whereabouts>,
-    pub sweeps: usize,
+    queue: Queue,
+    sweeps: usize,
 }
 
 #[derive(Debug, Default)]
@@ -46,6 +25,7 @@ struct Shared {
     allowance: Allowance,
     queues: HashMap<String, Arc<Published>>,
     outdated: HashSet<String>,
+    recounts: watch::Sender<()>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -80,21 +60,28 @@ impl Surveys {
         self.0.lock().queues.clear();
     }
 
-    /// Makes the next pass start this queue's counts and rates anew, because an action has changed many of its jobs.
-    pub(in crate::sampler) fn mark_outdated(&self, queue: String) {
-        self.0.lock().outdated.insert(queue);
+    /// Asks for a pass at once, because somebody has changed jobs. If they were many of the `outdated` queue, its counts
+    /// and rates start anew.
+    pub(in crate::sampler) fn recount(&self, outdated: Option<String>) {
+        let mut shared = self.0.lock();
+        shared.outdated.extend(outdated);
+        shared.recounts.send_replace(());
+    }
+
+    pub(in crate::sampler) fn recounts(&self) -> watch::Receiver<()> {
+        self.0.lock().recounts.subscribe()
     }
 
     pub(in crate::sampler) fn take_outdated(&self, queue: &str) -> bool {
         self.0.lock().outdated.remove(queue)
     }
 
-    pub(super) fn published(&self, queue: &str) -> Option<Arc<Published>> {
+    fn published(&self, queue: &str) -> Option<Arc<Published>> {
         self.0.lock().queues.get(queue).cloned()
     }
 
-    pub(super) fn publish(&self, published: Published) {
-        self.0.lock().queues.insert(published.queue.name().to_owned(), Arc::new(published));
+    pub(in crate::sampler) fn publish(&self, queue: Queue, sweeps: usize) {
+        self.0.lock().queues.insert(queue.name().to_owned(), Arc::new(Published { queue, sweeps }));
     }
 
     pub(super) fn sweeps(&self) -> usize {

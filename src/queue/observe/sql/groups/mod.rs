@@ -1,0 +1,161 @@
+//! The one statement that counts jobs. See `statement.sql`.
+//!
+//! Parameters: $1 limit of leases, $2 mark for leases, $3 mark for ready jobs, $4 first leases, $5 row limits by state,
+//! $6 first page of each range, $7 pages in a range, $8 the range without an end, $9 thinning.
+
+mod branch;
+
+use self::branch::{Branch, Member};
+use super::places_param;
+use crate::model::JobState;
+use crate::queue::observe::question::{Detail, LeaseLimits, Question, Rows, Wanted};
+use crate::queue::plans::MissingFigures;
+use crate::queue::profile::PausesSql;
+use crate::queue::sql::{ID, LibraryBuilder, NAME, fill};
+
+const STATEMENT: &str = include_str!("statement.sql");
+const LEASES: &str = include_str!("leases.sql");
+
+/// Up to this many leases are always listed in full.
+const FEW_LEASES: u32 = 300;
+/// Groups that are returned for a state. The others only count in its total.
+const MOST_TYPES: u32 = 600;
+const MOST_ERRORS: u32 = 12_000;
+const MOST_RANGES: u32 = 100_000;
+
+/// A statement, and the states that each of its branches reads.
+pub(in crate::queue) struct GroupsSql {
+    pub sql: String,
+    pub branches: Vec<Vec<JobState>>,
+}
+
+/// What a queue adds to its profile.
+#[derive(Clone, Copy)]
+pub(in crate::queue) struct GroupsOf<'a> {
+    pub missing: &'a MissingFigures,
+    pub pauses: Option<&'a PausesSql>,
+    pub has_pages: bool,
+    pub has_marks: bool,
+    /// The statement for the leases.
+    pub leases: &'a str,
+}
+
+impl LibraryBuilder<'_> {
+    pub(in crate::queue) fn groups(&self, question: &Question, of: GroupsOf<'_>) -> GroupsSql {
+        let mut selects = vec![branch::first_clock(self.types)];
+        let mut branches = Vec::new();
+        for branch in self.branches(question, of) {
+            selects.push(branch.select());
+            selects.push(branch::clock());
+            branches.push(branch.states());
+        }
+        let lists_leases = question.leases.is_some() && !of.leases.is_empty();
+        let leases = if lists_leases { leases_of_groups(of.leases) } else { String::new() };
+        let has_errors = question.wanted.iter().any(|wanted| wanted.detail == Detail::Errors);
+        let most_types = if has_errors { MOST_ERRORS } else { MOST_TYPES };
+        let most_ranges = if has_errors { 0 } else { MOST_RANGES };
+        let sql = fill(
+            STATEMENT,
+            &[
+                ("branches", &selects.join("\nunion all\n")),
+                ("lease_columns", if lists_leases { "l.*, " } else { "" }),
+                ("type_name", &self.types.excerpt("g.kind", NAME)),
+                ("queue", &self.types.excerpt("min(queue)", NAME)),
+                ("example_id", &self.types.excerpt("g.example[2]", ID)),
+                ("leases", &leases),
+                ("most_types", &most_types.to_string()),
+                ("most_ranges", &most_ranges.to_string()),
+            ],
+        );
+        GroupsSql { sql, branches }
+    }
+
+    /// The statement of a pass while all states that have an index are small, for those who want to see it.
+    pub(super) fn usual_groups(&self, missing: &MissingFigures, leases: &str, has_marks: bool) -> String {
+        let mut question = Question::default();
+        for state in JobState::OPEN_OR_FAILED {
+            if !missing.lacks_state(state) && !missing.placed().contains(&state) {
+                question.wanted.push(Wanted { state, rows: Rows::UpTo(0), detail: Detail::Failures });
+            }
+        }
+        question.leases =
+            question.of_state(JobState::Running).map(|_| LeaseLimits { most: 0, first: None });
+        self.groups(&question, GroupsOf { missing, pauses: None, has_pages: false, has_marks, leases }).sql
+    }
+
+    fn branches<'a>(&'a self, question: &'a Question, of: GroupsOf<'a>) -> Vec<Branch<'a>> {
+        let branch = |members: Vec<Member<'a>>, from_mark: String| Branch {
+            builder: self,
+            question,
+            of,
+            members,
+            from_mark,
+        };
+        let mut branches = Vec::new();
+        let mut in_job_table = Vec::new();
+        for wanted in &question.wanted {
+            for source in self.l.sources(wanted.state) {
+                let member = Member { wanted: *wanted, source };
+                if question.scan.as_ref().is_some_and(|scan| !scan.has(source)) {
+                    continue;
+                }
+                if wanted.rows == Rows::OnPages && source.from.is_none() {
+                    in_job_table.push(member);
+                    continue;
+                }
+                let marks = match wanted.state {
+                    _ if !of.has_marks || wanted.rows == Rows::OnPages => vec![String::new()],
+                    JobState::Ready => vec![self.since_mark(&self.l.job.run_at, "$3")],
+                    JobState::Running => self.leased_since("$2"),
+                    _ => vec![String::new()],
+                };
+                branches.extend(marks.into_iter().map(|from_mark| branch(vec![member], from_mark)));
+            }
+        }
+        if !in_job_table.is_empty() {
+            // Most rows of a large table are done, so that condition comes first.
+            in_job_table.sort_by_key(|member| member.wanted.state != JobState::Done);
+            branches.push(branch(in_job_table, String::new()));
+        }
+        branches
+    }
+
+    /// Whether a type has to be worked out for each row, which may mean reading a huge payload.
+    pub(in crate::queue) fn has_costly_types(&self) -> bool {
+        let mut parts = self.l.job.queue.iter().chain(&self.l.job.kind);
+        parts.any(|sql| sql.contains('(')) && self.type_columns().is_empty()
+    }
+
+    /// The numbers by which types are looked up in other tables. Grouping by them saves a lookup for each row.
+    fn type_columns(&self) -> Vec<&str> {
+        let job = &self.l.job;
+        let mut columns = Vec::new();
+        let mut has_lookup = false;
+        for sql in job.queue.iter().chain(&job.kind) {
+            has_lookup |= sql.starts_with("(select ");
+            for word in sql.split(|c: char| !c.is_alphanumeric() && !"_.\"*".contains(c)) {
+                if word != "t" && !word.starts_with("t.") {
+                    continue;
+                }
+                let column = word.trim_start_matches("t.");
+                if word == job.id || !self.types.integers.iter().any(|name| name == column) {
+                    return Vec::new();
+                }
+                if !columns.contains(&column) {
+                    columns.push(column);
+                }
+            }
+        }
+        if has_lookup { columns } else { Vec::new() }
+    }
+}
+
+/// Without an index, the leases are on the pages on which this very statement has found running jobs.
+fn leases_of_groups(leases: &str) -> String {
+    let running = (JobState::Running as usize).to_string();
+    let pages = format!(
+        "array(select distinct generate_series(first_page, last_page) from pgwake_groups where state = {running})"
+    );
+    let leases = leases.replace(&format!("${}::int8[]", places_param(JobState::Running)), &pages);
+    fill(LEASES, &[("leases", &leases), ("running", &running), ("few", &FEW_LEASES.to_string())])
+}

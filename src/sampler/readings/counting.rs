@@ -1,0 +1,320 @@
+//! Counts all states of a queue with one statement, so that the counts are of one moment. If a state turns out to need
+//! another method, the statement runs again.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use tokio::join;
+
+use super::budget::{Budget, CHEAP, FEW_ROWS, FIRST_ROWS, Pauses};
+use super::method::{Chooser, Method};
+use super::survey::SLICE;
+use super::table_sizes::TableSizes;
+use crate::config::Sampling;
+use crate::model::{JobState, Trouble};
+use crate::postgres::{Error, Session};
+use crate::queue::{Detail, Groups, LeaseLimits, Question, Queue, Ranges, Rows, Wanted};
+
+const MOST_ATTEMPTS: u32 = 6;
+/// If states are read by one scan, each is charged at most this much for each of its jobs. The rest is the scan's own cost.
+const ROW_AT_MOST: Duration = Duration::from_micros(3);
+/// If a statement that timed out had no large state, the types of so many jobs may be the reason.
+const SOME_ROWS: u64 = 100;
+
+/// What a count goes by.
+#[derive(Clone, Copy)]
+pub(super) struct Terms<'a> {
+    pub session: &'a Session,
+    pub queue: &'a Queue,
+    pub sampling: &'a Sampling,
+    pub budget: &'a Budget,
+    pub sizes: &'a TableSizes,
+    pub leases: LeaseLimits,
+    /// Whether dead rows make every read slow.
+    pub is_sick: bool,
+    /// Whether the last pass found a pause.
+    pub has_pauses: bool,
+}
+
+/// The last run of the statement in a pass.
+pub(super) struct Attempt {
+    pub question: Question,
+    pub answer: Result<Groups, Error>,
+    /// It's read together with the counts: done = arrived - counted, so a job added between them would count as done.
+    pub arrived: Result<Option<i64>, Error>,
+    /// The server's time for all runs but the first.
+    pub repeats_took: Duration,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Counting {
+    choosers: BTreeMap<JobState, Chooser>,
+    /// Costly states other than the ready and the running jobs are left out until then.
+    rests_until: Option<Instant>,
+}
+
+/// A sample compares these with those of the sample before, so it waits for them.
+fn is_leading(state: JobState) -> bool {
+    matches!(state, JobState::Ready | JobState::Running)
+}
+
+impl Counting {
+    pub(super) fn end_rest(&mut self) {
+        self.rests_until = None;
+    }
+
+    pub(super) fn is_costly(&self) -> bool {
+        self.choosers.values().any(|chooser| chooser.cost() > CHEAP)
+    }
+
+    pub(super) fn method(&self, state: JobState, queue: &Queue, sizes: &TableSizes) -> Method {
+        if queue.is_placed(state) && sizes.scan_cost(state).is_none() {
+            return Method::Estimated;
+        }
+        self.choosers.get(&state).map_or(Method::Grouped, Chooser::method)
+    }
+
+    /// Lets a state that was estimated return to an exact method.
+    pub(super) fn note_estimate(&mut self, state: JobState, jobs: u64, sizes: &TableSizes) {
+        if let Some(chooser) = self.choosers.get_mut(&state) {
+            chooser.note_size(jobs + sizes.scan_cost(state).unwrap_or(0), false, Instant::now());
+        }
+    }
+
+    pub(super) async fn count(&mut self, terms: Terms<'_>) -> Attempt {
+        let Terms { session, queue, sampling, .. } = terms;
+        for state in JobState::OPEN_OR_FAILED.into_iter().filter(|state| queue.can_count(*state)) {
+            self.choosers.entry(state).or_insert_with(|| Chooser::new(queue.has_costly_types()));
+        }
+        let (mut repeats_took, mut attempts) = (Duration::ZERO, 0);
+        let (mut fallback, now) = (None, Instant::now());
+        loop {
+            let question = self.question(terms, fallback);
+            let (answer, arrived) = join!(queue.groups(session, &question), queue.arrived(session));
+            attempts += 1;
+            if attempts > 1 {
+                repeats_took += match &answer {
+                    Ok(found) => found.took(),
+                    Err(e) if e.trouble() == Trouble::TimedOut => sampling.probe_timeout,
+                    Err(_) => Duration::ZERO,
+                };
+            }
+            let is_final = match &answer {
+                Ok(found) if fallback == Some(Fallback::Careful) => {
+                    fallback = None;
+                    !self.blame_timeout(&question, found, terms, now)
+                }
+                Ok(found) => !Box::pin(self.learn(&question, found, terms, now)).await,
+                Err(e) => {
+                    fallback = Fallback::after(fallback, e);
+                    fallback.is_none()
+                }
+            };
+            if is_final || attempts == MOST_ATTEMPTS {
+                return Attempt { question, answer, arrived, repeats_took };
+            }
+        }
+    }
+
+    /// Gives up the costliest method if all together aren't affordable. Returns the shortest pause until the next sample.
+    pub(super) fn keep_to_budget(
+        &mut self,
+        question: &Question,
+        queue: &Queue,
+        budget: &Budget,
+        sizes: &TableSizes,
+    ) -> Duration {
+        let now = Instant::now();
+        let all: Duration = self.choosers.values().map(Chooser::cost).sum();
+        let movable = self.choosers.iter().filter(|(_, chooser)| chooser.can_give_way());
+        if let Some((&costliest, chooser)) = movable.max_by_key(|(_, chooser)| chooser.cost())
+            && all > budget.affordable
+            && chooser.cost() > all / 4
+        {
+            // If the scan itself is too costly, it's so for all its states.
+            let (is_scanned, size) = (queue.is_placed(costliest), chooser.size());
+            let cost = chooser.cost();
+            for (state, chooser) in &mut self.choosers {
+                let shares_scan =
+                    is_scanned && sizes.shares_scan(*state, costliest) && chooser.size() > size / 2;
+                if *state == costliest || shares_scan && chooser.method() != Method::Estimated {
+                    chooser.note_too_costly(cost, budget, now);
+                }
+            }
+        }
+        let (mut leading, mut resting) = (Duration::ZERO, Duration::ZERO);
+        let mut has_read_resting = false;
+        for (state, chooser) in &self.choosers {
+            if self.may_rest(*state) {
+                resting += chooser.cost();
+                has_read_resting |= question.of_state(*state).is_some();
+            } else {
+                leading += chooser.cost();
+            }
+        }
+        let Pauses { of_samples, of_resting } = budget.pauses(leading, resting);
+        if has_read_resting {
+            // The rest ends a little early, so that it doesn't just miss a sample.
+            self.rests_until = Some(now + of_resting.mul_f64(0.9));
+        }
+        of_samples
+    }
+
+    fn may_rest(&self, state: JobState) -> bool {
+        !is_leading(state) && self.choosers.get(&state).is_some_and(|chooser| chooser.cost() > CHEAP)
+    }
+
+    /// A limit that isn't pgwake's own choice.
+    fn fixed_limit(terms: Terms<'_>) -> Option<u64> {
+        if terms.is_sick {
+            Some(terms.budget.cap.unwrap_or(FIRST_ROWS).min(FIRST_ROWS))
+        } else {
+            terms.budget.cap
+        }
+    }
+
+    fn question(&self, terms: Terms<'_>, fallback: Option<Fallback>) -> Question {
+        let Terms { queue, budget, .. } = terms;
+        let is_resting = self.rests_until.is_some_and(|until| Instant::now() < until);
+        let mut question =
+            Question { tells_paused: fallback.is_none() || terms.has_pauses, ..Question::default() };
+        for (&state, chooser) in self.choosers.iter().filter(|(state, _)| queue.can_count(**state)) {
+            let method = self.method(state, queue, terms.sizes);
+            let is_careful = fallback == Some(Fallback::Careful);
+            if method != Method::Estimated && is_resting && self.may_rest(state) {
+                continue;
+            }
+            let rows = match method {
+                Method::Estimated if queue.is_placed(state) => continue,
+                _ if queue.is_placed(state) && is_careful => continue,
+                _ if queue.is_placed(state) => Rows::OnPages,
+                _ if is_careful => Rows::UpTo(FIRST_ROWS),
+                Method::Grouped | Method::Counted => {
+                    Rows::UpTo(Self::fixed_limit(terms).unwrap_or(chooser.limit()))
+                }
+                // Where no estimate can follow, or a user's range may depend on it, the bound is worth more rows.
+                Method::Estimated => {
+                    let has_estimate = budget.is_lasting() && queue.scan_of_job_table().is_some();
+                    Rows::UpTo(Self::fixed_limit(terms).unwrap_or(if has_estimate {
+                        FIRST_ROWS
+                    } else {
+                        FEW_ROWS
+                    }))
+                }
+            };
+            let detail = match fallback {
+                None if method == Method::Grouped => Detail::Failures,
+                Some(Fallback::TypesOnly) if method == Method::Grouped => Detail::Types,
+                _ => Detail::Count,
+            };
+            question.wanted.push(Wanted { state, rows, detail });
+        }
+        if question.wanted.iter().any(|wanted| wanted.rows == Rows::OnPages) {
+            let starts = (0..=terms.sizes.pages() / SLICE).map(|slice| slice * SLICE).collect();
+            question.ranges = Ranges { starts, length: SLICE, is_open_ended: true };
+        }
+        let has_holders =
+            question.of_state(JobState::Running).is_some_and(|it| it.detail == Detail::Failures);
+        question.leases = has_holders.then_some(terms.leases);
+        question
+    }
+
+    /// Tells each state's chooser what its reading has shown. Returns whether any wants another one.
+    async fn learn(&mut self, question: &Question, found: &Groups, terms: Terms<'_>, now: Instant) -> bool {
+        let mut reads_again = false;
+        for (state, took) in times_by_state(found) {
+            let Some(chooser) = self.choosers.get_mut(&state) else { continue };
+            let is_exact = chooser.method() != Method::Estimated;
+            if !found.is_cut(question, state) {
+                if is_exact {
+                    chooser.note_time(took);
+                }
+                let size = found.jobs(state) + terms.sizes.scan_cost(state).unwrap_or(0);
+                reads_again |= chooser.note_size(size, true, now);
+            } else if is_exact {
+                if let Some(cap) = Self::fixed_limit(terms) {
+                    chooser.note_cap(cap, now);
+                } else {
+                    let expected = terms.queue.expected_jobs(terms.session, state).await.unwrap_or(0);
+                    chooser.note_cut(took, expected, terms.budget, now);
+                }
+                // At a fixed limit, this answer is all that the next method would give.
+                reads_again |= Self::fixed_limit(terms).is_none();
+            }
+        }
+        reads_again
+    }
+
+    /// A timeout doesn't say which state was slow. `found` is of a careful statement, which shows the large ones. Returns
+    /// whether there are any.
+    fn blame_timeout(
+        &mut self,
+        careful: &Question,
+        found: &Groups,
+        terms: Terms<'_>,
+        now: Instant,
+    ) -> bool {
+        let exact = self
+            .choosers
+            .keys()
+            .copied()
+            .filter(|state| self.method(*state, terms.queue, terms.sizes) != Method::Estimated);
+        let exact: Vec<JobState> = exact.collect();
+        let is_large = |state: &JobState| terms.queue.is_placed(*state) || found.is_cut(careful, *state);
+        let mut suspects: Vec<JobState> = exact.iter().copied().filter(is_large).collect();
+        if suspects.is_empty() && terms.queue.has_costly_types() {
+            let has_types =
+                |state: &JobState| self.method(*state, terms.queue, terms.sizes) == Method::Grouped;
+            suspects.extend(
+                exact.into_iter().filter(has_types).filter(|state| found.jobs(*state) >= SOME_ROWS),
+            );
+        }
+        for state in &suspects {
+            if let Some(chooser) = self.choosers.get_mut(state) {
+                chooser.note_timeout(terms.budget, now);
+            }
+        }
+        !suspects.is_empty()
+    }
+}
+
+/// A statement that asks for less, after one has failed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Fallback {
+    /// After a timeout: only a few rows of each state that has an index.
+    Careful,
+    /// The role may lack the right for a column, or an expression may fail on one row.
+    TypesOnly,
+    /// The types may be in a table of their own, which may be locked.
+    CountsOnly,
+}
+
+impl Fallback {
+    fn after(before: Option<Self>, error: &Error) -> Option<Self> {
+        if error.is_session_lost() || matches!(error, Error::Deadline(_)) {
+            return None;
+        }
+        match (before, error.trouble()) {
+            (Some(Self::Careful), _) => None,
+            (_, Trouble::TimedOut) => Some(Self::Careful),
+            (None, Trouble::Locked) | (Some(Self::TypesOnly), _) => Some(Self::CountsOnly),
+            (None, _) => Some(Self::TypesOnly),
+            (Some(Self::CountsOnly), _) => None,
+        }
+    }
+}
+
+/// The states of one scan share its time by their jobs. The most urgent one pays for passing the other rows.
+fn times_by_state(found: &Groups) -> BTreeMap<JobState, Duration> {
+    let mut times: BTreeMap<JobState, Duration> = BTreeMap::new();
+    for timing in &found.timings {
+        let jobs: u64 = timing.states.iter().map(|state| found.jobs(*state)).sum();
+        let per_job = timing.took.div_f64(jobs.max(1) as f64).min(ROW_AT_MOST);
+        let mut rest = Some(timing.took.saturating_sub(per_job.mul_f64(jobs as f64)));
+        for state in JobState::OPEN_OR_FAILED.into_iter().filter(|state| timing.states.contains(state)) {
+            let own = per_job.mul_f64(found.jobs(state) as f64);
+            *times.entry(state).or_default() += own + rest.take().unwrap_or_default();
+        }
+    }
+    times
+}

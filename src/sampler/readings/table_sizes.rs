@@ -1,0 +1,102 @@
+//! Makes the first choice for states without an index: whether their tables are small enough to read in each pass.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use super::budget::Budget;
+use crate::config::Sampling;
+use crate::model::{JobState, Trouble};
+use crate::postgres::{Error, Session};
+use crate::queue::{Extent, Queue, Scan};
+
+const READ_EVERY: Duration = Duration::from_secs(5);
+/// A table is read whole only if it has no more pages than a survey may read in this many seconds.
+const SURVEY_S: u64 = 60;
+/// Passing a page costs as much as grouping this many jobs.
+const JOBS_PER_PAGE: u64 = 5;
+/// Passing this many rows costs as much as grouping one job.
+const ROWS_PER_JOB: u64 = 10;
+/// A table with so many dead rows is in trouble, and mustn't be read more than necessary.
+const MANY_DEAD_ROWS: u64 = 500_000;
+
+pub(super) fn is_bloated(extent: &Extent) -> bool {
+    extent.dead_rows >= MANY_DEAD_ROWS
+}
+
+#[derive(Debug, Default)]
+pub(super) struct TableSizes {
+    /// For each state without an index, once that's known.
+    scans: Option<BTreeMap<JobState, Vec<Scan>>>,
+    /// For those that are affordable, as a number of jobs.
+    costs: BTreeMap<JobState, u64>,
+    pages: u64,
+    read_at: Option<Instant>,
+}
+
+impl TableSizes {
+    /// What it costs to pass all rows, as a number of jobs. `None` if the state has an index, or its table is too large.
+    pub(super) fn scan_cost(&self, state: JobState) -> Option<u64> {
+        self.costs.get(&state).copied()
+    }
+
+    pub(super) fn shares_scan(&self, state: JobState, other: JobState) -> bool {
+        let scans = |state: JobState| self.scans.as_ref()?.get(&state);
+        scans(state).is_some() && scans(state) == scans(other)
+    }
+
+    /// Of the largest table that's read whole.
+    pub(super) fn pages(&self) -> u64 {
+        self.pages
+    }
+
+    /// Returns whether it has asked the server.
+    pub(super) async fn refresh(
+        &mut self,
+        session: &Session,
+        queue: &Queue,
+        sampling: &Sampling,
+        budget: &Budget,
+    ) -> Result<bool, Error> {
+        if !queue.needs_places() || self.read_at.is_some_and(|at| at.elapsed() < READ_EVERY) {
+            return Ok(false);
+        }
+        if self.scans.is_none() {
+            let mut scans = BTreeMap::new();
+            for state in JobState::OPEN_OR_FAILED.into_iter().filter(|state| queue.is_placed(*state)) {
+                scans.extend(queue.scans(session, state).await?.map(|of_state| (state, of_state)));
+            }
+            self.scans = Some(scans);
+        }
+        let mut extents: Vec<(&Scan, Option<Extent>)> = Vec::new();
+        let (mut costs, mut pages) = (BTreeMap::new(), 0);
+        for (state, scans) in self.scans.iter().flatten() {
+            let mut own = Vec::new();
+            for scan in scans {
+                if extents.iter().all(|(known, _)| *known != scan) {
+                    extents.push((scan, read_extent(session, queue, scan).await?));
+                }
+                own.push(extents.iter().find(|(known, _)| *known == scan).and_then(|(_, extent)| *extent));
+            }
+            let Some(own) = own.into_iter().collect::<Option<Vec<Extent>>>() else { continue };
+            let all_pages: u64 = own.iter().map(|extent| extent.all_pages).sum();
+            let rows: u64 = own.iter().map(|extent| extent.live_rows).sum();
+            let cost = all_pages * JOBS_PER_PAGE + rows / ROWS_PER_JOB;
+            let may_be_read =
+                all_pages <= sampling.pages.unsigned_abs() * SURVEY_S && !own.iter().any(is_bloated);
+            if may_be_read && cost <= budget.assumed_rows() {
+                costs.insert(*state, cost);
+                pages = own.iter().map(|extent| extent.pages).fold(pages, u64::max);
+            }
+        }
+        (self.costs, self.pages, self.read_at) = (costs, pages, Some(Instant::now()));
+        Ok(true)
+    }
+}
+
+/// `None` if the table has no pages on this server.
+async fn read_extent(session: &Session, queue: &Queue, scan: &Scan) -> Result<Option<Extent>, Error> {
+    match queue.extent(session, scan).await {
+        Err(e) if matches!(e.trouble(), Trouble::NotApplicable(_)) => Ok(None),
+        extent => extent.map(Some),
+    }
+}
