@@ -49,6 +49,9 @@ pub struct TypeCount {
     /// Those of the failed jobs that a person gave up.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub given_up: u64,
+    /// Those of the waiting or running jobs whose last attempt has failed.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub retrying: u64,
     /// Seconds since the oldest ready job became due.
     pub edge: Option<f64>,
     /// Only for finished jobs.

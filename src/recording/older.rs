@@ -47,6 +47,13 @@ fn add_given_up(backlog: &mut Backlog) {
     for cause in backlog.causes.current_mut().into_iter().flat_map(|found| &mut found.causes) {
         cause.given_up.get_or_insert(NOTES.iter().any(|note| cause.cause.starts_with(note)));
     }
+    let causes = backlog.causes.value().into_iter().flat_map(|found| &found.causes);
+    let given_up: Vec<_> = causes.filter(|cause| cause.is_given_up() && cause.types == 1).collect();
+    for of in backlog.failed.current_mut().into_iter().flat_map(|found| &mut found.types) {
+        let jobs: u64 =
+            given_up.iter().filter(|cause| cause.job_type == of.job_type).map(|cause| cause.jobs).sum();
+        of.given_up = of.given_up.max(jobs.min(of.jobs));
+    }
 }
 
 /// Such a recording has only the names of the queues that lack a grant.

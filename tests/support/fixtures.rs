@@ -343,6 +343,7 @@ pub fn no_backlog(second: u64) -> Backlog {
 pub fn looked(second: u64, more: bool, types: &[(&str, u64, Option<f64>)]) -> Reading<ByType> {
     let count = |(name, jobs, edge): &(&str, u64, Option<f64>)| TypeCount {
         given_up: 0,
+        retrying: 0,
         is_estimate: false,
         key: format!("key of {name}"),
         job_type: clean(name),

@@ -4,7 +4,7 @@ use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::rule::failed_jobs;
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::failures::{Failures, Weight};
-use crate::text::{count, counted};
+use crate::text::counted;
 
 finding! {
     name: "failing",
@@ -49,17 +49,14 @@ pub(super) fn blame(facts: Facts<'_>, of: &Failures<'_>) -> Judged {
     if let Some(error) = &error {
         detail += &format!(": {error}");
     }
-    if retrying(facts, of) > 0 {
-        detail += &format!(" · {} to be retried", count(retrying(facts, of)));
+    let retrying = failed_jobs::retrying(facts, of.job_type);
+    if retrying.jobs > 0 {
+        detail += &format!(" · {} to be retried", retrying.quality.count(retrying.jobs));
     }
     Judged::bad(of.job_type.filter(|name| !name.is_empty()).unwrap_or("all types"))
         .blaming(of.job_type.or(facts.most_failing_type()).map(|name| Culprit::Type(name.to_owned())))
         .blaming([Culprit::Failures { job_type: of.job_type.map(str::to_owned), error }])
         .because(detail)
-}
-
-fn retrying(facts: Facts<'_>, of: &Failures<'_>) -> u64 {
-    facts.outcomes(of.job_type).map_or(0, |outcomes| outcomes.retrying)
 }
 
 fn rows(facts: Facts<'_>, plain: Summary) -> Vec<Summary> {
@@ -74,7 +71,7 @@ fn rows(facts: Facts<'_>, plain: Summary) -> Vec<Summary> {
             is_harmless: of.weight < Weight::Broken,
             ..plain.clone()
         };
-        rows.push(failed_jobs::with_damage(facts, row, retrying(facts, &of)));
+        rows.push(failed_jobs::with_damage(facts, row, failed_jobs::retrying(facts, of.job_type)));
     }
     // By order of magnitude, so that similar rows don't keep changing places.
     rows.sort_by_key(|row| {

@@ -6,8 +6,7 @@ use super::culprit::{Culprit, fits_pattern};
 use super::since::Since;
 use super::summary::{Spell, Step, Summary};
 use crate::diagnosis::state::facts::Facts;
-use crate::model::{Attempts, Cause, JobMatch, Quality};
-use crate::text::count;
+use crate::model::{Attempts, Cause, JobMatch, JobState, Quality};
 
 /// Failures that pgwake didn't see count as a past problem from this many jobs with one cause.
 const BURST_JOBS: u64 = 50;
@@ -23,8 +22,39 @@ struct Failed {
     only: JobMatch,
 }
 
+/// Jobs that wait for a retry, or run one.
+#[derive(Clone, Copy)]
+pub(in crate::diagnosis) struct Retrying {
+    pub jobs: u64,
+    pub quality: Quality,
+}
+
+/// `None` stands for all types.
+pub(in crate::diagnosis) fn retrying(facts: Facts<'_>, job_type: Option<&str>) -> Retrying {
+    let listed = facts.outcomes(job_type).map_or(0, |outcomes| outcomes.retrying);
+    let mut found = Retrying { jobs: 0, quality: Quality::Exact };
+    if facts.sample.groups.is_unread() {
+        // An older recording.
+        return Retrying { jobs: listed, ..found };
+    }
+    for state in [JobState::Ready, JobState::Scheduled, JobState::Running] {
+        let Some(by_type) = facts.sample.groups.by_type.get(&state).and_then(|it| it.value()) else {
+            continue;
+        };
+        let own = by_type.types.iter().filter(|of| job_type.is_none_or(|name| of.job_type == name));
+        found.jobs += own.map(|of| of.retrying).sum::<u64>();
+        if by_type.more || by_type.is_cut {
+            found.quality = Quality::Estimate;
+        }
+    }
+    if found.quality != Quality::Exact && listed > found.jobs {
+        return Retrying { jobs: listed, quality: Quality::AtLeast };
+    }
+    found
+}
+
 /// Completes the row of a failing type, which is its subject.
-pub(in crate::diagnosis) fn with_damage(facts: Facts<'_>, mut row: Summary, retrying: u64) -> Summary {
+pub(in crate::diagnosis) fn with_damage(facts: Facts<'_>, mut row: Summary, retrying: Retrying) -> Summary {
     if !row.subject.is_empty() {
         row.title = format!("{} {}", row.subject, row.title);
     }
@@ -37,10 +67,10 @@ pub(in crate::diagnosis) fn with_damage(facts: Facts<'_>, mut row: Summary, retr
             row.failed = Some(cause.map_or(failed.only, careful_match));
         }
     }
-    if retrying > 0 {
-        parts.push(format!("{} retrying", count(retrying)));
+    if retrying.jobs > 0 {
+        parts.push(format!("{} retrying", retrying.quality.count(retrying.jobs)));
     }
-    Summary { damage: parts.join(", "), jobs: row.jobs + retrying, ..row }
+    Summary { damage: parts.join(", "), jobs: row.jobs + retrying.jobs, ..row }
 }
 
 fn causes(facts: Facts<'_>) -> &[Cause] {
@@ -60,21 +90,28 @@ fn is_cause_of(cause: &Cause, row: &Summary) -> bool {
         && row.error.as_ref().is_some_and(|error| fits_pattern(error, &cause.cause))
 }
 
-/// An empty name stands for all types.
+/// Without those that were given up. An empty name stands for all types.
 fn failed_of_type(facts: Facts<'_>, job_type: &str) -> Option<Failed> {
     let mut only = JobMatch { careful: true, ..JobMatch::default() };
     if job_type.is_empty() {
         let all = &facts.sample.counts.failed;
-        return Some(Failed { jobs: *all.value()?, quality: all.quality(), only });
+        let types =
+            facts.backlog.and_then(|backlog| backlog.failed.value()).into_iter().flat_map(|it| &it.types);
+        let given_up = types.map(|of| of.given_up).sum();
+        return Some(Failed { jobs: all.value()?.saturating_sub(given_up), quality: all.quality(), only });
     }
     let by_type = facts.backlog?.failed.value()?;
     let of_type = by_type.types.iter().find(|of| of.job_type == job_type)?;
     only.job_type = Some(of_type.key.clone());
     only.type_title = job_type.to_owned();
-    Some(Failed { jobs: of_type.jobs, quality: by_type.quality_of(&of_type.key), only })
+    Some(Failed {
+        jobs: of_type.jobs.saturating_sub(of_type.given_up),
+        quality: by_type.quality_of(&of_type.key),
+        only,
+    })
 }
 
-/// Jobs of the row's type with other errors, which have stopped, and those that somebody gave up.
+/// Jobs of the row's type with other errors, which have stopped.
 fn failed_earlier(facts: Facts<'_>, row: &Summary) -> u64 {
     let mut jobs = 0;
     for cause in causes(facts) {
@@ -82,7 +119,7 @@ fn failed_earlier(facts: Facts<'_>, row: &Summary) -> u64 {
         let is_old = cause
             .newest()
             .is_some_and(|at| (facts.sample.taken_at - at).as_seconds_f64() > Attempts::LATELY_S);
-        if is_own && (is_old || cause.is_given_up()) && !is_cause_of(cause, row) {
+        if is_own && is_old && !cause.is_given_up() && !is_cause_of(cause, row) {
             jobs += cause.jobs;
         }
     }

@@ -23,7 +23,7 @@ impl<'a> Share<'a> {
     }
 }
 
-/// Each share has one type, and is given up as a whole or not at all. `more` is left to the caller.
+/// The groups of a share have one class. `more` is left to the caller.
 pub(crate) fn sum_by_type(shares: &[Share<'_>]) -> ByType {
     let mut by_key: BTreeMap<&str, TypeCount> = BTreeMap::new();
     let mut found = ByType::default();
@@ -42,6 +42,7 @@ pub(crate) fn sum_by_type(shares: &[Share<'_>]) -> ByType {
         });
         sum.jobs += share.jobs;
         sum.given_up += if class.is_given_up { share.jobs } else { 0 };
+        sum.retrying += if class.has_failed && class.state != JobState::Failed { share.jobs } else { 0 };
         sum.is_estimate |= share.quality == Quality::Estimate;
         if class.state == JobState::Ready {
             let waits = share.groups.iter().filter_map(|group| as_age(group.waited_s));

@@ -22,13 +22,13 @@ impl State {
         details.current().ok_or_else(|| details.trouble().cloned().unwrap_or(Trouble::NotYet))
     }
 
-    /// Each share has one type, and is given up as a whole or not at all.
+    /// The groups of each share have one class.
     fn types<'a>(&'a self, count: &'a Count) -> Result<Division<'a>, Trouble> {
         if count.has_types() || count.jobs() == 0 {
             let shares = count.groups.iter().filter(|group| group.jobs > 0).map(Share::whole).collect();
             return Ok(Division { shares, is_partial: false, read: count.jobs() });
         }
-        Ok(divide(count, self.details()?, |group| (group.class.kind.clone(), group.class.is_given_up)))
+        Ok(divide(count, self.details()?, |group| group.class.clone()))
     }
 
     /// The jobs by type. If an estimate is of pages that were read long ago, and all of them have been read since, `total`
