@@ -10,6 +10,8 @@ pub(crate) const STOPPED_AFTER_S: f64 = 300.0;
 pub(crate) const VERY_LATE: f64 = 10.0;
 /// A backlog that's gone within this time needs nobody to get up.
 pub(crate) const WORKED_OFF_WITHIN_S: f64 = 3600.0;
+/// If this many jobs are stuck, work is owed although none waits.
+pub(crate) const MANY_STUCK: usize = 20;
 /// Up to this many overtaken jobs are leftovers. More of them are a type that starves.
 pub(crate) const MOST_LEFTOVERS: usize = 10;
 /// This many missing ids for each late job show that they were overtaken. If rollbacks took them, the next job still pages.
@@ -111,7 +113,7 @@ pub(crate) const FAILING_SHARE: f64 = 0.6;
 pub(crate) const BROKEN_SHARE: f64 = 0.9;
 /// An alert ends this far below its share. Among 20 jobs, chance moves a share that much.
 pub(crate) const SHARE_MARGIN: f64 = 0.2;
-/// After this time without a failure, nobody needs to get up any more.
+/// After this time without a failure, nobody needs to get up any more, however rare the jobs are.
 pub(crate) const BROKEN_IS_OVER_S: f64 = 3600.0;
 /// After this time without a failure, the warning ends, too. The type may no longer be in use.
 pub(crate) const FAILURES_ARE_OLD_S: f64 = 86_400.0;

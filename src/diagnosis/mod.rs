@@ -1,12 +1,14 @@
 //! Is work getting done, and if not, why? Everything that judges figures is here, and none of it does I/O.
 //!
-//! `state` and `leases` answer questions about a sample. Each of the `findings` is a `rule` that asks some. The `assessment` ranks
-//! them and sets the level. `views` and `fleet` show it, and `watch` keeps it all from one sample to the next.
+//! `state` and `leases` answer questions about a sample. `harm` says whether the jobs are worth a page.
+//! Each of the `findings` is a `rule` that asks some of that. The `assessment` ranks them and sets the level.
+//! `views` and `fleet` show it, and `watch` keeps it all from one sample to the next.
 
 mod assessment;
 pub(crate) mod constants;
 mod findings;
 pub(crate) mod fleet;
+pub(crate) mod harm;
 pub(crate) mod leases;
 mod rule;
 mod state;

@@ -102,6 +102,13 @@ fn sum_up(read: &EndedJobs, sample: &Sample) -> LastJobs {
     if let Some(surge) = &mut last.all.surge {
         surge.stands_out = false;
     }
+    // Failures grow old only beside a success. Missing ids may be successes that were deleted.
+    let is_whole_past = read.keeps_successes
+        && !read.is_cut
+        && sample.activity.pace.as_ref().is_some_and(|pace| !pace.lacks_jobs);
+    if is_whole_past && last_failure_s >= FAILURES_ARE_OLD_S && each.iter().flatten().all(End::has_failed) {
+        last.all.in_a_row = share(&all);
+    }
     last
 }
 
@@ -172,6 +179,14 @@ fn lasting(ends: &[End]) -> Option<JobShare> {
     Some(if earlier.reaches(FAILING_SHARE, 2) { share(&ends[..=last]) } else { earlier })
 }
 
+/// `ages` are newest first.
+fn median_gap_s(ages: &[f64]) -> Option<f64> {
+    let last = &ages[..ages.len().min(LAST_JOBS as usize)];
+    let mut gaps: Vec<f64> = last.windows(2).map(|pair| pair[1] - pair[0]).collect();
+    gaps.sort_by(f64::total_cmp);
+    gaps.get(gaps.len() / 2).copied()
+}
+
 fn count(ends: &[End], last_attempt_s: f64, past: Past) -> FailedJobs {
     let ages = |counts: fn(&End) -> bool| -> Vec<f64> {
         ends.iter().filter(|end| counts(end)).map(|end| end.ago_s).collect()
@@ -181,7 +196,7 @@ fn count(ends: &[End], last_attempt_s: f64, past: Past) -> FailedJobs {
     if last_failure_s >= FAILURES_ARE_OLD_S {
         return FailedJobs { last_failure_s: FAILURES_ARE_OLD_S, ..FailedJobs::default() };
     }
-    let mut failed = FailedJobs { last_failure_s, ..shares(ends) };
+    let mut failed = FailedJobs { last_failure_s, failure_gap_s: median_gap_s(&all), ..shares(ends) };
     if ends.iter().take_while(|end| end.has_failed()).any(|end| !end.has_share) {
         let success_s = ends.iter().find(|end| !end.has_failed()).map_or(f64::INFINITY, |end| end.ago_s);
         // Jobs whose retry succeeded are gone, so the newest first attempts always look like a surge.

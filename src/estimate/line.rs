@@ -25,6 +25,7 @@ struct Waiting {
 pub(super) struct Departures {
     /// One is done, or has begun one of its first attempts.
     pub worked: bool,
+    pub succeeded: bool,
     pub restarted: bool,
     pub vanished: bool,
     /// Whether the very first job is among them.
@@ -65,6 +66,7 @@ impl LineWatch {
             if matches!(state, Some(JobState::Running | JobState::Done)) || attempts > known.job.attempts {
                 let is_work = state == Some(JobState::Done) || attempts <= Some(FRESH_ATTEMPTS);
                 left.worked |= is_work;
+                left.succeeded |= state == Some(JobState::Done);
                 left.restarted |= !is_work;
                 left.first_left |= place == 0;
                 overtaken_before = overtaken_before.max(Some(known.job.due));
@@ -121,6 +123,10 @@ impl LineWatch {
                 .due
                 .zip(first)
                 .is_some_and(|(due, first)| (due - first).as_seconds_f64().abs() <= SAME_AGE_S)
+    }
+
+    pub(super) fn first_wait_s(&self, now: DateTime<Utc>) -> Option<f64> {
+        Some((now - self.waiting.first()?.job.due).as_seconds_f64())
     }
 
     pub(super) fn is_first_overtaken(&self) -> bool {

@@ -9,8 +9,8 @@ use super::observation::Followed;
 use super::progress::{Moment, Progress, ProgressWatch};
 use super::shrinking::{Front, Shrinking};
 use crate::config::Thresholds;
-use crate::diagnosis::constants::{HINTED_RATE, JUST_NOW_S, MISSING_IDS, WAITS_S};
-use crate::model::{Lease, Pace, Sample, Trouble};
+use crate::diagnosis::constants::{HINTED_RATE, JUST_NOW_S, MISSING_IDS, STOPPED_AFTER_S, WAITS_S};
+use crate::model::{Lease, Pace, Reading, Sample, Trouble};
 
 /// Pauses are forgotten after this time.
 const MEMORY: TimeDelta = TimeDelta::minutes(30);
@@ -40,6 +40,8 @@ pub(super) struct PaceWatch {
     last_work: Option<DateTime<Utc>>,
     last_unproven: Option<DateTime<Utc>>,
     had_worker: bool,
+    /// Whether the runs of this sample were compared with those of the one before.
+    are_runs_compared: bool,
     moves: u64,
     pauses: Longest,
     /// Since when the oldest ready job has been the same.
@@ -115,6 +117,13 @@ impl PaceWatch {
         };
         pace.shrinks_by = self.shrinking.update(sample, &front);
         sample.activity.pace = Some(pace);
+        if sample.ways.lacks_due_times
+            && let Some(watched_s) = self.line.first_wait_s(sample.taken_at).filter(|s| *s > limit_s)
+            && read.first_jobs.is_some()
+        {
+            // A lower bound below the limit would prove nothing.
+            sample.vitals.oldest_ready = Reading::at_least(Some(watched_s), sample.taken_at);
+        }
     }
 
     /// Compares the sample with the one before. A pause beyond `limit_s` was an incident, and doesn't become usual.
@@ -128,6 +137,7 @@ impl PaceWatch {
         let before = self.before.take().filter(|before| {
             is_read && (0.0..=longest_gap).contains(&(now.at - before.at).as_seconds_f64())
         });
+        self.are_runs_compared = before.as_ref().is_some_and(Moment::has_all_leases);
         let extra = read.extra_leases.iter().flat_map(|extra| &extra.leases);
         let leases = sample.leases.current().into_iter().flatten().chain(extra);
         let new_runs: Vec<&Lease> =
@@ -216,29 +226,34 @@ impl PaceWatch {
         let ago = |seconds: Option<f64>| {
             reading.at()?.checked_sub_signed(TimeDelta::try_milliseconds((seconds? * 1e3) as i64)?)
         };
-        let mut last_progress = self.last_progress;
-        if let Some(all) = attempts.map(|attempts| &attempts.all) {
-            let do_same_jobs_fail = all.retrying_again >= all.streak.max(1);
-            last_progress = last_progress.max(ago(all.last_end_s()));
-            self.last_work = self.last_work.max(ago(if do_same_jobs_fail {
-                all.last_success_s
-            } else {
-                all.last_end_s()
-            }));
-        }
-        let leases = sample.leases.current().map_or(&[][..], Vec::as_slice);
-        for lease in leases.iter().filter(|lease| lease.since <= Some(now + MEMORY)) {
-            last_progress = last_progress.max(lease.since);
-            if lease.since > self.last_work && self.progress.is_fresh(lease) {
-                self.last_work = lease.since;
-            }
-        }
-        self.progress.remember(leases);
-        self.last_work = self.last_work.map(|at| at.min(now));
-        let last_progress = last_progress.max(self.last_work);
         // In a large table, the newest rows may be far from those that finish.
         let on_record = attempts
             .filter(|attempts| attempts.has_successes && (attempts.is_whole || sample.survey.is_none()));
+        let last_success = on_record.and_then(|attempts| ago(attempts.all.last_success_s));
+        let mut last_progress = self.last_progress;
+        if let Some(all) = attempts.map(|attempts| &attempts.all) {
+            last_progress = last_progress.max(ago(all.last_end_s()));
+            // Where no success can be read, the failure of a new job is the next best proof.
+            let is_end_proof = last_success.is_none() && all.retrying_again < all.streak.max(1);
+            let proof_s = if is_end_proof { all.last_end_s() } else { all.last_success_s };
+            self.last_work = self.last_work.max(ago(proof_s));
+        }
+        let leases = sample.leases.current().map_or(&[][..], Vec::as_slice);
+        let stays = |lease: &Lease| {
+            lease.since > last_success
+                && lease.since.is_some_and(|at| (now - at).as_seconds_f64() > STOPPED_AFTER_S)
+        };
+        let do_starts_count =
+            !(self.are_runs_compared || last_success.is_some() && leases.iter().any(stays));
+        for lease in leases.iter().filter(|lease| lease.since <= Some(now + MEMORY)) {
+            last_progress = last_progress.max(lease.since);
+            if do_starts_count && lease.since > self.last_work && self.progress.is_fresh(lease) {
+                self.last_work = lease.since;
+            }
+        }
+        self.progress.remember(leases, !self.are_runs_compared);
+        self.last_work = self.last_work.map(|at| at.min(now));
+        let last_progress = last_progress.max(self.last_work);
         let known_since = on_record.is_none().then_some(self.since);
         let pause = self.pauses.at(now);
         let pause = pause.filter(|longest| self.moves >= MOVES || *longest >= MOVES as f64);

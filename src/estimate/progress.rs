@@ -49,6 +49,10 @@ impl Moment {
         }
     }
 
+    pub(super) fn has_all_leases(&self) -> bool {
+        self.leases.is_some()
+    }
+
     /// Those of these later leases that weren't there yet.
     pub(super) fn new_among<'a>(&self, later: impl Iterator<Item = &'a Lease>) -> Vec<&'a Lease> {
         let Some(known) = &self.leases else { return Vec::new() };
@@ -82,7 +86,7 @@ pub(super) enum Progress {
     None,
     /// Jobs are gone, which a purge would explain, too.
     Unproven,
-    /// Jobs were started that had been started before.
+    /// Jobs were started that had been started before, or beside earlier runs that are all still there.
     Restart,
     Work,
 }
@@ -93,6 +97,8 @@ pub(super) struct ProgressWatch {
     vanished: [Option<DateTime<Utc>>; 2],
     /// Ids of the jobs that were last seen running.
     started: VecDeque<String>,
+    /// Whether a job has started, and no run has ended since.
+    awaits_end: bool,
 }
 
 impl ProgressWatch {
@@ -117,10 +123,14 @@ impl ProgressWatch {
         let keep_vanishing = have_vanished && self.goes_on(now.at);
         let is_fresh = new_runs.iter().any(|lease| self.is_fresh(lease));
         // A table that counts no attempts shows a restart only by the id.
-        let is_followed = left.worked && (is_fresh || new_runs.is_empty());
+        let has_started = is_fresh || left.worked && new_runs.is_empty();
+        // A start shows work only if earlier runs are gone. Otherwise each worker may take a job and die.
+        let piles_up = self.awaits_end && !has_run_ended && !left.vanished && !new_runs.is_empty();
+        self.awaits_end = !new_runs.is_empty() || self.awaits_end && !has_run_ended && now.leases.is_some();
         let is_done_seen = is_surveyed
             && sample.activity.attempts.value().is_some_and(|all| all.all.last_success_s.is_some());
-        if is_fresh || is_followed || is_done_seen || keep_vanishing || has_run_ended && are_fewer {
+        let has_ended = left.succeeded || is_done_seen || keep_vanishing || has_run_ended && are_fewer;
+        if has_ended || has_started && !piles_up {
             Progress::Work
         } else if left.restarted || !new_runs.is_empty() {
             Progress::Restart
@@ -136,7 +146,9 @@ impl ProgressWatch {
         lease.attempts <= Some(FRESH_ATTEMPTS) && !self.started.contains(&lease.id)
     }
 
-    pub(super) fn remember(&mut self, leases: &[Lease]) {
+    /// `is_first`: these runs weren't compared with earlier ones.
+    pub(super) fn remember(&mut self, leases: &[Lease], is_first: bool) {
+        self.awaits_end |= is_first && !leases.is_empty();
         for lease in leases.iter().take(KNOWN_RUNS) {
             if !self.started.contains(&lease.id) {
                 self.started.push_front(lease.id.clone());

@@ -174,8 +174,10 @@ impl RunWatch {
         }
         if is_whole && self.was_whole {
             before.extend(self.glimpsed.drain());
+            // Younger runs that end together with a stuck one were probably released with it.
+            let is_release = before.values().any(|run| matches!(run.standing, Standing::Long(_)));
             for run in before.into_values() {
-                self.end(run, sample);
+                self.end(run, is_release, sample);
             }
         }
         leases
@@ -199,7 +201,7 @@ impl RunWatch {
         }
     }
 
-    fn end(&mut self, run: Run, sample: &Sample) {
+    fn end(&mut self, run: Run, is_release: bool, sample: &Sample) {
         let now = sample.taken_at;
         if run.has_lapsed(now) {
             if self.lapsed.len() < MAX_LAPSED {
@@ -221,7 +223,7 @@ impl RunWatch {
         }
         let was_old =
             run.lease.since.zip(self.arrived_at).is_some_and(|(since, at)| at - since > OLD_AT_ARRIVAL);
-        runs.add(&run, was_old || matches!(run.standing, Standing::Long(_)));
+        runs.add(&run, was_old || is_release);
     }
 
     fn remember(&mut self, sample: &Sample) {

@@ -12,6 +12,7 @@ const MINUTE_S: f64 = 60.0;
 struct Count {
     at: DateTime<Utc>,
     ready: u64,
+    oldest_s: Option<f64>,
 }
 
 /// What happens to the jobs that are first in line.
@@ -31,7 +32,7 @@ pub(super) struct Shrinking {
 }
 
 impl Shrinking {
-    /// Jobs per second by which the ready jobs get fewer. `None` unless the first of them take part.
+    /// Jobs per second by which the backlog shrinks, by its size or by its age. `None` unless the first of them take part.
     pub(super) fn update(&mut self, sample: &Sample, front: &Front<'_>) -> Option<f64> {
         let now = sample.taken_at;
         if front.has_any_left {
@@ -41,9 +42,10 @@ impl Shrinking {
             self.counts.clear();
             return None;
         };
+        let oldest_s = sample.vitals.oldest_ready.exact_value().copied().flatten();
         self.counts.retain(|count| (0.0..=STOPPED_AFTER_S).contains(&(now - count.at).as_seconds_f64()));
         if self.counts.back().is_none_or(|last| (now - last.at).as_seconds_f64() >= JUST_NOW_S) {
-            self.counts.push_back(Count { at: now, ready });
+            self.counts.push_back(Count { at: now, ready, oldest_s });
         }
         let first = self.counts.front()?;
         let span_s = (now - first.at).as_seconds_f64();
@@ -53,6 +55,12 @@ impl Shrinking {
             let ago_s = (now - then.at).as_seconds_f64();
             if ago_s >= span_s.min(MINUTE_S) && self.last_departure > Some(then.at) {
                 rate = rate.max(then.ready.saturating_sub(ready) as f64 / ago_s);
+                // While the late jobs are worked off, as many new ones may wait in their place.
+                if let Some((was_s, is_s)) = then.oldest_s.zip(oldest_s)
+                    && is_s > 0.0
+                {
+                    rate = rate.max(ready as f64 * (was_s - is_s) / is_s / ago_s);
+                }
             }
         }
         if span_s < MINUTE_S {

@@ -41,7 +41,7 @@ impl SuccessWatch {
         } else {
             self.watch_deletions(sample, vanished);
         }
-        if let Some(read) = read {
+        if let Some(read) = read.filter(|read| !read.is_dated_by_due) {
             let mut oldest_s = None;
             for of in &read.types {
                 let ages = || {

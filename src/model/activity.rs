@@ -356,7 +356,7 @@ pub struct Pace {
     pub known_since: Option<DateTime<Utc>>,
     /// When a job last started or ended.
     pub last_progress: Option<DateTime<Utc>>,
-    /// Since when only jobs were started that had been started before. `None`: the last progress was work.
+    /// Since when jobs have only started or failed, which proves no work. `None`: the last progress was work.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_restarts_since: Option<DateTime<Utc>>,
     /// Whether waiting jobs have vanished just now, and it's too early to tell work from a purge.

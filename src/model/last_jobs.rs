@@ -20,6 +20,9 @@ pub struct LastJobs {
 #[serde(default)]
 pub struct FailedJobs {
     pub last_failure_s: f64,
+    /// The median time between two of the last 20 failed jobs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub failure_gap_s: Option<f64>,
     /// The last 20 jobs, or the last minute's if those are more.
     pub recent: JobShare,
     /// At least 20 jobs, back to a failure that's 5 minutes older than the newest.

@@ -22,6 +22,9 @@ pub struct Counts {
     /// The failed jobs that a person gave up. `None` if such jobs don't stay among the failed ones.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub given_up: Option<Reading<u64>>,
+    /// Due jobs that wait in a pause. They aren't among the ready ones. `None` if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub paused: Option<Reading<u64>>,
     /// `None` if the queue has no such state.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cancelled: Option<Reading<u64>>,

@@ -60,7 +60,12 @@ struct First {
 }
 
 async fn read_first(session: &Session, queue: &Queue, sample: &Sample) -> Option<First> {
-    let Some(oldest_s) = *sample.vitals.oldest_ready.exact_value()? else { return Some(First::default()) };
+    let oldest_s = match queue.lacks_due_times() {
+        // No index is known to give them, so they're read only where a count is affordable.
+        true => (*sample.counts.ready.exact_value()? > 0).then_some(0.0),
+        false => *sample.vitals.oldest_ready.exact_value()?,
+    };
+    let Some(oldest_s) = oldest_s else { return Some(First::default()) };
     let from = sample.taken_at.checked_sub_signed(TimeDelta::try_seconds((oldest_s + 2.0) as i64)?)?;
     let mut jobs = queue.first_in_line(session, from, LIMIT).await.ok()??;
     let week_ago = sample.taken_at - FORGOTTEN_AFTER;

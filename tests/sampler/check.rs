@@ -49,6 +49,11 @@ async fn check_reports_ok_then_late_jobs_then_no_worker() {
     says(&check(&["--critical", "oldest_ready=65"]), 2, "jobs oldest_ready_job_age ");
     says(&check(&["--warning", "oldest_ready_job_age=@60:600"]), 1, "(@60:600)");
     sql(&client, "update pgwake.workers set seen_at = now() - interval '1 min'").await;
+    // A cause only warns, until work has stopped for five minutes.
+    sql(&client, "update pgwake.jobs set run_at = now() - interval '70 s' where status = 'ready'").await;
+    says(&check(&[]), 1, "jobs: no worker alive, 1 ready, the oldest for ");
+    sql(&client, "delete from pgwake.jobs where status = 'running'").await;
+    sql(&client, "update pgwake.jobs set run_at = now() - interval '6 min'").await;
     says(&check(&[]), 2, "jobs: no worker alive, 1 ready, the oldest for ");
 }
 

@@ -42,9 +42,9 @@ fn dead_workers() -> App {
 fn locked_by(pid: i32) -> App {
     scene(|s| {
         s.counts.ready = Reading::exact(40, s.taken_at);
-        s.vitals.oldest_ready = Reading::exact(Some(30.0), s.taken_at);
+        s.vitals.oldest_ready = Reading::exact(Some(90.0), s.taken_at);
         s.sessions = Reading::exact(sessions(), s.taken_at);
-        let by = RowLocker { pid: Some(pid), seconds: Some(30.0), rows: 20, ..RowLocker::default() };
+        let by = RowLocker { pid: Some(pid), seconds: Some(90.0), rows: 20, ..RowLocker::default() };
         s.evidence.locked_rows = Reading::exact(LockedRows { seen: 20, by: vec![by] }, s.taken_at);
     })
 }

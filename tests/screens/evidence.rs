@@ -72,7 +72,8 @@ fn a_prepared_transaction_that_locks_due_jobs_is_named() {
         app.diagnosis(end())
     };
     let d = told(20, 600.0);
-    assert_eq!((d.name, d.level), ("rows-locked", Level::Critical));
+    // No job is late so far.
+    assert_eq!((d.name, d.is_pending), ("rows-locked", true));
     assert_eq!(
         d.detail,
         "since 21:21 (10m00s) · prepared transaction order-4711 locked the first 20 jobs 10m ago · \
@@ -98,7 +99,7 @@ fn the_notify_lock_holder_is_reported_with_its_wait_event() {
     let d = app.diagnosis(end());
     assert_eq!(
         d.detail,
-        "since 21:31 (12s) · pid 4711 (shop) has the NOTIFY commit lock, waiting for IPC/SyncRep · 3 waiting for up to 12.0s"
+        "since 21:30 (15s) · pid 4711 (shop) has the NOTIFY commit lock, waiting for IPC/SyncRep · 3 waiting for up to 12.0s"
     );
 }
 

@@ -23,9 +23,9 @@ fn locked() -> App {
     let mut app = connected(setup());
     let mut s = quiet(END);
     s.counts.ready = Reading::exact(40, s.taken_at);
-    s.vitals.oldest_ready = Reading::exact(Some(30.0), s.taken_at);
+    s.vitals.oldest_ready = Reading::exact(Some(90.0), s.taken_at);
     s.workers = Reading::exact(vec![worker_row("w-1", END, 1)], s.taken_at);
-    let by = RowLocker { pid: Some(4711), seconds: Some(30.0), rows: 20, ..RowLocker::default() };
+    let by = RowLocker { pid: Some(4711), seconds: Some(90.0), rows: 20, ..RowLocker::default() };
     s.evidence.locked_rows = Reading::exact(LockedRows { seen: 20, by: vec![by] }, s.taken_at);
     send(&mut app, END as f64, Event::Sample(Box::new(s)));
     app
@@ -35,15 +35,15 @@ fn locked() -> App {
 fn a_problem_marks_the_tab_that_fixes_it_and_shows_the_keys() {
     let mut app = locked();
     let shown = rows(&app, 120, END as f64);
-    assert!(shown[1].contains("5 Sessions ✖") && !shown[1].contains("Workers ✖"), "{}", shown[1]);
-    assert!(shown[2].starts_with("▶✖ ready rows are locked "), "{}", shown[2]);
+    assert!(shown[1].contains("5 Sessions ▲") && !shown[1].contains("Workers ▲"), "{}", shown[1]);
+    assert!(shown[2].starts_with("▶▲ ready rows are locked "), "{}", shown[2]);
     assert!(shown[2].ends_with("[5] sessions"), "{}", shown[2]);
     press(&mut app, Key::Char('5'));
     let there = rows(&app, 120, END as f64);
     assert!(there[2].ends_with("K end session"), "{}", there[2]);
     // In a narrow terminal, the names are short.
     let narrow = &rows(&locked(), 60, END as f64)[1];
-    assert!(narrow.contains("1 Home  2 Jobs  3 Leases  4 Work  5 Sess✖"), "{narrow}");
+    assert!(narrow.contains("1 Home  2 Jobs▲ 3 Leases  4 Work  5 Sess▲"), "{narrow}");
 }
 
 #[test]

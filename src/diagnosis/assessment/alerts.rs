@@ -3,6 +3,7 @@
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
+use super::known_onsets::Onsets;
 use crate::diagnosis::findings::{FINDINGS, find, numbers_stale};
 use crate::diagnosis::rule::finding::{Finding, Verdict};
 use crate::diagnosis::state::facts::Facts;
@@ -90,6 +91,8 @@ pub struct QueueAlerts {
     /// Indexed like [`FINDINGS`]. An alert without an entry is ok.
     states: Vec<State>,
     last: Option<DateTime<Utc>>,
+    #[serde(skip)]
+    pub(super) onsets: Onsets,
 }
 
 /// An alert that fired or ended.
@@ -116,7 +119,12 @@ impl QueueAlerts {
         let mut changes = Vec::new();
         for (alert, state) in FINDINGS.iter().zip(&mut self.states) {
             let judged = alert.judge(facts);
-            let fires = if judged.is_pending() { f64::INFINITY } else { alert.fires_after_s(facts) };
+            // An alert has one level, and waits until its finding reaches that.
+            let fires = if alert.level_for(&judged) < alert.level {
+                f64::INFINITY
+            } else {
+                alert.fires_after_s(facts)
+            };
             let is_harmless_again = judged.is_pending() && state.phase.is_firing();
             let verdict = if is_harmless_again { &Verdict::Good } else { &judged.verdict };
             if let Some(fired) = state.step(verdict, at, dt, fires, alert.ends_after_s(facts)) {
@@ -127,6 +135,9 @@ impl QueueAlerts {
                     title: alert.title_for(&judged),
                     figure: judged.figure,
                 });
+            }
+            if state.phase == Phase::Ok {
+                self.onsets.forget(alert);
             }
         }
         changes

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::alerts::QueueAlerts;
+use super::alerts::{Phase, QueueAlerts};
 use super::health::Answer;
 use super::onset::{self, Watched};
 use super::ranking::{ignored, problems_among};
@@ -184,7 +184,21 @@ pub(in crate::diagnosis) fn start_of(
         seconds: e.series.length(e.mono).as_secs_f64() - facts.age_s,
         past: e.series.past(),
     };
-    onset::find(facts, finding, culprits, watched)
+    e.alerts.onsets.earliest(finding, culprits, onset::find(facts, finding, culprits, watched))
+}
+
+/// Returns the alerts with the starts of the problems that hold now.
+pub(in crate::diagnosis) fn with_onsets(e: &Inputs<'_>) -> QueueAlerts {
+    let mut alerts = e.alerts.clone();
+    let Some(facts) = e.facts else { return alerts };
+    for (finding, _) in e.alerts.all().filter(|(_, state)| state.phase != Phase::Ok) {
+        let judged = finding.judge(facts);
+        if judged.verdict == Verdict::Bad {
+            let since = start_of(facts, e, finding, &judged.culprits);
+            alerts.onsets.keep(finding, &judged.culprits, since, facts.sample.taken_at);
+        }
+    }
+    alerts
 }
 
 /// The first finding that would hold, if the table were known to be a queue.

@@ -3,6 +3,7 @@
 pub(super) mod alerts;
 pub mod headline;
 pub(super) mod health;
+mod known_onsets;
 pub(super) mod onset;
 pub(super) mod problem;
 pub(super) mod problem_log;

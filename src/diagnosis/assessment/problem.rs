@@ -42,6 +42,7 @@ pub(crate) struct Problem {
     pub stage: Stage,
     /// Its level while it's open.
     level: Level,
+    acts_as: Option<&'static Finding>,
     pub summary: Summary,
     pub since: Option<Since>,
     pub until: Option<DateTime<Utc>>,
@@ -54,7 +55,16 @@ impl Problem {
         stage: Stage,
         Spell { summary, since, until }: Spell,
     ) -> Self {
-        Self { finding, stage, level: finding.level, summary, since, until, consequences: Vec::new() }
+        Self {
+            finding,
+            stage,
+            level: finding.level,
+            acts_as: None,
+            summary,
+            since,
+            until,
+            consequences: Vec::new(),
+        }
     }
 
     pub(crate) fn level(&self) -> Level {
@@ -84,7 +94,7 @@ impl Problem {
             return other.stage == Stage::Recovering;
         }
         let Folds::Under(is_cause) = other.finding.folds else { return false };
-        self.with_consequences().any(|cause| is_cause(cause.finding))
+        self.with_consequences().any(|cause| is_cause(cause.finding) || cause.acts_as.is_some_and(is_cause))
     }
 
     fn fold(&mut self, consequence: Self) {
@@ -164,6 +174,7 @@ fn of_finding(
         let stage = if said.is_pending { Stage::Pending } else { Stage::Open };
         rows.push(Problem {
             level: if summary.is_harmless { said.level.min(finding.level) } else { said.level },
+            acts_as: judged.acts_as,
             ..Problem::new(finding, stage, Spell { summary, since, until: None })
         });
     }

@@ -26,7 +26,9 @@ pub(in crate::diagnosis) fn problems_among(
     sort(&mut found);
     let mut harms = Vec::new();
     for (finding, judged) in &found {
-        if finding.is_harm() && (judged.verdict == Verdict::Bad || judged.is_unchecked()) {
+        if finding.is_harm()
+            && (matches!(judged.verdict, Verdict::Bad | Verdict::Near) || judged.is_unchecked())
+        {
             harms.push(*finding);
         }
     }
@@ -34,7 +36,9 @@ pub(in crate::diagnosis) fn problems_among(
         let Folds::Under(is_cause) = harm.folds else { continue };
         let mut open =
             found.iter_mut().filter(|(_, judged)| judged.verdict == Verdict::Bad && !judged.is_pending());
-        if let Some((_, judged)) = open.find(|(finding, _)| is_cause(finding)) {
+        if let Some((_, judged)) =
+            open.find(|(finding, judged)| is_cause(finding) || judged.acts_as.is_some_and(is_cause))
+        {
             judged.level = Some(Level::Critical);
         }
         sort(&mut found);

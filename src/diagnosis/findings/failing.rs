@@ -1,6 +1,7 @@
 //! All or most jobs fail, or those of one type. Occasional failures don't count.
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
+use crate::diagnosis::constants::STOPPED_AFTER_S;
 use crate::diagnosis::rule::failed_jobs;
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::failures::{Failures, Weight};
@@ -40,7 +41,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     if facts.oldest() > 0.0 {
         judged.detail += &format!(" · {}", facts.waiting());
     }
-    judged
+    let work = facts.work();
+    let do_all_fail = work.last_failure_s.is_some_and(|seconds| seconds < STOPPED_AFTER_S);
+    super::as_cause_if(work.is_stopped() && do_all_fail, judged)
 }
 
 pub(super) fn blame(facts: Facts<'_>, of: &Failures<'_>) -> Judged {

@@ -59,11 +59,12 @@ fn judge(facts: Facts<'_>) -> Judged {
     if run.dated_by == DatedBy::OtherTimes {
         judged.title = Some("a job probably takes far too long");
     }
-    judged.blaming(Culprit::of_lease(lease)).because(format!(
-        "job {} {}{others}",
-        lease.id,
-        describe(lease, run)
-    ))
+    let detail = format!("job {} {}{others}", lease.id, describe(lease, run));
+    let stuck = Vec::from_iter(long.iter().map(|(lease, _)| *lease));
+    super::as_cause_if(
+        facts.is_held_up_by(&stuck),
+        judged.blaming(Culprit::of_lease(lease)).because(detail),
+    )
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

@@ -45,7 +45,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     let culprits = earliest.into_iter().flat_map(Culprit::of_lease);
     if !is_by_claim {
         let detail = format!("{figure}, the first expired {} · {}", ago(overdue), facts.about_rescue());
-        return Judged::bad(figure).blaming(culprits).because(s.ways.with_lease_assumption(detail));
+        let judged = Judged::bad(figure).blaming(culprits).because(s.ways.with_lease_assumption(detail));
+        return super::as_cause_if(facts.is_held_up_by(&Vec::from_iter(facts.expired_leases())), judged);
     }
     let holders = s.holders.current().into_iter().flatten();
     let holder = holders.filter(|h| h.expired > 0).max_by_key(|h| h.expired);
@@ -56,9 +57,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     });
     let detail =
         format!("{figure}, the first expired {}, and no worker has claimed its job{holder}", ago(overdue));
-    Judged::bad(figure)
-        .blaming(named.into_iter().chain(culprits))
-        .because(s.ways.with_lease_assumption(detail))
+    let judged = Judged::bad(figure).blaming(named.into_iter().chain(culprits));
+    super::as_cause_if(facts.work().is_stopped(), judged.because(s.ways.with_lease_assumption(detail)))
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

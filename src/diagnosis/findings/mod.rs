@@ -43,7 +43,7 @@ pub(super) mod workers_throttled;
 
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures;
-use crate::diagnosis::rule::finding::{Finding, Judged, Scope, Verdict, finding};
+use crate::diagnosis::rule::finding::{Finding, Judged, Level, Scope, Verdict, finding};
 use crate::diagnosis::rule::since::{Clues, Since};
 use crate::diagnosis::state::facts::Facts;
 pub use notify_lock::describe_notify_lock;
@@ -100,6 +100,27 @@ impl Finding {
         self.delays_jobs()
             || [type_waits::FINDING, never_claimed::FINDING, jobs_blocked::FINDING].contains(self)
     }
+}
+
+/// The level of a cause that keeps all jobs waiting: pending until one is late, then a warning, and critical with a harm.
+/// The user's own `broken_for` replaces that.
+fn level_of_cause(facts: Facts<'_>) -> Level {
+    let harms = [&stopped::FINDING, &very_late::FINDING];
+    if facts.limits.has_own_broken_for()
+        || harms.iter().any(|harm| harm.judge(facts).verdict == Verdict::Bad)
+    {
+        return Level::Critical;
+    }
+    let work = facts.work();
+    if work.owed_for_s.is_none_or(|seconds| seconds > work.wait_limit_s) { Level::Warn } else { Level::Ok }
+}
+
+/// Lets a finding lead, with the level of the harm, if it's the reason why work is owed.
+fn as_cause_if(is_cause: bool, mut judged: Judged) -> Judged {
+    if is_cause && judged.verdict == Verdict::Bad {
+        judged.acts_as = Some(&type_waits::FINDING);
+    }
+    judged
 }
 
 /// Whether a finding is the same for all queues of a database, and so is reported once.

@@ -1,6 +1,6 @@
 //! Jobs are due, and nobody works on them.
 
-use super::{Clues, Culprit, Facts, Judged, Since, Verdict, figures, finding};
+use super::{Clues, Culprit, Facts, Judged, Level, Since, Verdict, figures, finding, level_of_cause};
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::rule::summary::{Step, Summary};
 use crate::diagnosis::state::presence::Presence;
@@ -10,7 +10,7 @@ use crate::text::{count, counted};
 finding! {
     name: "no-worker",
     title: "no worker alive",
-    fires_when: "jobs are due and no worker is alive, or probably none is",
+    fires_when: "jobs are due, no worker is alive or probably none is, and work has stopped. At once if the queue never had one",
     gauge: Gauge::YieldsTo(figures::UNATTENDED.name),
     level: Level::Critical,
     lasts: Lasts::Fact,
@@ -26,17 +26,16 @@ finding! {
 
 fn judge(facts: Facts<'_>) -> Judged {
     let judged = find_absence(facts);
-    let is_ripe = judged.verdict == Verdict::Bad && !may_be_deploy(facts);
-    judged.pending_until(is_ripe)
-}
-
-/// Whether workers were there, left in order, and have made no job late so far.
-fn may_be_deploy(facts: Facts<'_>) -> bool {
-    let sample = facts.sample;
-    let Some(pace) = &sample.activity.pace else { return false };
+    if judged.verdict != Verdict::Bad {
+        return judged;
+    }
+    // No deploy explains a queue that never had a worker.
+    if !facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.had_worker) {
+        return judged;
+    }
     let has_crashed = abandoned_jobs(facts).is_some() || facts.has_fresh_crash();
-    let is_in_time = sample.vitals.oldest_ready.is_current() && !facts.is_any_late();
-    pace.had_worker && is_in_time && !has_crashed && !facts.limits.has_own_broken_for()
+    let least = if has_crashed { Level::Warn } else { Level::Ok };
+    judged.at_level(level_of_cause(facts).max(least))
 }
 
 fn find_absence(facts: Facts<'_>) -> Judged {

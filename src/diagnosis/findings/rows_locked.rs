@@ -1,6 +1,6 @@
 //! Another transaction has locked the rows that workers would claim next.
 
-use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, finding, level_of_cause};
 use crate::diagnosis::constants::FEW_LOCKED_ROWS;
 use crate::diagnosis::rule::summary::offer_to_end;
 use crate::model::{LockedRows, RowLocker, Trouble, locker_name};
@@ -9,7 +9,7 @@ use crate::text::ago;
 finding! {
     name: "rows-locked",
     title: "ready rows are locked",
-    fires_when: "another transaction has locked the due jobs",
+    fires_when: "another transaction has locked the due jobs, and work has stopped or jobs are very late",
     gauge: Gauge::None,
     level: Level::Critical,
     lasts: Lasts::Fact,
@@ -44,7 +44,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     };
     let since = locker.seconds.map_or_else(String::new, |s| format!(" {}", ago(s)));
     let text = format!("{name} locked {rows}{since} · {}", facts.waiting());
-    Judged::bad(name).blaming(Culprit::of_locker(locker.pid, locker.prepared.as_ref())).because(text)
+    let culprit = Culprit::of_locker(locker.pid, locker.prepared.as_ref());
+    Judged::bad(name).at_level(level_of_cause(facts)).blaming(culprit).because(text)
 }
 
 fn main_locker<'a>(facts: Facts<'_>, rows: &'a LockedRows) -> Option<&'a RowLocker> {

@@ -30,9 +30,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let jobs = format!("{}{}", if overdue.more { "≥" } else { "" }, counted(overdue.jobs, "job"));
     let late = age(overdue.longest_s);
-    Judged::bad(format!("{jobs}, {late}"))
+    let judged = Judged::bad(format!("{jobs}, {late}"))
         .blaming(facts.mover().map(|w| Culprit::Worker(w.name.to_owned())))
-        .because(format!("{jobs} up to {late} late · {}", facts.about_mover()))
+        .because(format!("{jobs} up to {late} late · {}", facts.about_mover()));
+    super::as_cause_if(!facts.is_any_late() && facts.work().is_stopped(), judged)
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

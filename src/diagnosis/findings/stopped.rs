@@ -1,18 +1,18 @@
-//! Harm: jobs have been due for minutes, and no work was done in that time, whatever the cause.
+//! Harm: work has been owed for minutes, and no job has succeeded in that time, whatever the cause.
 
-use super::{Facts, Judged, finding};
+use super::{Facts, Judged, Verdict, finding};
 use crate::diagnosis::constants::STOPPED_AFTER_S;
 use crate::diagnosis::rule::figures;
-use crate::text::age;
+use crate::text::{age, count};
 
 finding! {
     name: "stopped",
     title: "work has stopped",
-    fires_when: "jobs have been due for 5 minutes, or `oldest_ready` if that's longer, and no work was done in that time",
+    fires_when: "for 5 minutes, or `oldest_ready` if that's longer, jobs have been due or 20 have been stuck, and none has succeeded",
     gauge: Gauge::Harm(figures::OLDEST),
     level: Level::Critical,
     lasts: Lasts::Fact,
-    began: Began::By(|clues| clues.ago(clues.facts.without_work_s())),
+    began: Began::By(|clues| clues.ago(clues.facts.work().without_success_s())),
     scope: Scope::Queue,
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::No,
@@ -26,18 +26,25 @@ fn judge(facts: Facts<'_>) -> Judged {
     if let Some(unjudged) = facts.why_lateness_is_unknown() {
         return unjudged;
     }
-    let seconds = facts.without_work_s();
-    if seconds <= STOPPED_AFTER_S.max(facts.lateness().limit_s) || facts.waits_behind_usual_runs() {
-        return Judged::good("no");
+    let work = facts.work();
+    if !work.is_stopped() {
+        // If the alert ended with the first success, `very-late` might page again for the same backlog.
+        let may_get_very_late =
+            work.stays_later_than(STOPPED_AFTER_S.max(work.wait_limit_s)) && !work.is_very_late();
+        let verdict = if may_get_very_late { Verdict::Near } else { Verdict::Good };
+        return Judged { verdict, ..Judged::good("no") };
     }
     if let Some(why) = facts.why_work_may_go_on() {
         return Judged::not_applicable(why);
     }
-    Judged::bad(age(seconds)).because(format!(
-        "no sign of work for {} · {} · {}{}",
-        age(seconds),
-        facts.waiting(),
+    let time = age(work.without_success_s());
+    let owed = match facts.sample.counts.running.current() {
+        Some(running @ 1..) if facts.awaited_ready() == Some(0) => format!("{} running", count(*running)),
+        _ => facts.waiting(),
+    };
+    Judged::bad(time.clone()).because(format!(
+        "no sign of work for {time} · {owed} · {}{}",
         facts.about_workers(),
-        facts.about_on_demand()
+        if facts.at_work() > Some(0) { String::new() } else { facts.about_on_demand() }
     ))
 }

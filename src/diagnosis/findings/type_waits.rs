@@ -148,7 +148,10 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
         return None;
     }
     if are_others_done(facts, waited) {
-        return Some("other types get done".to_owned());
+        return Some(match facts.standing_queue(job_type, waited) {
+            Some(queue) => format!("the queue {queue} stands, and other queues get done"),
+            None => "other types get done".to_owned(),
+        });
     }
     facts.probably_moves().then(|| "other types probably get done".to_owned())
 }
@@ -163,7 +166,10 @@ fn may_await_timer(facts: Facts<'_>, job_type: &str, waited: f64) -> bool {
 
 /// Whether any job ran lately, and long after those of the waiting type became due.
 fn are_others_done(facts: Facts<'_>, waited: f64) -> bool {
-    facts.quiet_s().is_some_and(|quiet| quiet < JUST_NOW_S.min(waited / 2.0))
+    // Once these jobs are late, it stays the better cause through the pauses of the others.
+    let limit_s = facts.wait_limit(None);
+    let lately_s = if waited > limit_s { limit_s } else { JUST_NOW_S };
+    facts.quiet_s().is_some_and(|quiet| quiet < lately_s.min(waited / 2.0))
 }
 
 /// How long this type may be passed over.

@@ -1,7 +1,6 @@
 //! Harm: a job has waited ten times its limit, and the backlog won't be gone soon.
 
 use super::{Facts, Judged, finding};
-use crate::diagnosis::constants::{VERY_LATE, WORKED_OFF_WITHIN_S};
 use crate::diagnosis::rule::figures;
 use crate::text::age;
 
@@ -29,8 +28,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         return unjudged;
     }
     let late = facts.lateness();
-    let is_worked_off = facts.worked_off_in_s().is_some_and(|seconds| seconds <= WORKED_OFF_WITHIN_S);
-    if late.seconds <= late.limit_s * VERY_LATE || is_worked_off || facts.waits_behind_usual_runs() {
+    if !facts.work().is_very_late() {
         return Judged::good("no");
     }
     Judged::bad(age(late.seconds)).blaming(facts.latest_type()).because(format!(

@@ -91,6 +91,10 @@ pub(crate) const TABLE: &[Row] = &[
         .in_status("given_up", "given up")
         .in_metrics("pgwake_given_up_jobs", "Those of the failed jobs that a person gave up. Missing where such jobs don't stay among the failed ones.")
         .with_flag("pgwake_given_up_jobs_capped", "1 if pgwake_given_up_jobs is an estimate or a lower bound."),
+    row!(Jobs(|s| s.counts.paused.as_ref()))
+        .in_status("paused", "paused")
+        .in_metrics("pgwake_paused_jobs", "Due jobs that wait because their queue or type is paused. They raise no alert. Missing while there are none.")
+        .with_flag("pgwake_paused_jobs_capped", "1 if pgwake_paused_jobs is an estimate or a lower bound."),
     row!(Rate(|s| s.flow.failed.clone(), Curve::Failed)).in_json("failed_per_second"),
     row!(Share(|s| s.vitals.claim_errors.clone()))
         .in_json("claim_error_rate")

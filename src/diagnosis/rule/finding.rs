@@ -6,7 +6,6 @@ use super::summary::{Spell, Summary};
 use crate::config::keys::Action;
 use crate::diagnosis::constants::{CONFIRMED_FOR_S, FACT_IS_OVER_S, MARGIN};
 use crate::diagnosis::state::facts::Facts;
-use crate::diagnosis::state::memo::Recent;
 use crate::model::{Reading, Screen, Trouble, text_enum};
 use crate::text::counted;
 
@@ -214,6 +213,8 @@ impl PartialEq for Finding {
     }
 }
 
+impl Eq for Finding {}
+
 impl Finding {
     pub fn judge(&self, facts: Facts<'_>) -> Judged {
         let judged = self.judge_as_queue(facts);
@@ -250,13 +251,10 @@ impl Finding {
             let judged = self.unless_ignored(facts, (self.judge)(facts));
             if self.needs == Needs::WaitingJobs { judged.unless_blind(facts) } else { judged }
         };
-        match (facts.staleness(), facts.memo) {
+        match facts.staleness() {
             _ if self.scope == Scope::Samples => anew(),
-            (Some(why), _) => Judged::unknown(why),
-            (None, Some(memo)) => {
-                memo.verdict(self.name, Recent { heard: facts.heard, trend: facts.trend }, anew)
-            }
-            (None, None) => anew(),
+            Some(why) => Judged::unknown(why),
+            None => facts.remembered(self.name, anew),
         }
     }
 
@@ -362,6 +360,8 @@ pub struct Judged {
     pub(in crate::diagnosis) gap: Option<Gap>,
     /// Replaces the finding's level.
     pub(in crate::diagnosis) level: Option<Level>,
+    /// A finding whose consequences it explains, too, in this case.
+    pub(in crate::diagnosis) acts_as: Option<&'static Finding>,
     /// What it would say without the user's `ignore`.
     pub(in crate::diagnosis) ignored: Option<Box<Judged>>,
 }
@@ -379,9 +379,6 @@ impl Facts<'_> {
     /// The verdict of a finding about late jobs, if it can't be judged.
     pub(in crate::diagnosis) fn why_lateness_is_unknown(&self) -> Option<Judged> {
         let oldest = &self.sample.vitals.oldest_ready;
-        if self.has_type_limits() && self.backlog.is_none() && self.oldest() > 0.0 {
-            return Some(Judged::not_applicable("types have their own limits, and weren't counted yet"));
-        }
         (!oldest.is_current()).then(|| Judged::unread(oldest))
     }
 }
@@ -397,6 +394,7 @@ impl Judged {
             culprits: Vec::new(),
             gap: None,
             level: None,
+            acts_as: None,
             ignored: None,
         }
     }
@@ -410,6 +408,14 @@ impl Judged {
     pub(in crate::diagnosis) fn pending_until(mut self, is_ripe: bool) -> Self {
         if self.verdict == Verdict::Bad && !is_ripe {
             self.level = Some(Level::Ok);
+        }
+        self
+    }
+
+    #[must_use]
+    pub(in crate::diagnosis) fn at_level(mut self, level: Level) -> Self {
+        if self.verdict == Verdict::Bad {
+            self.level = Some(level);
         }
         self
     }

@@ -35,6 +35,10 @@ impl Facts<'_> {
                 let why = why.map_or_else(String::new, |why| format!(" ({why})"));
                 Some(format!("only a lower bound is known, ≥{}{why}", age(self.oldest())))
             }
+            None if self.is_limit_unknown() => Some(format!(
+                "types have their own limits, and the type of a job that has waited {} wasn't read",
+                age(self.oldest())
+            )),
             None => None,
         }
     }

@@ -5,8 +5,8 @@ use std::cmp::Reverse;
 use super::facts::Facts;
 use super::series::TREND_SPAN;
 use crate::diagnosis::constants::{
-    BROKEN_IS_OVER_S, BROKEN_SHARE, EVERYDAY_SHARE, FAILING_SHARE, FAILS_FOR_S, FEW_FAILED, LAST_JOBS,
-    MANY_FAILED, SHARE_MARGIN, STOPPED_AFTER_S,
+    BROKEN_SHARE, EVERYDAY_SHARE, FAILING_SHARE, FAILS_FOR_S, FEW_FAILED, LAST_JOBS, MANY_FAILED,
+    SHARE_MARGIN, STOPPED_AFTER_S,
 };
 use crate::model::{Attempts, FailedJobs, FailingSpell, JobShare, Outcomes, Surge, Tally, Trouble};
 use crate::text::{age, count, rate};
@@ -82,12 +82,12 @@ impl<'a> Facts<'a> {
         found.into_iter().max_by_key(|of| of.weight)
     }
 
-    fn failed_jobs(&self, job_type: Option<&str>) -> Option<&'a FailedJobs> {
+    pub(super) fn failed_jobs(&self, job_type: Option<&str>) -> Option<&'a FailedJobs> {
         let last = self.sample.activity.last_jobs.current()?;
         job_type.map_or(Some(&last.all), |name| last.types.get(name))
     }
 
-    fn read_ago_s(&self) -> f64 {
+    pub(super) fn read_ago_s(&self) -> f64 {
         self.sample.activity.last_jobs.at().map_or(0.0, |at| (self.sample.taken_at - at).as_seconds_f64())
     }
 
@@ -124,15 +124,13 @@ impl<'a> Facts<'a> {
         let is_rare = row.failed >= FEW_FAILED && row.since_s > STOPPED_AFTER_S;
         let mut weight = Weight::NearlyFailing;
         if is_rare || of.recent.reaches(FAILING_SHARE, LAST_JOBS) {
-            let is_paused = self.pauses().iter().any(|pause| pause.covers(job_type.unwrap_or("")));
-            weight = match of.lasting {
-                _ if is_paused || of.last_failure_s + self.read_ago_s() > BROKEN_IS_OVER_S => {
-                    Weight::Failing
-                }
-                Some(all) if all.reaches(BROKEN_SHARE, LAST_JOBS) => Weight::Broken,
-                Some(all) if all.reaches(BROKEN_SHARE - SHARE_MARGIN, LAST_JOBS) => Weight::NearlyBroken,
-                _ => Weight::Failing,
-            };
+            let work = self.failing_work(job_type);
+            weight = Weight::Failing;
+            if work.is_broken() {
+                weight = Weight::Broken;
+            } else if work.keeps_failing(BROKEN_SHARE - SHARE_MARGIN) {
+                weight = Weight::NearlyBroken;
+            }
         } else if !of.recent.reaches(FAILING_SHARE - SHARE_MARGIN, LAST_JOBS) {
             return None;
         }
@@ -194,6 +192,19 @@ impl<'a> Facts<'a> {
     /// Whether successes outnumber a surge, or have ended it. `None`: it's too early to tell.
     fn is_outweighed(&self, job_type: Option<&str>, surge: Surge) -> Option<bool> {
         let successes = &self.sample.activity.successes;
+        // A job has failed until it succeeds, so a back-off ends nothing. Only a success of its own type does.
+        if let Some(name) = job_type.filter(|name| !name.is_empty())
+            && self
+                .outcomes(job_type)
+                .is_some_and(|of| of.retrying_again >= MANY_FAILED.max(surge.jobs / 2))
+            && successes
+                .by_type
+                .get(name)
+                .is_none_or(|at| (self.sample.taken_at - *at).as_seconds_f64() > surge.since_s)
+            && (surge.is_unusual || surge.paused_s.is_some())
+        {
+            return Some(false);
+        }
         let last_success = successes.by_type.values().copied().max().max(successes.untyped);
         if let Some((paused_s, at)) = surge.paused_s.zip(last_success)
             && (self.sample.taken_at - at).as_seconds_f64() < paused_s / 2.0 + self.read_ago_s()

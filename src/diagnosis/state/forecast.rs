@@ -1,7 +1,7 @@
 //! When a backlog that shrinks will be gone.
 
 use super::facts::Facts;
-use crate::diagnosis::constants::{LARGE_BACKLOG, RATE_NOISE, SMALLEST_BACKLOG, STOPPED_AFTER_S};
+use crate::diagnosis::constants::{LARGE_BACKLOG, RATE_NOISE, SMALLEST_BACKLOG};
 use crate::model::{Quality, TypeCount};
 use crate::text::ago;
 
@@ -16,17 +16,15 @@ impl Facts<'_> {
         })
     }
 
-    /// Seconds until the backlog is gone, by the last seconds or the last minutes. A lower bound of the count promises nothing.
+    /// Seconds until the backlog is gone. A lower bound of the count promises nothing.
     pub(in crate::diagnosis) fn worked_off_in_s(&self) -> Option<f64> {
         let pace = self.sample.activity.pace.as_ref()?;
-        if self.sample.counts.ready.is_bound() || self.without_work_s() > STOPPED_AFTER_S {
-            return None;
+        match self.sample.counts.ready.quality() {
+            // In the last seconds, a few jobs of other types would pass for a trend.
+            Quality::Exact => Some(self.awaited_ready()? as f64 / pace.shrinks_by?),
+            Quality::Estimate => self.empty_in_s(),
+            Quality::AtLeast => None,
         }
-        let by_minutes = self.awaited_ready().zip(pace.shrinks_by).map(|(jobs, rate)| jobs as f64 / rate);
-        // In a short look, a few jobs of other types would pass for a trend.
-        let is_noise = !self.trend.is_long && self.sample.counts.ready.exact_value().is_some();
-        let by_seconds = if is_noise { None } else { self.empty_in_s() };
-        by_seconds.into_iter().chain(by_minutes).min_by(f64::total_cmp)
     }
 
     /// Whether the backlog will last for longer than a job may wait, at the pace at which jobs get done.

@@ -2,7 +2,7 @@
 
 use super::facts::Facts;
 use crate::config::Thresholds;
-use crate::diagnosis::constants::{FAR_LONGER, SHORTEST_RUN, SHORTEST_WAIT, UNKNOWN_WAIT};
+use crate::diagnosis::constants::{FAR_LONGER, SHORTEST_RUN, SHORTEST_WAIT, UNKNOWN_WAIT, WAITS_S};
 use crate::model::{Lease, TypeCount};
 
 /// The wait that's closest to its limit, or furthest beyond it.
@@ -35,8 +35,32 @@ impl<'a> Facts<'a> {
             limit_s: self.wait_limit(Some(&of.job_type)),
             job_type: Some(&of.job_type),
         };
+        let mut each: Vec<Lateness<'a>> = self.ready_types().map(of_type).collect();
+        if !self.is_type_of_oldest_known() {
+            // It may have the longest limit.
+            each.push(Lateness { limit_s: self.wait_limits().fold(0.0, f64::max), ..whole });
+        }
         let share = |late: &Lateness<'_>| late.seconds / late.limit_s;
-        self.ready_types().map(of_type).max_by(|a, b| share(a).total_cmp(&share(b))).unwrap_or(whole)
+        each.into_iter().max_by(|a, b| share(a).total_cmp(&share(b))).unwrap_or(whole)
+    }
+
+    fn wait_limits(&self) -> impl Iterator<Item = f64> {
+        self.sample.ways.limits.iter().filter_map(|own| own.oldest_ready_s).chain([self.wait_limit(None)])
+    }
+
+    fn is_type_of_oldest_known(&self) -> bool {
+        let read_at = self.backlog.and_then(|backlog| backlog.ready.at());
+        let read_ago_s = read_at.map_or(0.0, |at| (self.sample.taken_at - at).as_seconds_f64());
+        let longest_s = self.ready_types().filter_map(|of| of.edge).fold(0.0, f64::max);
+        longest_s + read_ago_s.max(0.0) + WAITS_S >= self.oldest()
+    }
+
+    /// Whether it depends on its type whether the oldest job is late, and that type wasn't read.
+    pub(super) fn is_limit_unknown(&self) -> bool {
+        self.has_type_limits()
+            && !self.is_type_of_oldest_known()
+            && !self.is_any_late()
+            && self.wait_limits().any(|limit_s| self.oldest() > limit_s)
     }
 
     /// The limits of this queue. The age of the oldest ready job passes its limit just when some type is late.

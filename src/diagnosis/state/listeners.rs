@@ -28,9 +28,9 @@ pub(in crate::diagnosis) fn not_reading(facts: Facts<'_>) -> impl Iterator<Item 
     })
 }
 
-/// The session with this mark and the oldest transaction that isn't a backup, and the age in seconds.
-fn oldest_but_backups(facts: Facts<'_>, mark: SessionMark) -> Option<(&Session, f64)> {
-    let others = facts.marked(mark).filter(|session| !is_backup(session));
+/// The session with the oldest transaction that isn't a backup, and the age in seconds.
+fn oldest_but_backups<'a>(sessions: impl Iterator<Item = &'a Session>) -> Option<(&'a Session, f64)> {
+    let others = sessions.filter(|session| !is_backup(session));
     others.filter_map(|s| Some((s, s.transaction_age?))).max_by(|a, b| a.1.total_cmp(&b.1))
 }
 
@@ -38,7 +38,9 @@ fn oldest_but_backups(facts: Facts<'_>, mark: SessionMark) -> Option<(&Session, 
 pub(in crate::diagnosis) fn suspect(facts: Facts<'_>) -> Option<(&Session, f64)> {
     // If the queue is blocked, the long transaction is more likely the blocker than a listener.
     let is_unexplained = pile_up(facts) && !facts.is_blocked() && not_reading(facts).next().is_none();
-    oldest_but_backups(facts, SessionMark::LongTransaction).filter(|_| is_unexplained)
+    // An idle listener anywhere on the server lags by a few pages, so that's too little to blame another database.
+    let own = facts.marked(SessionMark::LongTransaction).filter(|session| session.database.is_none());
+    oldest_but_backups(own).filter(|_| is_unexplained)
 }
 
 /// Sentence fragment that names the session that probably keeps the notification queue from shrinking.
@@ -56,7 +58,7 @@ fn find_queue_holder(facts: Facts<'_>) -> Option<(&Session, String)> {
     let listener = || facts.longest_of(SessionMark::ProbableListener).filter(|(_, open)| *open > 1.0);
     let other = || {
         let marks = [SessionMark::LongTransaction, SessionMark::IdleInTransaction];
-        marks.into_iter().find_map(|mark| oldest_but_backups(facts, mark)).filter(|_| pile_up(facts))
+        marks.into_iter().find_map(|mark| oldest_but_backups(facts.marked(mark))).filter(|_| pile_up(facts))
     };
     let in_transaction = || {
         let (session, open) = listener().or_else(other)?;

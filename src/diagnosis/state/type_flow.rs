@@ -82,6 +82,27 @@ impl<'a> Facts<'a> {
         }
     }
 
+    /// The library's queue of this type, if no job of that queue has run within these seconds, and one of another has.
+    pub(in crate::diagnosis) fn standing_queue<'n>(
+        &self,
+        job_type: &'n str,
+        seconds: f64,
+    ) -> Option<&'n str> {
+        let (queue, _) = job_type.split_once('/')?;
+        let recorded = self.recorded_types().iter().map(|of| of.job_type.as_str());
+        let mut does_other_work = false;
+        for name in recorded.chain(self.seen_types().iter().map(|of| of.job_type.as_str())) {
+            if self.flow_of(name).ran_ago_s.is_none_or(|ago_s| ago_s > seconds / 2.0) {
+                continue;
+            }
+            if name.split_once('/').is_none_or(|(other, _)| other == queue) {
+                return None;
+            }
+            does_other_work = true;
+        }
+        does_other_work.then_some(queue)
+    }
+
     /// In a large backlog, the jobs that were seen to leave may all be of this type.
     pub(in crate::diagnosis) fn may_all_work_be_of(&self, job_type: &str) -> bool {
         self.sample.survey.is_some()

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use super::shown_facts::ShownFacts;
 use crate::diagnosis::Tracker;
 use crate::diagnosis::assessment::alerts::QueueAlerts;
+use crate::diagnosis::assessment::headline::describe_pauses;
 use crate::diagnosis::assessment::health::Answer;
 use crate::diagnosis::assessment::ranking::{ignored, problems_among};
 use crate::diagnosis::findings::oldest_ready;
@@ -14,7 +15,7 @@ use crate::diagnosis::findings::{FINDINGS, is_of_all_databases, is_server_wide};
 use crate::diagnosis::rule::figures::{FIGURES, Figure, OLDEST, UNATTENDED, Unit};
 use crate::diagnosis::rule::finding::{Finding, Gap, Gauge, Judged, Level, Needs, Verdict};
 use crate::diagnosis::rule::range::Range;
-use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::facts::{Facts, quantity};
 use crate::model::{Clients, Quality, Reading, Sample, Trouble};
 use crate::text::without_secrets;
 
@@ -43,7 +44,7 @@ const REPORTS: &str = "workers' reports";
 #[derive(Default)]
 pub(in crate::diagnosis) struct Problems {
     /// About the queue that is being checked.
-    said: ShownFacts,
+    said: Said,
     pub all: Vec<(Level, String)>,
     /// Suspicions that are too young for an alarm, and ignored findings. An OK line names them.
     pub pending: Vec<String>,
@@ -109,7 +110,7 @@ pub(in crate::diagnosis) fn find_problems(
             0 => with_server || !is_of_all_databases(finding),
             _ => !is_server_wide(finding),
         };
-        problems.said = ShownFacts::default();
+        problems.said = Said::default();
         check_findings(sample, &is_new, tracker, ranges, &mut problems);
         for figure in FIGURES.iter().chain([&UNATTENDED]) {
             let known = problems.all.len();
@@ -181,7 +182,7 @@ fn check_findings(
     }
     let counts = |finding: &Finding| is_wanted(finding) && !is_replaced(finding, facts, ranges);
     let found = problems_among(facts, &QueueAlerts::default(), counts);
-    let mut said_if_pending = ShownFacts::default();
+    let mut said_if_pending = Said::default();
     for (place, (finding, judged)) in found.iter().enumerate() {
         if judged.is_pending() {
             // It's only printed if there's no other problem.
@@ -217,8 +218,28 @@ fn check_findings(
     }
 }
 
-fn describe_problem(sample: &Sample, finding: &Finding, judged: &Judged, said: &mut ShownFacts) -> String {
-    said.line(&format!("{}: {}", sample.queue, finding.title_for(judged)), ", ", &judged.detail)
+/// What the line has said about one queue.
+#[derive(Default)]
+struct Said {
+    facts: ShownFacts,
+    characters: usize,
+}
+
+/// The worst problem comes first, and has at least its first fact. Others have only a title once the text is long.
+fn describe_problem(sample: &Sample, finding: &Finding, judged: &Judged, said: &mut Said) -> String {
+    // About what a pager shows.
+    const CHARACTERS: usize = 200;
+    let mut text = format!("{}: {}", sample.queue, finding.title_for(judged));
+    for (place, fact) in said.facts.new_in(&judged.detail).into_iter().enumerate() {
+        let length = said.characters + text.chars().count() + fact.chars().count();
+        if length > CHARACTERS && (place > 0 || said.characters > 0) {
+            break;
+        }
+        text += if place == 0 { ", " } else { " · " };
+        text += fact;
+    }
+    said.characters += text.chars().count();
+    text
 }
 
 /// Compares a figure with its ranges, and returns its performance data.
@@ -256,7 +277,8 @@ fn check_figure(
             let outside = |range: Option<Range>| range.filter(|r| r.alerts(*value) && !is_open(r, *value));
             // The findings know which jobs are leftovers, and whether a backlog is being worked off.
             let is_judged = figure.name == OLDEST
-                && oldest_ready::FINDING.judge(facts).verdict.why_unjudged().is_none();
+                && (facts.has_type_limits()
+                    || oldest_ready::FINDING.judge(facts).verdict.why_unjudged().is_none());
             let is_ignored =
                 FINDINGS.iter().any(|f| f.figure == Some(figure.name) && f.judge(facts).ignored.is_some());
             let [warning, critical] =
@@ -332,6 +354,12 @@ fn describe_healthy(s: &Sample, tracker: &Tracker) -> String {
     };
     if let Some(Some(seconds)) = oldest.current() {
         text += &format!(", oldest {}{}s", oldest.quality().mark(), short(*seconds));
+    }
+    if let Some(pauses) = describe_pauses(tracker.facts(s)) {
+        text += &format!(", {pauses}");
+        if let Some(jobs) = s.counts.paused.as_ref().and_then(quantity) {
+            text += &format!(" ({jobs} due)");
+        }
     }
     if let Some(doubt) = tracker.facts(s).health().too_early() {
         text += &format!(" ({doubt})");

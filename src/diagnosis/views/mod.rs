@@ -7,3 +7,4 @@ mod quieting;
 pub mod runbook;
 pub(crate) mod shown_facts;
 pub mod why_job_waits;
+pub(crate) mod work;

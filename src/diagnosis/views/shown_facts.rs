@@ -14,10 +14,13 @@ impl ShownFacts {
     }
 
     /// The facts of `detail` that are new. From now on, they count as shown.
+    pub(super) fn new_in<'a>(&mut self, detail: &'a str) -> Vec<&'a str> {
+        detail.split(BETWEEN).filter(|fact| !fact.is_empty() && self.0.insert((*fact).to_owned())).collect()
+    }
+
+    /// The same as one text.
     pub(crate) fn rest_of(&mut self, detail: &str) -> String {
-        let new: Vec<&str> =
-            detail.split(BETWEEN).filter(|fact| self.0.insert((*fact).to_owned())).collect();
-        new.join(BETWEEN)
+        self.new_in(detail).join(BETWEEN)
     }
 
     /// `title`, and after `separator` what's new in `detail`.

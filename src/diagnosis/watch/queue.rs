@@ -10,7 +10,7 @@ use super::reconnects::Reconnects;
 use super::totals::WorkerTotals;
 use crate::config::Thresholds;
 use crate::diagnosis::assessment::alerts::{Change, QueueAlerts};
-use crate::diagnosis::assessment::headline::Inputs;
+use crate::diagnosis::assessment::headline::{Inputs, with_onsets};
 use crate::diagnosis::assessment::problem_log::ProblemLog;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::memo::Memo;
@@ -120,18 +120,19 @@ impl<V: Default> QueueWatch<V> {
         let mut alerts = std::mem::take(&mut self.alerts);
         let changes = alerts.observe(self.judged_once(&sample, &rules.limits, rules.fallback_s, mono));
         self.alerts = alerts;
+        let mut problems = std::mem::take(&mut self.problems);
+        let inputs = Inputs {
+            facts: Some(self.judged_once(&sample, &rules.limits, rules.fallback_s, mono)),
+            alerts: &self.alerts,
+            series: &self.series,
+            link: &LinkState::Up,
+            mono,
+        };
         if !rules.is_in_fleet {
-            let mut problems = std::mem::take(&mut self.problems);
-            let facts = Some(self.judged_once(&sample, &rules.limits, rules.fallback_s, mono));
-            problems.observe(&Inputs {
-                facts,
-                alerts: &self.alerts,
-                series: &self.series,
-                link: &LinkState::Up,
-                mono,
-            });
-            self.problems = problems;
+            problems.observe(&inputs);
         }
+        self.alerts = with_onsets(&inputs);
+        self.problems = problems;
         changes
     }
 

@@ -1,6 +1,7 @@
 //! Whole days in made-up time: one page for each outage, no early end, and a timely end after the fix.
 
-use super::model::{Model, Setting, Workers};
+use super::model::{Model, Watcher};
+use super::world::{Setting, Workers};
 use crate::diagnosis::Level;
 
 const MINUTE: i64 = 60;
@@ -22,7 +23,7 @@ impl Day {
             let is_calm =
                 seconds >= HOUR / 2 && (2 * MINUTE..seconds - 2 * MINUTE).contains(&(end - self.model.now));
             let verdict = if is_calm { self.model.step_by(40) } else { self.model.step() };
-            let is_paging = self.model.pages();
+            let is_paging = self.model.watcher.pages();
             self.pages += u32::from(is_paging && !self.is_paging);
             self.is_paging = is_paging;
             if let Some(level) = level {
@@ -49,7 +50,7 @@ impl Day {
         self.model.workers = workers;
         self.run(within, None);
         self.run(5 * MINUTE, Some(level));
-        self.model.restart();
+        self.model.watcher = Watcher::new();
         // Prometheus keeps an alert while the exporter starts.
         for _ in 0..3 {
             assert_eq!(self.model.step().level, level, "after a restart at {}", self.model.now);

@@ -1,11 +1,16 @@
 //! Seeded properties of the estimator and the judge together, on a model of a queue.
 
 mod days;
+mod generated;
 mod model;
+mod reads;
+mod world;
 
 use crate::diagnosis::Level;
 use crate::diagnosis::headline::Diagnosis;
-use model::{Model, Setting, Workers, at};
+use model::Model;
+use reads::at;
+use world::{Setting, Workers};
 
 /// Each setting is also its own seed.
 fn for_all(test: impl Fn(&mut Model, Setting)) {
@@ -28,7 +33,7 @@ fn run(model: &mut Model, seconds: i64, levels: &[Level]) -> Diagnosis {
     loop {
         let before = model.now;
         let verdict = model.step();
-        let proven = model.sample.activity.pace.as_ref().unwrap().last_progress;
+        let proven = model.watcher.sample.activity.pace.as_ref().unwrap().last_progress;
         assert!(
             proven <= Some(at(before)) || model.last_move > Some(before),
             "invented progress at {}",
@@ -68,7 +73,7 @@ fn an_outage_warns_then_pages_and_outlasts_a_purge_until_jobs_start() {
         let verdict = run(model, 180, &[Level::Warn]);
         assert_eq!(verdict.name, "nothing-starts");
         assert!((verdict.since.unwrap().at - at(began)).num_seconds().abs() <= 15, "{verdict:?}");
-        assert!(model.sample.flow.done.current() <= Some(&0.0));
+        assert!(model.watcher.sample.flow.done.current() <= Some(&0.0));
         run(model, 80, ANY);
         run(model, 120, &[Level::Critical]);
         model.purge(3);
@@ -77,7 +82,7 @@ fn an_outage_warns_then_pages_and_outlasts_a_purge_until_jobs_start() {
         run(model, 120, ANY);
         run(model, 900, &[Level::Ok, Level::Warn]);
         run(model, 60, &[Level::Ok]);
-        let usual = model.sample.activity.pace.as_ref().unwrap().longest_pause_s;
+        let usual = model.watcher.sample.activity.pace.as_ref().unwrap().longest_pause_s;
         assert!(usual <= Some(60.0), "the outage has become usual: {usual:?}");
     });
 }

@@ -16,6 +16,8 @@ pub(crate) struct EndedJobs {
     /// Whether the record of attempts would show successes, and whether those may have been deleted.
     pub keeps_successes: bool,
     pub may_delete: bool,
+    /// Whether due times stand in for the ends. They give an order, but date no success.
+    pub is_dated_by_due: bool,
     /// Whether it has every attempt of its time. The newest rows by key miss old jobs that ended just now.
     pub is_whole: bool,
     /// Whether nearly all ids between its rows are there.
@@ -86,8 +88,10 @@ impl Queue {
             types.iter().flat_map(|of| &of.ends).filter(|end| end.result != JobResult::Succeeded);
         let logged: i64 = column(first, "logged")?;
         Ok(Some(EndedJobs {
-            keeps_successes: source
-                .is_some_and(|it| it.has_successes && (!it.may_delete || activity.has_done_jobs)),
+            keeps_successes: source.is_some_and(|it| {
+                it.is_dated_by_due || it.has_successes && (!it.may_delete || activity.has_done_jobs)
+            }),
+            is_dated_by_due: source.is_some_and(|source| source.is_dated_by_due),
             may_delete: source.is_none_or(|source| source.may_delete),
             is_whole: source.is_some_and(|source| source.is_whole),
             is_dense: column::<Option<bool>>(first, "is_dense")? == Some(true),

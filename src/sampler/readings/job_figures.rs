@@ -47,6 +47,7 @@ impl JobFigures {
         }
         to_bound(&mut self.counts.expired, None);
         self.counts.given_up.iter_mut().for_each(|count| to_bound(count, None));
+        self.counts.paused.iter_mut().for_each(|count| to_bound(count, None));
         match self.oldest.current() {
             Some(None) => self.oldest = Reading::unknown(Trouble::hidden_rows()),
             Some(oldest) => self.oldest = Reading::at_least(*oldest, now),

@@ -295,6 +295,10 @@ impl Readings {
                 (None, None) => Reading::exact(0, now),
             };
         }
+        let ready = self.count_of(JobState::Ready);
+        let paused =
+            ready.map(|count| count.sum(|group| if group.class.is_paused { group.jobs } else { 0 }));
+        counts.paused = paused.filter(|jobs| jobs.current() > Some(&0));
         counts.expired = match (missing.unrecorded(Part::Expired), self.count_of(JobState::Running)) {
             (Some(why), _) => Reading::unknown(why),
             (None, Some(count)) => count.sum(|group| group.expired),

@@ -107,6 +107,7 @@ fn without_row(page: &mut Page<'_>) -> String {
             for part in verdict.detail.split(" · ") {
                 page.text(part, Role::Text);
             }
+            problems::work(page);
             verdict.headline
         }
     };

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use super::page::{Page, without_error};
 use crate::config::keys::Action;
+use crate::diagnosis::views::work::describe_work;
 use crate::diagnosis::{Problem, ShownFacts, Step, StuckJobs};
 use crate::model::{Holder, JobAction};
 use crate::text::{age, counted};
@@ -66,7 +67,22 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
             page.text(line, Role::Text);
         }
     }
+    if !row.is_quiet() {
+        work(page);
+    }
     summary.title.clone()
+}
+
+/// The figures that decide whether the jobs are worth a page.
+pub(super) fn work(page: &mut Page<'_>) {
+    let Some(facts) = page.ui.app.finding_facts(page.ui.now) else { return };
+    if facts.age_s > facts.longest_pause_s() {
+        return;
+    }
+    page.heading("What decides a page");
+    for line in describe_work(facts) {
+        page.text(&line, Role::Text);
+    }
 }
 
 fn offer(page: &mut Page<'_>, action: Action, words: Option<&str>) {

@@ -1,6 +1,6 @@
 //! Statements that follow the first waiting jobs by their ids.
 
-use crate::model::JobState;
+use crate::model::{JobState, Trouble};
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::sql::LibraryBuilder;
 
@@ -19,20 +19,25 @@ const LONGEST_ID: u32 = 400;
 
 impl LibraryBuilder<'_> {
     /// Reads the index that gives the oldest job. $1 limit, $2 the earliest due time, in seconds since 1970.
+    /// In a table without due times, these are the jobs with the lowest ids, and all are due now.
     pub(super) fn first_in_line(&self, missing: &MissingFigures) -> String {
-        if missing.has(Part::Oldest) || self.l.sources(JobState::Ready).is_empty() {
+        let is_undated = matches!(self.l.unknown_times.due, Some(Trouble::NotApplicable(_)))
+            && !missing.has(Part::Ready);
+        if missing.has(Part::Oldest) && !is_undated || self.l.sources(JobState::Ready).is_empty() {
             return String::new();
         }
         let now = self.l.now();
         let sources = self.select_each(JobState::Ready, "\n  union all\n  ", |source| {
-            let due = self.due(source);
+            let (due, order) = match is_undated {
+                true => (now.to_string(), self.l.job.id.clone()),
+                false => (self.due(source), source.order.clone().unwrap_or_else(|| self.due(source))),
+            };
             format!(
                 "(select {id}, {due}, {attempts} from {rows}\n   \
                  and {due} >= {now} - make_interval(secs => date_part('epoch', now()) - $2::float8) order by {order} limit $1)",
                 id = self.id(),
                 attempts = Self::whole(self.l.job.attempts.as_ref()),
                 rows = self.rows(source),
-                order = source.order.as_ref().unwrap_or(&due),
             )
         });
         format!(

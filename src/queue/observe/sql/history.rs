@@ -26,6 +26,8 @@ pub(in crate::queue) struct HistorySource {
     pub has_successes: bool,
     /// Whether those may have been deleted.
     pub may_delete: bool,
+    /// Whether `last_jobs` has the successes, with their due times in place of their ends.
+    pub is_dated_by_due: bool,
 }
 
 impl LibraryBuilder<'_> {
@@ -51,7 +53,60 @@ impl LibraryBuilder<'_> {
         let by_time = by_time.map(|source| HistorySource { needs_order: by_key.is_some(), ..source });
         let retries = self.history_source(None, missing);
         let all = described.chain(by_time).chain(by_key).chain([retries]);
-        all.filter(|source| !source.statement.is_empty()).collect()
+        let mut all: Vec<HistorySource> = all.filter(|source| !source.statement.is_empty()).collect();
+        if let Some(select) = self.history_by_due(missing) {
+            for source in all.iter_mut().filter(|source| !source.has_successes) {
+                source.last_jobs = self.last_jobs(Some(&self.ended(&select)), missing);
+                source.may_delete = true;
+                source.is_dated_by_due = true;
+            }
+        }
+        all
+    }
+
+    /// A `history.select` for a table that keeps its successes, but not when they ended. Jobs count in the order of their
+    /// due times, and one that waits for a retry from its creation.
+    fn history_by_due(&self, missing: &MissingFigures) -> Option<String> {
+        let job = &self.l.job;
+        if !self.has_state_in_table(JobState::Done)
+            || job.finished_at.is_some()
+            || self.l.unknown_times.due.is_some()
+        {
+            return None;
+        }
+        let (done, failed) = (self.is_in_state(JobState::Done), self.has_failed_for_good());
+        let retries = match self.has_failed().filter(|_| job.created_at.is_some()) {
+            Some(has_failed) => format!(
+                "({} or {}) and {has_failed}",
+                self.is_in_state(JobState::Ready),
+                self.is_in_state(JobState::Scheduled)
+            ),
+            None => "false".to_owned(),
+        };
+        let due = self.first_due();
+        Some(format!(
+            "select {id}, {queue}, {kind},\n          \
+             case when {done} then 'succeeded' when {failed} or {retries} then 'failed' end,\n          \
+             case when {done} or {failed} then {due} when {retries} then {created} end,\n          \
+             {due}, {due}, {attempts}, null::text\n   from {rows}",
+            id = job.id,
+            queue = self.queue(),
+            kind = job.kind.as_deref().unwrap_or("null::text"),
+            created = job.created_at.as_ref().unwrap_or(&due),
+            attempts = Self::whole(job.attempts.as_ref()),
+            rows = self.newest_rows_by_key(missing)?,
+        ))
+    }
+
+    fn has_failed_for_good(&self) -> String {
+        let given_up = self.l.job.given_up.as_deref().unwrap_or("false");
+        format!("{} and ({given_up}) is not true", self.is_in_state(JobState::Failed))
+    }
+
+    /// No job was due before it was created.
+    fn first_due(&self) -> String {
+        let job = &self.l.job;
+        job.created_at.as_ref().map_or(job.run_at.clone(), |at| format!("greatest({}, {at})", job.run_at))
     }
 
     fn history_source(&self, history: Option<&HistorySql>, missing: &MissingFigures) -> HistorySource {
@@ -145,8 +200,7 @@ impl LibraryBuilder<'_> {
     fn history_of_rows(&self, rows: &str) -> Option<String> {
         let job = &self.l.job;
         let done = self.is_in_state(JobState::Done);
-        let given_up = job.given_up.as_deref().unwrap_or("false");
-        let failed = format!("{} and ({given_up}) is not true", self.is_in_state(JobState::Failed));
+        let failed = self.has_failed_for_good();
         let at = match (&job.finished_at, self.failed_at()) {
             (Some(finished), Some(failed_at)) => {
                 format!("coalesce({finished}, case when {failed} then {failed_at} end)")
@@ -155,10 +209,7 @@ impl LibraryBuilder<'_> {
             (None, failed_at) => format!("case when {failed} then {} end", failed_at?),
         };
         let no_time = format!("nullif({0}, {0})", self.l.now());
-        let due = job
-            .created_at
-            .as_ref()
-            .map_or(job.run_at.clone(), |at| format!("greatest({}, {at})", job.run_at));
+        let due = self.first_due();
         Some(format!(
             "select {id}, {queue}, {kind},\n          \
              case when {done} then 'succeeded' when {failed} then 'failed' end,\n          \
@@ -181,13 +232,17 @@ impl LibraryBuilder<'_> {
         ))
     }
 
-    /// With a long backlog the newest rows are all still waiting, so it also reads back from where the workers are.
     fn newest_by_key(&self, missing: &MissingFigures) -> Option<String> {
+        self.history_of_rows(&self.newest_rows_by_key(missing)?)
+    }
+
+    /// With a long backlog the newest rows are all still waiting, so it also reads back from where the workers are.
+    fn newest_rows_by_key(&self, missing: &MissingFigures) -> Option<String> {
         let column = self.l.job.id.strip_prefix("t.")?.trim_matches('"');
         self.types.integers.iter().find(|name| *name == column)?;
         let (id, relation) = (&self.l.job.id, self.p.relation());
         let newest = format!("from {relation} t order by {id} desc");
-        self.history_of_rows(&format!(
+        Some(format!(
             "(\n     (select * {newest} limit $1)\n     union all\n     \
              (select * from {relation} t where {id} <= ({reached})\n        \
              and {id} < (select {id} {newest} offset $1 - 1 limit 1)\n      \

@@ -1,0 +1,196 @@
+//! Fills the records that decide whether the jobs are worth a page.
+
+use std::collections::BTreeSet;
+
+use chrono::{DateTime, Utc};
+
+use super::facts::Facts;
+use crate::diagnosis::constants::{JUST_NOW_S, LAST_JOBS, MANY_STUCK, STOPPED_AFTER_S};
+use crate::diagnosis::harm::WorkState;
+use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
+use crate::diagnosis::rule::culprit::Culprit;
+use crate::model::{JobShare, Lease, Rescuer};
+
+impl<'a> Facts<'a> {
+    /// The record of the whole queue.
+    pub(crate) fn work(&self) -> WorkState {
+        self.remembered("work", || self.work_anew())
+    }
+
+    fn work_anew(&self) -> WorkState {
+        let late = self.lateness();
+        let oldest_due_s = self.sample.vitals.oldest_ready.is_current().then_some(late.seconds);
+        let overdue_s = self.sample.activity.overdue.current().map(|overdue| overdue.longest_s);
+        let owed = [oldest_due_s, overdue_s.filter(|seconds| *seconds > 0.0), self.owed_by_leases_s()];
+        let mut work = WorkState {
+            oldest_due_s,
+            wait_limit_s: late.limit_s,
+            owed_for_s: owed.into_iter().flatten().max_by(f64::total_cmp),
+            last_success_s: self.last_work().map(|at| self.seconds_since(at)),
+            has_usual_long_run: !self.types_with_usual_long_runs().is_empty(),
+            ..self.failing_work(None)
+        };
+        // The rates may be from before the stop.
+        if work.without_success_s() <= STOPPED_AFTER_S {
+            work.worked_off_in_s = self.worked_off_in_s();
+        }
+        work
+    }
+
+    /// The records of the types that have ready jobs, failures or a usual long run.
+    pub(crate) fn work_by_type(&self) -> Vec<WorkState> {
+        let long_runs = self.types_with_usual_long_runs();
+        let mut names = long_runs.clone();
+        names.extend(self.ready_types().map(|of| of.job_type.as_str()));
+        if let Some(last) = self.sample.activity.last_jobs.current() {
+            names.extend(last.types.keys().map(String::as_str));
+        }
+        let mut records = Vec::new();
+        for name in names {
+            let ready = self.ready_types().find(|of| of.job_type == name && of.edge.is_some());
+            let oldest_due_s = ready.map(|of| self.wait_of(of));
+            let last_success = self.sample.activity.successes.by_type.get(name);
+            records.push(WorkState {
+                oldest_due_s,
+                owed_for_s: oldest_due_s,
+                wait_limit_s: self.wait_limit(Some(name)),
+                last_success_s: last_success.map(|at| self.seconds_since(*at)),
+                has_usual_long_run: long_runs.contains(name),
+                ..self.failing_work(Some(name))
+            });
+        }
+        records
+    }
+
+    /// The part of a record that's about failures.
+    pub(super) fn failing_work(&self, job_type: Option<&str>) -> WorkState {
+        let mut work = WorkState {
+            job_type: job_type.map(str::to_owned),
+            is_paused: self.pauses().iter().any(|pause| pause.covers(job_type.unwrap_or(""))),
+            ..WorkState::default()
+        };
+        let Some(of) = self.failed_jobs(job_type).filter(|of| of.recent.failed > 0 || of.surge.is_some())
+        else {
+            return work;
+        };
+        let share = |of: JobShare| of.failed as f64 / of.jobs.max(LAST_JOBS) as f64;
+        work.failed_share = (of.recent.failed > 0).then(|| share(of.recent));
+        work.lasting_failed_share = of.lasting.map(share);
+        work.last_failure_s = Some(of.last_failure_s + self.read_ago_s());
+        work.failure_gap_s = of.failure_gap_s;
+        work
+    }
+
+    fn seconds_since(&self, at: DateTime<Utc>) -> f64 {
+        (self.sample.taken_at - at).as_seconds_f64().max(0.0)
+    }
+
+    fn last_work(&self) -> Option<DateTime<Utc>> {
+        let pace = self.sample.activity.pace.as_ref()?;
+        pace.only_restarts_since.or(pace.last_progress)
+    }
+
+    /// Since when many jobs have been stuck, or a job that workers should take over. Jobs that began before the last
+    /// success don't count, or they would page in each idle hour.
+    fn owed_by_leases_s(&self) -> Option<f64> {
+        // Where successes leave no trace, quick jobs may come and go unseen beside these.
+        if self.sample.activity.pace.as_ref()?.known_since.is_some() {
+            return None;
+        }
+        let is_due = self.rescuer() == Some(Rescuer::Claim) && self.sample.ways.lease_assumption.is_none();
+        let last_work = self.last_work();
+        let mut judge = LeaseJudge::new(*self);
+        let mut due_s = None;
+        let mut stuck_s = Vec::new();
+        for lease in self.leases().iter().filter(|lease| self.is_awaited(lease)) {
+            let expired_s = lease.expires.filter(|_| lease.has_lapsed(self.sample.taken_at));
+            let expired_s = expired_s.map(|at| self.seconds_since(at));
+            if is_due && lease.expires > last_work && expired_s > due_s {
+                due_s = expired_s;
+            }
+            if lease.known_start() < last_work {
+                continue;
+            }
+            match judge.standing(lease) {
+                Standing::Long(run) => stuck_s.push(run.seconds - run.limit.seconds),
+                Standing::Expired | Standing::Orphaned(_) => stuck_s.extend(expired_s),
+                Standing::Normal | Standing::Undated => {}
+            }
+        }
+        stuck_s.sort_by(|a, b| b.total_cmp(a));
+        stuck_s.get(MANY_STUCK - 1).copied().into_iter().chain(due_s).max_by(f64::total_cmp)
+    }
+
+    fn types_with_usual_long_runs(&self) -> BTreeSet<&'a str> {
+        let mut judge = LeaseJudge::new(*self);
+        let mut types = BTreeSet::new();
+        let mut usual: Option<(&str, f64)> = None;
+        for lease in self.leases() {
+            let job_type = lease.job_type.as_str();
+            if usual.is_none_or(|(known, _)| known != job_type) {
+                usual = Some((job_type, self.flow_of(job_type).longest_run_s.unwrap_or(0.0)));
+            }
+            let held_s = lease.known_run_s(self.sample.taken_at).unwrap_or(0.0);
+            let allowed_s = self.allowed_run_s(lease, held_s).or(usual.map(|(_, seconds)| seconds));
+            if allowed_s > Some(held_s.max(STOPPED_AFTER_S))
+                && matches!(judge.standing(lease), Standing::Normal)
+            {
+                types.insert(job_type);
+            }
+        }
+        types
+    }
+
+    /// The user's limit. One for the whole queue says nothing about a job that has only just begun.
+    fn allowed_run_s(&self, lease: &Lease, held_s: f64) -> Option<f64> {
+        let limit = self.run_limit(&lease.job_type);
+        let of_queue = self.sample.ways.limit(None, |limits| limits.longest_run_s);
+        limit.filter(|_| limit != of_queue || held_s > JUST_NOW_S)
+    }
+
+    /// Whether a job has waited for longer than its limit. Until then, a suspicion about waiting jobs is pending.
+    pub(in crate::diagnosis) fn is_any_late(&self) -> bool {
+        let late = self.lateness();
+        late.seconds > late.limit_s
+    }
+
+    /// Whether these stuck jobs are why work is owed: they're many, or all that runs of the type that's latest.
+    pub(in crate::diagnosis) fn is_held_up_by(&self, stuck: &[&Lease]) -> bool {
+        if stuck.len() >= MANY_STUCK && self.work().is_stopped() {
+            return true;
+        }
+        let name = match self.latest_type() {
+            Some(Culprit::Type(name)) => name,
+            _ => String::new(),
+        };
+        let of_type = |lease: &Lease| name.is_empty() || lease.job_type == name;
+        let running = self.leases().iter().filter(|lease| of_type(lease)).count();
+        self.is_any_late() && running > 0 && stuck.iter().filter(|lease| of_type(lease)).count() == running
+    }
+
+    /// Why it's too early to say that no work is done.
+    pub(in crate::diagnosis) fn why_work_may_go_on(&self) -> Option<&'static str> {
+        let Some(pace) = &self.sample.activity.pace else { return Some("starts of jobs weren't followed") };
+        if pace.may_move {
+            return Some("jobs have vanished, by work or by a purge");
+        }
+        let now = self.sample.taken_at;
+        for lease in self.leases() {
+            let is_undated = lease.since.is_none() && !lease.run.is_start_seen && !lease.is_expired(now);
+            if is_undated && pace.known_since.is_some() && lease.known_run_s(now) < Some(STOPPED_AFTER_S) {
+                return Some("a job runs, and the table doesn't say since when");
+            }
+        }
+        let last_change = self.sample.survey.as_ref().and_then(|survey| survey.last_change);
+        let has_changed = last_change
+            .is_some_and(|at| Some(at) == pace.known_since && (now - at).as_seconds_f64() < JUST_NOW_S);
+        has_changed.then_some("rows change on pages that weren't read")
+    }
+
+    /// Whether only watching can show work, or how quickly the backlog shrinks.
+    pub(in crate::diagnosis) fn may_show_work(&self) -> bool {
+        let is_unrecorded =
+            self.sample.activity.pace.as_ref().is_some_and(|pace| pace.known_since.is_some());
+        is_unrecorded || self.work().without_success_s() < JUST_NOW_S
+    }
+}

@@ -1,0 +1,209 @@
+//! Generated days. A seed draws the traffic, the kind of table, the deploys and perhaps a fault. What's right comes from the
+//! jobs. `PGWAKE_SEEDS=1000..5000` tries other seeds.
+
+use super::model::{Model, Watcher};
+use super::world::{Setting, Traffic, Workers};
+use crate::diagnosis::Level;
+use crate::diagnosis::headline::Diagnosis;
+
+const MINUTE: i64 = 60;
+const STEP_S: i64 = 15;
+/// The alert that people write by hand pages for a job that has waited this long.
+const BY_HAND_S: i64 = 5 * MINUTE;
+const PAGES_WITHIN_S: i64 = 6 * MINUTE;
+/// This many failed or stuck jobs aren't chance.
+const MANY: usize = 20;
+
+struct Day {
+    model: Model,
+    fault: Option<Workers>,
+}
+
+type Outcome = Result<(), String>;
+
+impl Day {
+    fn draw(seed: u64) -> Self {
+        let mut random = fastrand::Rng::with_seed(seed);
+        let setting = Setting {
+            keeps_done: random.bool(),
+            reads_sequence: random.bool(),
+            upserts: false,
+            run_s: random.choice([0, 1, 4, 20]).unwrap(),
+        };
+        let gap_s = random.choice([2, 5, 12, 30]).unwrap();
+        let (rare_one_in, rare_extra_s) = (random.i64(2..=5), random.choice([0, 10, 45]).unwrap());
+        // Enough workers for twice the load.
+        let workers = ((setting.run_s + 1 + rare_extra_s / rare_one_in) * 2) as usize / gap_s as usize + 1;
+        let mut model = Model::new(setting, seed);
+        model.traffic = Traffic { gap_s, workers, rare_one_in, rare_extra_s, tries: random.i64(1..=3) };
+        model.watcher.interval_s = STEP_S as u64;
+        model.fails_one_in = random.choice([None, Some(200), Some(25)]).unwrap();
+        let faults = [
+            Workers::Gone,
+            Workers::Hang,
+            Workers::CrashLoop,
+            Workers::FailAll,
+            Workers::Fail("rare"),
+            Workers::Skip("rare"),
+        ];
+        let fault = random.choice(faults).filter(|_| random.u8(..7) > 0);
+        Self { model, fault }
+    }
+
+    fn play(&mut self) -> Outcome {
+        // The table has a past when pgwake starts.
+        self.model.pass(20 * MINUTE);
+        for _ in 0..if self.fault.is_some() { 1 } else { 4 } {
+            self.work(2 * MINUTE)?;
+            self.model.workers = Workers::Gone;
+            let deploy_s = self.model.random.i64(15..=2 * MINUTE);
+            self.work(deploy_s)?;
+            self.model.workers = Workers::Work;
+            self.work(4 * MINUTE)?;
+        }
+        self.others_agree(false)?;
+        let Some(fault) = self.fault else { return Ok(()) };
+        self.suffer(fault)?;
+        self.recover()
+    }
+
+    fn fail(&self, what: &str, verdict: &Diagnosis) -> Outcome {
+        Err(format!("at {} s, {what}: {} · {}", self.model.now, verdict.headline, verdict.detail))
+    }
+
+    fn work(&mut self, seconds: i64) -> Outcome {
+        for _ in 0..seconds / STEP_S {
+            let verdict = self.model.step_by(STEP_S);
+            let pages = verdict.level == Level::Critical || self.model.watcher.pages();
+            if pages && self.model.oldest_s() <= BY_HAND_S {
+                return self.fail("a working queue pages", &verdict);
+            }
+        }
+        Ok(())
+    }
+
+    /// When the time within which pgwake has to page began, if it has.
+    fn harm_began(&self, fault: Workers, since: i64) -> Option<i64> {
+        let world = &self.model.world;
+        let due = (world.oldest_s() > 0).then(|| world.now - world.oldest_s());
+        match fault {
+            // One type pages after ten minutes, and ten late jobs may be leftovers.
+            Workers::Skip(_) => Some((due? + BY_HAND_S).max(world.ready().get(10)?.due)),
+            Workers::Fail(_) | Workers::FailAll => {
+                let mut failed = world.ends.iter().filter(|end| end.at > since && !end.has_succeeded);
+                let is_hit = |job_type| fault == Workers::FailAll || fault == Workers::Fail(job_type);
+                let many = failed.by_ref().filter(|end| is_hit(end.job.job_type)).nth(MANY - 1);
+                many.map(|end| end.at).filter(|_| world.setting.keeps_done)
+            }
+            _ => {
+                let mut lost = world.jobs.iter().filter(|job| job.is_lost).filter_map(|job| job.started);
+                // Far too long is five times the longest run. Without a record of runs, pgwake may not know that.
+                let longest_s = (5 * (world.setting.run_s + world.traffic.rare_extra_s)).max(15);
+                let stuck =
+                    lost.nth(MANY - 1).map(|at| at + longest_s).filter(|_| world.setting.keeps_done);
+                let owed = due.into_iter().chain(stuck).min()?;
+                Some(owed.max(world.last_success.unwrap_or(0)))
+            }
+        }
+    }
+
+    fn suffer(&mut self, fault: Workers) -> Outcome {
+        let since = self.model.now;
+        self.model.workers = fault;
+        let mut last: Option<Diagnosis> = None;
+        let mut has_paged = false;
+        while self.model.now < since + 16 * MINUTE {
+            let verdict = self.model.step_by(STEP_S);
+            let pages = self.model.watcher.pages();
+            let began = self.harm_began(fault, since);
+            let is_overdue = began.is_some_and(|began| self.model.now > began + PAGES_WITHIN_S);
+            if !pages && (has_paged || is_overdue) {
+                return self.fail(if has_paged { "the page ends early" } else { "no page" }, &verdict);
+            }
+            has_paged |= pages;
+            // Before the harm, single jobs may be late and then start.
+            let does_harm = began.is_some_and(|began| self.model.now > began + 2 * MINUTE);
+            if let Some(last) = last.filter(|last| last.level >= Level::Warn && (does_harm || has_paged)) {
+                if verdict.level < last.level {
+                    return self.fail(&format!("the level falls from {}", last.headline), &verdict);
+                }
+                let moved = last.since.zip(verdict.since).map(|(was, is)| (is.at - was.at).num_seconds());
+                let is_rare = |it: &Diagnosis| it.detail.contains("rare");
+                if verdict.name == last.name && is_rare(&verdict) == is_rare(&last) && moved > Some(0) {
+                    return self.fail("the start moves forward", &verdict);
+                }
+            }
+            last = Some(verdict);
+        }
+        if self.harm_began(fault, since).is_some_and(|began| self.model.now > began + PAGES_WITHIN_S) {
+            self.others_agree(true)?;
+        }
+        Ok(())
+    }
+
+    /// Where the table records ends, one look and a latecomer page just as the watcher does.
+    fn others_agree(&self, is_critical: bool) -> Outcome {
+        if !self.model.setting.keeps_done || !is_critical && self.model.oldest_s() > BY_HAND_S {
+            return Ok(());
+        }
+        let mut world = self.model.world.clone();
+        let mut other = Watcher::new();
+        other.interval_s = STEP_S as u64;
+        other.look(&world, 0.0);
+        for seconds in [2, STEP_S, STEP_S] {
+            world.pass(seconds);
+            let verdict = other.look(&world, 0.0);
+            if (verdict.level == Level::Critical) != is_critical {
+                return self.fail("a newcomer disagrees", &verdict);
+            }
+        }
+        Ok(())
+    }
+
+    /// The page ends once the backlog is gone and enough jobs have succeeded. It doesn't come back on the way.
+    fn recover(&mut self) -> Outcome {
+        self.model.fix();
+        let mut has_ended = false;
+        for _ in 0..20 * MINUTE / STEP_S {
+            let verdict = self.model.step_by(STEP_S);
+            let pages = self.model.watcher.pages();
+            if pages && has_ended {
+                return self.fail("it pages a second time", &verdict);
+            }
+            has_ended |= !pages;
+            if has_ended && self.model.oldest_s() < MINUTE {
+                return Ok(());
+            }
+        }
+        let verdict = self.model.step_by(STEP_S);
+        if has_ended || self.model.oldest_s() > BY_HAND_S {
+            Ok(())
+        } else {
+            self.fail("it still pages", &verdict)
+        }
+    }
+}
+
+fn seeds() -> std::ops::Range<u64> {
+    let Ok(text) = std::env::var("PGWAKE_SEEDS") else {
+        return if std::env::var_os("PGWAKE_THOROUGH").is_some() { 0..2_000 } else { 0..200 };
+    };
+    let (first, end) = text.split_once("..").expect("PGWAKE_SEEDS is FIRST..END");
+    first.parse().unwrap()..end.parse().unwrap()
+}
+
+#[test]
+fn a_working_queue_does_not_page_and_a_fault_pages_once_in_time() {
+    let mut wrong = Vec::new();
+    for seed in seeds() {
+        let mut day = Day::draw(seed);
+        if let Err(what) = day.play() {
+            let world = &day.model.world;
+            wrong.push(format!(
+                "seed {seed}, {:?}, {:?}, {:?}\n    {what}",
+                day.fault, world.setting, world.traffic
+            ));
+        }
+    }
+    assert!(wrong.is_empty(), "{} days went wrong:\n{}", wrong.len(), wrong.join("\n"));
+}

@@ -1,0 +1,254 @@
+//! A small queue in made-up time. It knows the truth, and nothing of pgwake's rules.
+
+use std::collections::HashMap;
+
+/// In a crash loop, a new worker starts this often.
+const RESTART_S: i64 = 10;
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Workers {
+    Work,
+    /// They finish their jobs, and take no more.
+    Gone,
+    /// They start the first job, and die.
+    Crash,
+    /// The same in a library that puts the job back under a new id.
+    CrashWithNewIds,
+    /// Each new worker takes a job and dies, and the job stays running.
+    CrashLoop,
+    /// They hold their jobs for ever.
+    Hang,
+    /// Every job of this type fails.
+    Fail(&'static str),
+    FailAll,
+    /// Nobody serves this type.
+    Skip(&'static str),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Setting {
+    pub keeps_done: bool,
+    pub reads_sequence: bool,
+    /// Whether an insert replaces the due time of a waiting job, once 15 wait.
+    pub upserts: bool,
+    /// With 0, no lease is ever seen.
+    pub run_s: i64,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Traffic {
+    /// The mean time between two jobs.
+    pub gap_s: u32,
+    pub workers: usize,
+    /// One job in this many is of the type `rare`, and the others are `common`.
+    pub rare_one_in: i64,
+    /// How much longer than `run_s` a rare job takes.
+    pub rare_extra_s: i64,
+    pub tries: i64,
+}
+
+#[derive(Clone)]
+pub struct Job {
+    pub id: i64,
+    pub job_type: &'static str,
+    pub due: i64,
+    pub attempts: i64,
+    pub started: Option<i64>,
+    pub failed_at: Option<i64>,
+    /// Whether its run will never end.
+    pub is_lost: bool,
+}
+
+/// An attempt that has ended.
+#[derive(Clone)]
+pub struct End {
+    pub job: Job,
+    pub at: i64,
+    pub has_succeeded: bool,
+}
+
+#[derive(Clone)]
+pub struct World {
+    pub now: i64,
+    pub workers: Workers,
+    pub setting: Setting,
+    pub traffic: Traffic,
+    /// One attempt in this many fails anyway.
+    pub fails_one_in: Option<u32>,
+    /// When a job really last started or ended.
+    pub last_move: Option<i64>,
+    pub last_success: Option<i64>,
+    pub last_id: i64,
+    /// The open jobs, in the order in which workers take them.
+    pub jobs: Vec<Job>,
+    /// The last attempts of the finished jobs that the table keeps, oldest first.
+    pub ends: Vec<End>,
+    /// The attempts of each job that succeeded and is kept.
+    pub done: HashMap<i64, i64>,
+    pub failed: u64,
+    pub random: fastrand::Rng,
+    forgotten: usize,
+}
+
+impl World {
+    pub fn new(setting: Setting, seed: u64) -> Self {
+        Self {
+            now: 0,
+            workers: Workers::Work,
+            setting,
+            traffic: Traffic { gap_s: 3, workers: 1, rare_one_in: 10, rare_extra_s: 0, tries: 1 },
+            fails_one_in: None,
+            last_move: None,
+            last_success: None,
+            last_id: 0,
+            jobs: Vec::new(),
+            ends: Vec::new(),
+            done: HashMap::new(),
+            failed: 0,
+            random: fastrand::Rng::with_seed(seed),
+            forgotten: 0,
+        }
+    }
+
+    pub fn add(&mut self, waited_s: i64) {
+        self.last_id += 1;
+        self.jobs.push(Job {
+            id: self.last_id,
+            job_type: if self.last_id % self.traffic.rare_one_in == 0 { "rare" } else { "common" },
+            due: self.now - waited_s,
+            attempts: 0,
+            started: None,
+            failed_at: None,
+            is_lost: false,
+        });
+    }
+
+    /// Adds a job that no worker takes. Call it before any other arrives.
+    pub fn add_forgotten(&mut self, waited_s: i64) {
+        self.add(waited_s);
+        self.forgotten += 1;
+    }
+
+    pub fn purge(&mut self, jobs: usize) {
+        self.jobs.drain(..jobs);
+    }
+
+    /// Somebody repairs the workers, and releases the jobs that they have lost.
+    pub fn fix(&mut self) {
+        self.workers = Workers::Work;
+        for job in self.jobs.iter_mut().filter(|job| job.is_lost) {
+            job.is_lost = false;
+            job.started = None;
+            job.due = self.now;
+        }
+    }
+
+    pub fn pass(&mut self, seconds: i64) {
+        for _ in 0..seconds {
+            self.now += 1;
+            self.end_runs();
+            self.start_runs();
+            if self.random.u32(..self.traffic.gap_s) == 0 {
+                self.arrive();
+            }
+        }
+    }
+
+    /// The longest wait comes first.
+    pub fn ready(&self) -> Vec<&Job> {
+        let mut ready: Vec<&Job> =
+            self.jobs.iter().filter(|job| job.started.is_none() && job.due <= self.now).collect();
+        ready.sort_by_key(|job| job.due);
+        ready
+    }
+
+    pub fn oldest_s(&self) -> i64 {
+        let waiting = self.jobs.iter().filter(|job| job.started.is_none());
+        waiting.map(|job| self.now - job.due).fold(0, i64::max)
+    }
+
+    fn arrive(&mut self) {
+        if self.setting.upserts && self.jobs.len() >= self.forgotten + 15 {
+            self.last_id += 1;
+            let place = self.random.usize(self.forgotten..self.jobs.len());
+            self.jobs[place].due = self.now;
+        } else {
+            self.add(0);
+        }
+    }
+
+    fn run_s(&self, job: &Job) -> i64 {
+        self.setting.run_s + if job.job_type == "rare" { self.traffic.rare_extra_s } else { 0 }
+    }
+
+    fn end_runs(&mut self) {
+        for place in (0..self.jobs.len()).rev() {
+            let job = &self.jobs[place];
+            if !job.is_lost && job.started.is_some_and(|at| at + self.run_s(job) <= self.now) {
+                self.end(place);
+            }
+        }
+    }
+
+    fn start_runs(&mut self) {
+        let is_busy =
+            |job: &&Job| job.started.is_some() && !(job.is_lost && self.workers == Workers::CrashLoop);
+        let mut free = self.traffic.workers.saturating_sub(self.jobs.iter().filter(is_busy).count());
+        match self.workers {
+            Workers::Gone => return,
+            Workers::CrashLoop => free = usize::from(self.now % RESTART_S == 0),
+            // A worker that has just died takes a second to start.
+            Workers::Crash | Workers::CrashWithNewIds if self.last_move == Some(self.now) => return,
+            _ => {}
+        }
+        for _ in 0..free {
+            let can_start = |job: &Job| {
+                job.started.is_none() && job.due <= self.now && self.workers != Workers::Skip(job.job_type)
+            };
+            let Some(place) = (self.forgotten..self.jobs.len()).find(|place| can_start(&self.jobs[*place]))
+            else {
+                return;
+            };
+            let job = &mut self.jobs[place];
+            job.started = Some(self.now);
+            job.attempts += 1;
+            job.is_lost = matches!(self.workers, Workers::CrashLoop | Workers::Hang);
+            self.last_move = Some(self.now);
+            if !job.is_lost && self.run_s(&self.jobs[place]) == 0 {
+                self.end(place);
+            }
+        }
+    }
+
+    fn end(&mut self, place: usize) {
+        self.last_move = Some(self.now);
+        let job = &mut self.jobs[place];
+        if self.workers == Workers::CrashWithNewIds {
+            self.last_id += 1;
+            job.id = self.last_id;
+        }
+        if matches!(self.workers, Workers::Crash | Workers::CrashWithNewIds) {
+            job.started = None;
+            return;
+        }
+        let fails = [Workers::FailAll, Workers::Fail(job.job_type)].contains(&self.workers)
+            || self.fails_one_in.is_some_and(|jobs| self.random.u32(..jobs) == 0);
+        if fails && job.attempts < self.traffic.tries {
+            job.started = None;
+            job.failed_at = Some(self.now);
+            job.due = self.now + 15 * job.attempts * job.attempts;
+            return;
+        }
+        let job = self.jobs.remove(place);
+        if fails {
+            self.failed += 1;
+        } else {
+            self.last_success = Some(self.now);
+            if !self.setting.keeps_done {
+                return;
+            }
+            self.done.insert(job.id, job.attempts);
+        }
+        self.ends.push(End { job, at: self.now, has_succeeded: !fails });
+    }
+}
