@@ -112,3 +112,41 @@ async fn a_silence_beyond_expect_every_warns_and_is_unknown_beyond_the_rows() {
     let (queue, code) = with_limits(&own, "[limits.jobs.report]\nexpect_every = '24h'");
     assert_eq!((code, &queue["diagnosis"]["level"]), (3, &json!("unknown")));
 }
+
+#[tokio::test]
+async fn broken_ends_once_quick_failures_have_stopped_for_five_minutes() {
+    let own = table(&[
+        ended(30, "mail", "done", "3 hours", "1 s"),
+        ended(600, "mail", "failed", "20 min", "1 s"),
+    ])
+    .await;
+    expect(&own, "failing", &[]);
+}
+
+#[tokio::test]
+async fn old_failures_warn_if_no_job_has_ever_succeeded() {
+    let own = table(&[
+        ended(1, "mail", "done", "9 days", "1 s"),
+        ended(24, "mail", "failed", "2 days", "30 min"),
+    ])
+    .await;
+    assert_eq!(check(&own, &[]), 0);
+    add(&own, "update jobs set status = 'failed', last_error = 'no account'").await;
+    expect(&own, "failing", &[]);
+}
+
+#[tokio::test]
+async fn without_end_times_jobs_count_in_the_order_of_their_due_times() {
+    for (newer, older, code) in [("failed", "done", 2), ("done", "failed", 0)] {
+        let own = Own::new(&format!(
+            "create table jobs (id bigserial primary key, job_type text not null, status text not null default 'ready',
+               run_at timestamptz not null default now(), locked_by text, locked_until timestamptz,
+               attempts int not null default 0);
+             insert into jobs (job_type, status, attempts, run_at)
+             select 'receipt', case when n > 30 then '{older}' else '{newer}' end, 1, now() - n * interval '2 min'
+             from generate_series(60, 0, -1) n"
+        ))
+        .await;
+        assert_eq!(check(&own, &[]), code, "{newer} after {older}");
+    }
+}

@@ -3,8 +3,10 @@
 use serde_json::Value;
 
 use super::own_table::Own;
+use crate::exporter::Exporter;
 use crate::program::patient_config;
 use crate::support::database;
+use crate::support::library::database_of;
 use crate::support::queue::{migrated, run as sql};
 
 const JOBS: &str = "
@@ -133,4 +135,82 @@ async fn a_gap_between_workers_is_pending_unless_broken_for_is_set() {
     assert!(own.ok(&check).starts_with("PGWAKE OK - jobs: no worker alive"));
     own.profile(&patient_config("[thresholds]\noldest_ready = '1h'\n[alerts]\nbroken_for = '5s'"));
     assert_eq!(own.run(&check).code, 2);
+}
+
+/// Jobs that were started `apart`, the last one just now, and all still run.
+fn lost(jobs: u32, apart: &str) -> String {
+    format!(
+        "insert into jobs (status, attempts, run_at, locked_at, locked_by)
+         select 'running', 1, t, t, 'w' || n
+         from generate_series({jobs} - 1, 0, -1) n, lateral (select now() - n * interval '{apart}') e(t);"
+    )
+}
+
+#[tokio::test]
+async fn starts_are_no_work_if_nothing_ends() {
+    let own = table(&[done("20 min", "1 s"), lost(10, "2 min"), waiting(3, "mail", "7 min")]).await;
+    let work = &own.queue(&TABLE)["work"]["queue"];
+    assert!(work["last_success_seconds"].as_f64().unwrap() >= 1_200.0, "{work}");
+    assert!(work["owed_for_seconds"].as_f64().unwrap() >= 420.0, "{work}");
+    assert_eq!(check(&own, &[]), 2);
+}
+
+#[tokio::test]
+async fn twenty_stuck_jobs_page_although_none_waits_until_another_job_succeeds() {
+    let own = table(&[done("2 hours", "1 s"), lost(19, "2 min")]).await;
+    expect(&own, "job-runs-long", &[]);
+    add(&own, &lost(40, "2 min")).await;
+    expect(&own, "job-runs-long", &["stopped"]);
+    add(&own, &done("10 min", "1 s")).await;
+    expect(&own, "job-runs-long", &[]);
+}
+
+#[tokio::test]
+async fn a_run_excuses_the_wait_only_until_it_passes_the_longest_that_succeeded() {
+    let own = table(&[done("45 min", "30 min"), running("45 min"), waiting(3, "mail", "15 min")]).await;
+    assert_eq!(check(&own, &[]), 2);
+}
+
+#[tokio::test]
+async fn stuck_jobs_of_the_late_type_lead_and_the_late_jobs_fold_under_them() {
+    let stuck = "insert into jobs (kind, status, attempts, run_at, locked_at, locked_by)
+                 values ('export', 'running', 1, now() - interval '3 h', now() - interval '3 h', 'w2');";
+    let own = table(&[stuck.to_owned(), waiting(30, "export", "2 hours"), done("1 s", "1 s")]).await;
+    let queue = expect(&own, "job-runs-long", &["very-late"]);
+    assert_eq!(queue["problems"].as_array().unwrap().len(), 1, "{}", queue["problems"]);
+}
+
+#[tokio::test]
+async fn in_a_table_without_times_the_watched_wait_makes_a_job_late() {
+    let own = Own::new(
+        "create table email_queue (id serial primary key, template text not null, context bytea not null);
+         insert into email_queue (template, context) select 'verify', 'x' from generate_series(1, 90);
+         delete from email_queue where id <= 60",
+    )
+    .await;
+    let config = own.profile(&patient_config("[limits.email_queue]\noldest_ready = '2s'"));
+    let exporter = Exporter::start(own.db.conninfo(), &["--table", "email_queue", "--config", &config]);
+    let is_late = |line: &str| {
+        line.starts_with("pgwake_alert_firing") && line.contains("\"oldest-ready\"") && line.ends_with(" 1")
+    };
+    exporter.until("the first job is late", |page| page.lines().any(is_late)).await;
+}
+
+#[tokio::test]
+async fn check_names_a_pause_with_its_due_jobs() {
+    let own = Own { db: database_of("river").await };
+    own.execute(
+        "delete from river_job; delete from river_queue;
+         insert into river_queue (name, paused_at, updated_at) values ('held', now() - interval '2 days', now());
+         insert into river_job (kind, queue, state, args, max_attempts, scheduled_at)
+         select 'k', 'held', 'available', '{}', 5, now() - interval '1 day' from generate_series(1, 30)",
+    )
+    .await;
+    let line = own.run(&["check", "--timeout", "60s"]).out;
+    assert!(line.contains("paused: held (30 due)"), "{line}");
+    let page = own.ok(&["metrics", "--once"]);
+    assert!(
+        page.lines().any(|line| line.starts_with("pgwake_paused_jobs{") && line.ends_with(" 30")),
+        "{page}"
+    );
 }

@@ -256,6 +256,18 @@ mod tests {
     }
 
     #[test]
+    fn a_long_transaction_of_another_database_is_no_listener() {
+        for (database, expected) in [(None, Verdict::Bad), (Some("reports".to_owned()), Verdict::Good)] {
+            let mut s = calm("jobs");
+            s.vitals.queue_usage = Reading::exact(1e-6, AT);
+            let marks = vec![SessionMark::LongTransaction];
+            let session = Session { transaction_age: Some(90.0), marks, database, ..Session::default() };
+            s.sessions = Reading::exact(vec![session], AT);
+            assert_eq!(verdict("listener-transaction", &s), expected);
+        }
+    }
+
+    #[test]
     fn one_listener_among_a_hundred_may_be_late() {
         let listener = |pid, age| Session {
             pid,

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use super::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::finding::Level;
 use crate::diagnosis::state::facts::Facts;
-use crate::diagnosis::state::memo::Recent;
 use crate::model::Reading;
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -38,18 +37,19 @@ pub(crate) struct StuckLeases {
 
 impl Facts<'_> {
     pub(crate) fn stuck_leases(self) -> Arc<StuckLeases> {
-        let Some(memo) = self.memo else { return find(self) };
-        memo.verdict("stuck leases", Recent { heard: self.heard, trend: self.trend }, || find(self))
+        self.remembered("stuck leases", || find(self))
     }
 
-    /// A lower bound if not all leases were read.
+    /// A lower bound if not all leases were read, unless all of them have expired.
     pub(crate) fn lease_counts(self) -> Reading<LeaseCounts> {
         let sample = self.sample;
         let mut counts = self.stuck_leases().counts;
         if sample.leases.is_current() && (sample.activity.are_leases_cut || !sample.has_all_leases()) {
             let expired = sample.counts.expired.current().copied().unwrap_or(0);
             counts.expired = counts.expired.max(expired.saturating_sub(counts.orphaned + counts.long));
-            return Reading::at_least(counts, sample.taken_at);
+            let are_all_counted = sample.counts.running.exact_value() == Some(&counts.abandoned());
+            let count = if are_all_counted { Reading::exact } else { Reading::at_least };
+            return count(counts, sample.taken_at);
         }
         sample.leases.map(|_| counts)
     }

@@ -52,7 +52,7 @@ mod tests {
     use crate::diagnosis::findings::calm;
     use crate::diagnosis::views::check::{Ranges, check};
     use crate::diagnosis::{Level, Tracker};
-    use crate::model::{Reading, Sample, Trouble, WorkerSessions};
+    use crate::model::{Limits, Reading, Sample, Trouble, WorkerSessions};
 
     /// A library's queue with 70,000 ready jobs and no worker's session.
     fn backlog(second: i64, oldest: Reading<Option<f64>>) -> Sample {
@@ -98,6 +98,25 @@ mod tests {
             check(&[sample], &Tracker::new(Thresholds::default(), 30.0), &Ranges::default());
         assert_eq!(level, Level::Ok, "{line}");
         assert!(line.contains("oban: ≥10000 ready (can't see how long jobs wait)"), "{line}");
+    }
+
+    #[test]
+    fn a_limit_of_a_type_that_was_not_read_never_falls_back_to_a_stricter_one() {
+        for (waited_s, level) in [(30.0, Level::Ok), (1_200.0, Level::Unknown), (30_000.0, Level::Warn)] {
+            let mut sample = calm("laravel");
+            sample.counts.ready = Reading::exact(4_000, sample.taken_at);
+            sample.vitals.oldest_ready = Reading::exact(Some(waited_s), sample.taken_at);
+            sample.workers = Reading::unknown(Trouble::NotApplicable("not reported".to_owned()));
+            sample.activity.pace.as_mut().unwrap().last_progress = Some(sample.taken_at);
+            sample.ways.limits.push(Limits {
+                job_type: Some("low".to_owned()),
+                oldest_ready_s: Some(6.0 * 3_600.0),
+                ..Limits::default()
+            });
+            let (found, line) =
+                check(&[sample], &Tracker::new(Thresholds::default(), 30.0), &Ranges::default());
+            assert_eq!(found, level, "{line}");
+        }
     }
 
     #[test]

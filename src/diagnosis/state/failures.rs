@@ -392,7 +392,35 @@ mod tests {
     use crate::config::Thresholds;
     use crate::diagnosis::findings::calm;
     use crate::diagnosis::{Level, Tracker};
-    use crate::model::{LastJobs, Reading, SeenEnds};
+    use crate::model::{LastJobs, Reading, SeenEnds, TypeOutcomes};
+
+    #[test]
+    fn jobs_that_back_off_fail_until_their_own_type_succeeds() {
+        for (succeeds, level) in [("mail", Level::Warn), ("sync", Level::Ok)] {
+            let mut sample = calm("delayed-job");
+            let now = sample.taken_at;
+            let surge = Surge {
+                jobs: 40,
+                since_s: 240.0,
+                is_unusual: true,
+                stands_out: true,
+                paused_s: Some(100.0),
+            };
+            let failed = FailedJobs { surge: Some(surge), last_failure_s: 100.0, ..FailedJobs::default() };
+            let last = LastJobs { types: [("sync".to_owned(), failed)].into(), ..LastJobs::default() };
+            sample.activity.last_jobs = Reading::exact(last, now);
+            let outcomes = Outcomes { retrying: 40, retrying_again: 40, ..Outcomes::default() };
+            let types =
+                vec![TypeOutcomes { job_type: "sync".to_owned(), outcomes, ..TypeOutcomes::default() }];
+            sample.activity.attempts = Reading::exact(Attempts { types, ..Attempts::default() }, now);
+            sample.activity.successes.by_type.insert(succeeds.to_owned(), now);
+            assert_eq!(
+                Tracker::new(Thresholds::default(), 30.0).diagnose(&sample).level,
+                level,
+                "{succeeds}"
+            );
+        }
+    }
 
     #[test]
     fn a_look_goes_on_while_successes_may_yet_outweigh_the_failures() {
