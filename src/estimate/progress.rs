@@ -125,8 +125,10 @@ impl ProgressWatch {
         // A table that counts no attempts shows a restart only by the id.
         let has_started = is_fresh || left.worked && new_runs.is_empty();
         // A start shows work only if earlier runs are gone. Otherwise each worker may take a job and die.
-        let piles_up = self.awaits_end && !has_run_ended && !left.vanished && !new_runs.is_empty();
-        self.awaits_end = !new_runs.is_empty() || self.awaits_end && !has_run_ended && now.leases.is_some();
+        let goes_on = |run: &&Lease| now.leases.as_ref().is_some_and(|all| all.contains(&key(run)));
+        let is_any_gone = has_run_ended || left.vanished || !new_runs.iter().all(goes_on);
+        let piles_up = self.awaits_end && !is_any_gone && !new_runs.is_empty();
+        self.awaits_end = new_runs.iter().any(goes_on) || self.awaits_end && !is_any_gone;
         let is_done_seen = is_surveyed
             && sample.activity.attempts.value().is_some_and(|all| all.all.last_success_s.is_some());
         let has_ended = left.succeeded || is_done_seen || keep_vanishing || has_run_ended && are_fewer;
@@ -180,6 +182,38 @@ mod tests {
         sample.vitals.oldest_ready = Reading::estimate(Some(oldest_s), at);
         sample.counts.failed = Reading::estimate(failed, at);
         sample
+    }
+
+    #[test]
+    fn a_start_is_work_only_if_a_run_has_ended_since_the_one_before() {
+        let run = |id: u32| Lease { id: id.to_string(), attempts: Some(1), ..Lease::default() };
+        let running = |ids: &[u32]| {
+            let mut sample = Sample::default();
+            sample.leases = Reading::exact(ids.iter().copied().map(run).collect(), sample.taken_at);
+            sample
+        };
+        let mut watch = ProgressWatch::default();
+        let mut before = Moment::of(&running(&[]));
+        // Job 4 is only seen between two samples.
+        for (ids, new, expected) in [
+            (&[1][..], 1, Progress::Work),
+            (&[1, 2], 2, Progress::Restart),
+            (&[1, 3], 3, Progress::Work),
+            (&[1, 3], 4, Progress::Work),
+        ] {
+            let sample = running(ids);
+            let now = Moment::of(&sample);
+            let found = watch.between(
+                &before,
+                &now,
+                &sample,
+                Departures::default(),
+                &[&run(new)],
+                GivenUp::default(),
+            );
+            assert_eq!(found, expected, "job {new}");
+            before = now;
+        }
     }
 
     #[test]

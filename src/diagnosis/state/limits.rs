@@ -44,7 +44,7 @@ impl<'a> Facts<'a> {
         each.into_iter().max_by(|a, b| share(a).total_cmp(&share(b))).unwrap_or(whole)
     }
 
-    fn wait_limits(&self) -> impl Iterator<Item = f64> {
+    pub(super) fn wait_limits(&self) -> impl Iterator<Item = f64> {
         self.sample.ways.limits.iter().filter_map(|own| own.oldest_ready_s).chain([self.wait_limit(None)])
     }
 

@@ -21,7 +21,9 @@ impl<'a> Facts<'a> {
         let late = self.lateness();
         let oldest_due_s = self.sample.vitals.oldest_ready.is_current().then_some(late.seconds);
         let overdue_s = self.sample.activity.overdue.current().map(|overdue| overdue.longest_s);
-        let owed = [oldest_due_s, overdue_s.filter(|seconds| *seconds > 0.0), self.owed_by_leases_s()];
+        // The types of those jobs aren't known, so they may have the longest limit.
+        let overdue_s = overdue_s.filter(|seconds| self.wait_limits().all(|limit_s| *seconds > limit_s));
+        let owed = [oldest_due_s, overdue_s, self.owed_by_leases_s()];
         let mut work = WorkState {
             oldest_due_s,
             wait_limit_s: late.limit_s,
