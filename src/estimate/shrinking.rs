@@ -55,9 +55,11 @@ impl Shrinking {
             let ago_s = (now - then.at).as_seconds_f64();
             if ago_s >= span_s.min(MINUTE_S) && self.last_departure > Some(then.at) {
                 rate = rate.max(then.ready.saturating_sub(ready) as f64 / ago_s);
-                // While the late jobs are worked off, as many new ones may wait in their place.
+                // While the late jobs are worked off, as many new ones may wait in their place. The age falls in jumps,
+                // so it takes a minute to show a trend.
                 if let Some((was_s, is_s)) = then.oldest_s.zip(oldest_s)
                     && is_s > 0.0
+                    && ago_s >= MINUTE_S
                 {
                     rate = rate.max(ready as f64 * (was_s - is_s) / is_s / ago_s);
                 }
