@@ -54,7 +54,12 @@ impl Shrinking {
         for then in &self.counts {
             let ago_s = (now - then.at).as_seconds_f64();
             if ago_s >= span_s.min(MINUTE_S) && self.last_departure > Some(then.at) {
-                rate = rate.max(then.ready.saturating_sub(ready) as f64 / ago_s);
+                let mut fewer = then.ready.saturating_sub(ready) as f64;
+                if ago_s < MINUTE_S {
+                    // Within seconds, that many jobs start early by chance.
+                    fewer -= fewer.sqrt();
+                }
+                rate = rate.max(fewer / ago_s);
                 // While the late jobs are worked off, as many new ones may wait in their place. The age falls in jumps,
                 // so it takes a minute to show a trend.
                 if let Some((was_s, is_s)) = then.oldest_s.zip(oldest_s)
