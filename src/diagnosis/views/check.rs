@@ -223,22 +223,24 @@ fn check_findings(
 struct Said {
     facts: ShownFacts,
     characters: usize,
+    problems: usize,
 }
 
-/// The worst problem comes first, and has at least its first fact. Others have only a title once the text is long.
+/// The two worst problems have at least their first fact. Others have only a title once the text is long.
 fn describe_problem(sample: &Sample, finding: &Finding, judged: &Judged, said: &mut Said) -> String {
     // About what a pager shows.
     const CHARACTERS: usize = 200;
     let mut text = format!("{}: {}", sample.queue, finding.title_for(judged));
     for (place, fact) in said.facts.new_in(&judged.detail).into_iter().enumerate() {
         let length = said.characters + text.chars().count() + fact.chars().count();
-        if length > CHARACTERS && (place > 0 || said.characters > 0) {
+        if length > CHARACTERS && (place > 0 || said.problems >= 2) {
             break;
         }
         text += if place == 0 { ", " } else { " · " };
         text += fact;
     }
     said.characters += text.chars().count();
+    said.problems += 1;
     text
 }
 
