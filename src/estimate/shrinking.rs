@@ -8,6 +8,8 @@ use crate::diagnosis::constants::{JUST_NOW_S, STOPPED_AFTER_S};
 use crate::model::{Lease, Sample};
 
 const MINUTE_S: f64 = 60.0;
+/// A look that doubts a trend goes on for longer than this.
+const FIRST_SAMPLES_S: f64 = 5.0;
 
 struct Count {
     at: DateTime<Utc>,
@@ -55,8 +57,8 @@ impl Shrinking {
             let ago_s = (now - then.at).as_seconds_f64();
             if ago_s >= span_s.min(MINUTE_S) && self.last_departure > Some(then.at) {
                 let mut fewer = then.ready.saturating_sub(ready) as f64;
-                if ago_s < MINUTE_S {
-                    // Within seconds, that many jobs start early by chance.
+                if ago_s < FIRST_SAMPLES_S {
+                    // That many jobs start early by chance.
                     fewer -= fewer.sqrt();
                 }
                 rate = rate.max(fewer / ago_s);
