@@ -28,6 +28,7 @@ MAIN_WORKER = Worker(kinds=(*KINDS, "report"), names_kinds=True)
 FAULT_LASTS = 450
 #: Seconds from one event to the next.
 GAP = 100
+SLOW_DEPLOY = 120
 
 
 def rolling_restart(stage: Stage) -> None:
@@ -41,6 +42,13 @@ def rolling_restart(stage: Stage) -> None:
 def deploy(stage: Stage) -> None:
     stage.workers[0].stop()
     stage.wait(20)
+    stage.workers[0] = stage.start_worker(MAIN_WORKER)
+
+
+def slow_deploy(stage: Stage) -> None:
+    """Jobs become late, so a warning is right. A page isn't."""
+    stage.workers[0].stop()
+    stage.wait(SLOW_DEPLOY)
     stage.workers[0] = stage.start_worker(MAIN_WORKER)
 
 
@@ -89,7 +97,7 @@ EVENTS: tuple[Callable[[Stage], None], ...] = (
     long_job,
     deploy,
     pause,
-    deploy,
+    slow_deploy,
     read_times_out,
 )
 
