@@ -18,6 +18,9 @@ pub(crate) const OF_QUEUES: &[&str] = &[
     "workers-throttled",
 ];
 
+/// A type that ignores one of these is no part of the queue's share of failures.
+pub(crate) const OF_FAILURES: [&str; 2] = ["failing", "broken"];
+
 /// These say that pgwake can't see the queue.
 pub(crate) const NEVER: &[&str] = &["numbers-stale", "table-missing"];
 

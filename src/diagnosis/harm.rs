@@ -3,10 +3,54 @@
 
 use serde::Serialize;
 
-use super::constants::{
-    BROKEN_IS_OVER_S, BROKEN_SHARE, FAILING_SHARE, FAR_QUICKER, STOPPED_AFTER_S, VERY_LATE,
-    WORKED_OFF_WITHIN_S,
+use crate::model::constants::{
+    BROKEN_IS_OVER_S, BROKEN_SHARE, FAILING_SHARE, FAILS_FOR_S, FAR_QUICKER, FEW_FAILED, PROBABLE_SHARE,
+    SHARE_MARGIN, STOPPED_AFTER_S, VERY_LATE, WORKED_OFF_WITHIN_S,
 };
+
+/// The record of the queue, and those of its types that have ready jobs, failures or a usual long run.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub(crate) struct Work {
+    pub queue: WorkState,
+    pub types: Vec<WorkState>,
+}
+
+/// Each of these is worth a page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Harm {
+    Stopped,
+    VeryLate,
+    Broken,
+}
+
+/// How much failures weigh. An alert that fires keeps firing one step below its own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Weight {
+    NearlyFailing,
+    /// Enough to show, and too few or too young for an alarm.
+    Suspicious,
+    Failing,
+    NearlyBroken,
+    Broken,
+}
+
+impl Work {
+    pub(crate) fn has(&self, harm: Harm) -> bool {
+        let queue = &self.queue;
+        match harm {
+            Harm::Stopped => {
+                queue.without_success_s() > STOPPED_AFTER_S.max(queue.wait_limit_s)
+                    && !queue.has_usual_long_run
+            }
+            Harm::VeryLate => queue.stays_later_than(queue.wait_limit_s * VERY_LATE),
+            Harm::Broken => self.records().any(|work| work.keeps_failing(BROKEN_SHARE)),
+        }
+    }
+
+    pub(crate) fn records(&self) -> impl Iterator<Item = &WorkState> {
+        std::iter::once(&self.queue).chain(&self.types)
+    }
+}
 
 /// Times are seconds before the sample. Paused jobs and leftovers are in none of these figures.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
@@ -34,6 +78,12 @@ pub(crate) struct WorkState {
     pub failed_share: Option<f64>,
     /// The same, if those failures are spread over minutes.
     pub lasting_failed_share: Option<f64>,
+    /// The jobs that have failed since the last success, and since when.
+    pub failed_in_a_row: Option<u64>,
+    #[serde(rename = "failed_in_a_row_seconds")]
+    pub failed_in_a_row_s: Option<f64>,
+    /// Where successes aren't recorded: the share of ten or more failed jobs, beside the jobs that were seen to go.
+    pub probable_failed_share: Option<f64>,
     #[serde(rename = "last_failure_seconds")]
     pub last_failure_s: Option<f64>,
     /// The median time between two of the last failures.
@@ -49,37 +99,53 @@ impl WorkState {
         self.last_success_s.map_or(owed_s, |seconds| seconds.min(owed_s))
     }
 
-    pub(crate) fn is_stopped(&self) -> bool {
-        self.without_success_s() > STOPPED_AFTER_S.max(self.wait_limit_s) && !self.has_usual_long_run
-    }
-
-    pub(crate) fn is_very_late(&self) -> bool {
-        self.stays_later_than(self.wait_limit_s * VERY_LATE)
-    }
-
     /// Whether a job has waited for longer than this, and nothing says that its wait will end soon.
     pub(crate) fn stays_later_than(&self, seconds: f64) -> bool {
         let is_worked_off = self.worked_off_in_s.is_some_and(|seconds| seconds <= WORKED_OFF_WITHIN_S);
         self.oldest_due_s > Some(seconds) && !is_worked_off && !self.has_usual_long_run
     }
 
-    pub(crate) fn is_broken(&self) -> bool {
-        self.keeps_failing(BROKEN_SHARE)
-    }
-
     /// Whether this share of the jobs has failed for minutes, and that hasn't ended.
-    pub(crate) fn keeps_failing(&self, share: f64) -> bool {
+    fn keeps_failing(&self, share: f64) -> bool {
         let pause_s = self.failure_gap_s.map_or(BROKEN_IS_OVER_S, |gap_s| gap_s * FAR_QUICKER);
         let pause_s = pause_s.clamp(STOPPED_AFTER_S, BROKEN_IS_OVER_S);
         let goes_on = self.failed_share >= Some(FAILING_SHARE)
             && self.last_failure_s.is_some_and(|seconds| seconds <= pause_s);
         self.lasting_failed_share >= Some(share) && goes_on && !self.is_paused
     }
+
+    /// `None` if no more jobs fail than on any day.
+    pub(crate) fn weight_of_failures(&self) -> Option<Weight> {
+        let has_share = |margin: f64| {
+            self.failed_share >= Some(FAILING_SHARE - margin)
+                || self.probable_failed_share >= Some(PROBABLE_SHARE - margin)
+        };
+        let fail_in_a_row = |seconds: f64| {
+            self.failed_in_a_row >= Some(FEW_FAILED) && self.failed_in_a_row_s > Some(seconds)
+        };
+        if self.keeps_failing(BROKEN_SHARE) {
+            Some(Weight::Broken)
+        } else if self.keeps_failing(BROKEN_SHARE - SHARE_MARGIN) {
+            Some(Weight::NearlyBroken)
+        } else if has_share(0.0) || fail_in_a_row(STOPPED_AFTER_S) {
+            Some(Weight::Failing)
+        } else if fail_in_a_row(FAILS_FOR_S) {
+            Some(Weight::Suspicious)
+        } else {
+            has_share(SHARE_MARGIN).then_some(Weight::NearlyFailing)
+        }
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    impl WorkState {
+        fn has(self, harm: Harm) -> bool {
+            Work { queue: self, types: Vec::new() }.has(harm)
+        }
+    }
 
     fn waiting(seconds: f64) -> WorkState {
         WorkState {
@@ -92,24 +158,27 @@ mod tests {
 
     #[test]
     fn work_has_stopped_after_five_minutes_without_a_success_or_after_a_longer_limit() {
-        assert!(!waiting(299.0).is_stopped());
-        assert!(waiting(301.0).is_stopped());
-        assert!(!WorkState { last_success_s: Some(299.0), ..waiting(500.0) }.is_stopped());
-        assert!(!WorkState { wait_limit_s: 900.0, ..waiting(899.0) }.is_stopped());
-        assert!(!WorkState { owed_for_s: None, last_success_s: Some(9e4), ..waiting(0.0) }.is_stopped());
+        assert!(!waiting(299.0).has(Harm::Stopped));
+        assert!(waiting(301.0).has(Harm::Stopped));
+        assert!(!WorkState { last_success_s: Some(299.0), ..waiting(500.0) }.has(Harm::Stopped));
+        assert!(!WorkState { wait_limit_s: 900.0, ..waiting(899.0) }.has(Harm::Stopped));
+        assert!(
+            !WorkState { owed_for_s: None, last_success_s: Some(9e4), ..waiting(0.0) }.has(Harm::Stopped)
+        );
     }
 
     #[test]
     fn a_job_is_very_late_unless_the_backlog_ends_within_an_hour() {
-        assert!(!waiting(599.0).is_very_late());
-        assert!(WorkState { worked_off_in_s: Some(3_700.0), ..waiting(601.0) }.is_very_late());
-        assert!(!WorkState { worked_off_in_s: Some(3_500.0), ..waiting(601.0) }.is_very_late());
+        assert!(!waiting(599.0).has(Harm::VeryLate));
+        assert!(WorkState { worked_off_in_s: Some(3_700.0), ..waiting(601.0) }.has(Harm::VeryLate));
+        assert!(!WorkState { worked_off_in_s: Some(3_500.0), ..waiting(601.0) }.has(Harm::VeryLate));
     }
 
     #[test]
     fn a_usual_long_run_excuses_both() {
-        let excused = WorkState { has_usual_long_run: true, ..waiting(2_000.0) };
-        assert!(!excused.is_stopped() && !excused.is_very_late());
+        for harm in [Harm::Stopped, Harm::VeryLate] {
+            assert!(!WorkState { has_usual_long_run: true, ..waiting(2_000.0) }.has(harm));
+        }
     }
 
     #[test]
@@ -122,10 +191,10 @@ mod tests {
                 last_failure_s: Some(ago_s),
                 ..WorkState::default()
             };
-            assert!(failed(ends_s - 1.0).is_broken(), "{gap_s}");
-            assert!(!failed(ends_s + 1.0).is_broken(), "{gap_s}");
-            assert!(!WorkState { lasting_failed_share: Some(0.89), ..failed(1.0) }.is_broken());
-            assert!(!WorkState { is_paused: true, ..failed(1.0) }.is_broken());
+            assert!(failed(ends_s - 1.0).has(Harm::Broken), "{gap_s}");
+            assert!(!failed(ends_s + 1.0).has(Harm::Broken), "{gap_s}");
+            assert!(!WorkState { lasting_failed_share: Some(0.89), ..failed(1.0) }.has(Harm::Broken));
+            assert!(!WorkState { is_paused: true, ..failed(1.0) }.has(Harm::Broken));
         }
     }
 }

@@ -5,7 +5,6 @@
 //! `views` and `fleet` show it, and `watch` keeps it all from one sample to the next.
 
 mod assessment;
-pub(crate) mod constants;
 mod findings;
 pub(crate) mod fleet;
 pub(crate) mod harm;
@@ -38,5 +37,4 @@ pub(crate) use watch::{ReconnectOf, Reconnects, WorkerTotals};
 
 /// The earlier name of [`Watch`].
 pub type Tracker = Watch;
-pub(crate) use findings::OF_FAILURES;
 pub(crate) use views::shown_facts::ShownFacts;

@@ -2,9 +2,9 @@
 
 use std::mem::take;
 
-use super::account::{Balance, Ends, JobCounts, correct_rates, doubt_done_rate};
+use super::account::{Balance, JobCounts, Vanished, best_rates};
+use super::history::Sums;
 use super::idle_waits::IdleWaits;
-use super::last_jobs::LastJobsWatch;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::observation::{Counted, Followed};
 use super::other_states::{doubt_counts, forget_jobs};
@@ -14,7 +14,7 @@ use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
 use super::successes::SuccessWatch;
 use crate::config::Thresholds;
-use crate::model::{Activity, Counters, Reading, Sample, Trouble, Vitals, WorkerRow};
+use crate::model::{Activity, Counters, JobState, Reading, Sample, Trouble, Vitals, WorkerRow};
 
 #[derive(Default)]
 pub(crate) struct Estimator {
@@ -25,8 +25,8 @@ pub(crate) struct Estimator {
     pace: PaceWatch,
     /// From the first round, for the second.
     tallies: Tallies,
-    ends: Ends,
-    last_jobs: LastJobsWatch,
+    ends: Sums,
+    vanished: Vanished,
     successes: SuccessWatch,
     runs: RunWatch,
     sessions: SessionWatch,
@@ -49,6 +49,11 @@ impl Estimator {
 
     pub(crate) fn is_first_job_overtaken(&self) -> bool {
         self.pace.is_first_job_overtaken()
+    }
+
+    /// By the last read of the ends.
+    pub(crate) fn failures_just_now(&self) -> u64 {
+        self.ends.attempts.current().map_or(0, |attempts| attempts.all.just_now.failed)
     }
 
     /// Makes a sample of the first round. A figure that wasn't read keeps its value of the `last` one.
@@ -74,7 +79,8 @@ impl Estimator {
         sample.evidence.idle_waits = self.idle_waits.update(&sample);
         let ever_added = read.arrived.clone().ok().flatten();
         let last_id = if read.arrivals_lag { None } else { ever_added };
-        self.tallies = Tallies { ever_added, last_id, worked_after: reported.worked_after };
+        self.tallies =
+            Tallies { ever_added, last_id, worked_after: reported.worked_after, ..Tallies::default() };
         if let Some(last_id) = last_id {
             mark_overtaken(&mut sample, last_id);
         }
@@ -105,13 +111,24 @@ impl Estimator {
     pub(crate) fn follow(&mut self, sample: &mut Sample, mut read: Followed, limits: &Thresholds) {
         sample.ways = take(&mut read.ways);
         sample.library_workers = take(&mut read.library_workers);
-        sample.activity = Activity { turnover: sample.activity.turnover, ..take(&mut read.activity) };
-        if let Some(failed) = sample.activity.turnover.as_mut().and_then(|it| it.failed.as_mut()) {
+        let mut turnover = sample.activity.turnover;
+        if let Some(failed) = turnover.as_mut().and_then(|it| it.failed.as_mut()) {
             *failed -= read.given_up.just_now;
+        }
+        if let Some(ends) = read.ends.take() {
+            self.ends.add(ends, sample);
+        }
+        sample.activity = Activity { attempts: self.ends.attempts.clone(), ..take(&mut read.activity) };
+        if !sample.groups.is_unread() && !self.ends.done.is_unread() {
+            sample.groups.by_type.insert(JobState::Done, self.ends.done.clone());
         }
         if read.may_keep_rows {
             self.settle_doubt(sample);
         }
+        let gone = turnover.map(|turnover| turnover.gone as f64);
+        self.tallies.are_ids_gone = gone > Some(0.0);
+        self.tallies.worked_after = self.tallies.worked_after.max(self.ends.worked_after);
+        self.tallies.served_after = self.ends.served_after;
         self.pace.update(sample, &read, self.tallies, limits);
         if let Some(connected) = &read.connected {
             self.sessions.add(connected, sample.taken_at);
@@ -121,17 +138,12 @@ impl Estimator {
         if let Some(sessions) = sample.activity.sessions.current_mut() {
             sessions.ended = ended;
         }
-        for extra in read.extra_leases {
-            self.runs.add_glimpse(extra.leases, extra.at);
-        }
         self.runs.update(sample);
-        let vanished = sample.activity.turnover.map(|turnover| turnover.gone as f64);
-        self.ends.update(sample);
-        self.last_jobs.update(sample, read.ended_jobs.as_ref());
-        let ended_jobs = read.ended_jobs.as_ref().and_then(Reading::current);
-        self.successes.update(sample, ended_jobs, self.ends.just_succeeded().or(vanished));
-        doubt_done_rate(sample, limits);
-        correct_rates(sample, &self.ends);
+        sample.activity.seen_ends = self.vanished.update(turnover, sample);
+        let gone = self.vanished.just_succeeded().or(gone);
+        sample.activity.successes = self.successes.update(sample, self.ends.oldest_success_s(), gone);
+        sample.flow = best_rates(sample, &self.vanished);
+        sample.activity.last_jobs = self.ends.last_jobs(sample, &self.vanished);
         doubt_counts(sample, &read.doubtful_states);
         count_blocked(sample);
         if let Some(why) = &read.elsewhere {

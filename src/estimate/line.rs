@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use super::observation::{FirstJobs, Followed};
-use crate::diagnosis::constants::{
+use crate::model::constants::{
     FORGOTTEN_AFTER, FRESH_ATTEMPTS, MISSING_IDS, MOST_LEFTOVERS, OVERTAKING_IDS, SAME_AGE_S, WAITS_S,
 };
 use crate::model::{JobState, Lease, Line, OvertakenJob, Pace, Sample};
@@ -137,12 +137,14 @@ impl LineWatch {
         self.waiting.iter().filter_map(|known| known.job.id.parse::<i64>().ok()).filter(|id| *id >= 0)
     }
 
-    /// Marks the jobs that the rows show to be overtaken. `last_id` is the newest id that was handed out.
+    /// Marks the jobs that the rows show to be overtaken. `last_id` is the newest id that was handed out, and several
+    /// jobs have ended that became due after `served_after`.
     pub(super) fn mark_overtaken(
         &mut self,
         sample: &Sample,
         pace: &Pace,
         last_id: Option<i64>,
+        served_after: Option<DateTime<Utc>>,
         read: &Followed,
     ) {
         let has_given_up = read.given_up.are_newest_failed || read.given_up.explain_gaps;
@@ -163,16 +165,14 @@ impl LineWatch {
                 not_run.zip(sample.counts.failed.exact_value()).map(|(open, failed)| open + *failed as i64);
         }
         let before_gap = newest.zip(not_run).map(|(id, jobs)| id.saturating_sub(jobs + gap));
-        let served_s = youngest_served_s(sample);
         for known in &mut self.waiting {
             let due = known.job.due;
-            let waited_s = (sample.taken_at - due).as_seconds_f64();
             // A job that was scheduled has an old id, although nothing may have run since it became due.
             let may_have_worked = pace.last_progress > Some(due) || pace.known_since.is_some();
             let is_before_gap =
                 !read.shares_ids && known.job.id.parse::<i64>().is_ok_and(|id| Some(id) <= before_gap);
-            known.is_overtaken |=
-                is_before_gap && may_have_worked || served_s.is_some_and(|s| s + WAITS_S < waited_s);
+            known.is_overtaken |= is_before_gap && may_have_worked
+                || served_after.is_some_and(|at| (at - due).as_seconds_f64() > WAITS_S);
             known.is_overtaken &= !known.is_replaced;
         }
     }
@@ -203,19 +203,4 @@ impl LineWatch {
         }
         Some(line)
     }
-}
-
-/// By the record, a job has run that became due within this many seconds.
-fn youngest_served_s(sample: &Sample) -> Option<f64> {
-    let attempts = &sample.activity.attempts;
-    let mut youngest: Option<f64> = None;
-    for of in &attempts.current()?.types {
-        if let Some(ended_s) = of.outcomes.last_end_s()
-            && let Some(waited_s) = of.longest_wait_s
-        {
-            let due_s = ended_s + of.longest_run_s.unwrap_or(0.0) + waited_s;
-            youngest = Some(youngest.map_or(due_s, |known| known.min(due_s)));
-        }
-    }
-    Some(youngest? + (sample.taken_at - attempts.at()?).as_seconds_f64())
 }

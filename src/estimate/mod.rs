@@ -5,8 +5,8 @@
 
 mod account;
 mod estimator;
+mod history;
 mod idle_waits;
-mod last_jobs;
 mod leases;
 mod line;
 mod observation;
@@ -18,10 +18,9 @@ mod runs;
 mod session_watch;
 mod shrinking;
 mod successes;
-mod surge;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use estimator::Estimator;
-pub(crate) use last_jobs::may_show_more;
-pub(crate) use observation::{Counted, ExtraLeases, FirstJobs, Followed, GivenUp};
+pub(crate) use history::{History, last_hour};
+pub(crate) use observation::{Counted, FirstJobs, Followed, GivenUp};

@@ -2,10 +2,8 @@
 
 use std::collections::HashMap;
 
-use chrono::{DateTime, Utc};
-
-use crate::model::{Activity, Holder, JobState, Lease, LibraryWorker, Reading, Sample, Trouble, Ways};
-use crate::queue::{Connected, EndedJobs, FirstJob, FoundJob};
+use crate::model::{Activity, Holder, JobState, LibraryWorker, Reading, Sample, Trouble, Ways};
+use crate::queue::{Connected, Ends, FirstJob, FoundJob};
 
 /// The first round.
 pub(crate) struct Counted<'a> {
@@ -34,12 +32,11 @@ pub(crate) struct Followed {
     /// If the sessions were read in this pass.
     pub connected: Option<Connected>,
     pub first_jobs: Option<FirstJobs>,
-    /// If they were read in this pass.
-    pub ended_jobs: Option<Reading<EndedJobs>>,
+    /// If they were asked for in this pass. `Ok(None)`: the table says nothing about them.
+    pub ends: Option<Result<Option<Ends>, Trouble>>,
     pub given_up: GivenUp,
     /// Whether other queues take their ids from the same sequence.
     pub shares_ids: bool,
-    pub extra_leases: Vec<ExtraLeases>,
     /// The states that rows with an unknown word may belong to.
     pub doubtful_states: Vec<JobState>,
     /// Why the jobs may be in other tables.
@@ -59,12 +56,6 @@ pub(crate) struct GivenUp {
     pub explain_departures: bool,
     /// Whether some are in no count, and may be behind the first waiting job.
     pub explain_gaps: bool,
-}
-
-/// Leases that were read between two passes.
-pub(crate) struct ExtraLeases {
-    pub at: DateTime<Utc>,
-    pub leases: Vec<Lease>,
 }
 
 pub(crate) struct FirstJobs {

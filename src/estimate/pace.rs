@@ -9,7 +9,7 @@ use super::observation::Followed;
 use super::progress::{Moment, Progress, ProgressWatch};
 use super::shrinking::{Front, Shrinking};
 use crate::config::Thresholds;
-use crate::diagnosis::constants::{HINTED_RATE, JUST_NOW_S, MISSING_IDS, STOPPED_AFTER_S, WAITS_S};
+use crate::model::constants::{HINTED_RATE, JUST_NOW_S, MISSING_IDS, STOPPED_AFTER_S, WAITS_S};
 use crate::model::{Lease, Pace, Reading, Sample, Trouble};
 
 /// Pauses are forgotten after this time.
@@ -26,6 +26,10 @@ pub(super) struct Tallies {
     pub ever_added: Option<i64>,
     pub last_id: Option<i64>,
     pub worked_after: Option<DateTime<Utc>>,
+    /// Several jobs have ended that became due after this time.
+    pub served_after: Option<DateTime<Utc>>,
+    /// Whether more ids were used since the last sample than there are new jobs.
+    pub are_ids_gone: bool,
 }
 
 #[derive(Default)]
@@ -39,6 +43,7 @@ pub(super) struct PaceWatch {
     /// The last progress that was more than a restart.
     last_work: Option<DateTime<Utc>>,
     last_unproven: Option<DateTime<Utc>>,
+    late_since: Option<DateTime<Utc>>,
     had_worker: bool,
     /// Whether the runs of this sample were compared with those of the one before.
     are_runs_compared: bool,
@@ -93,7 +98,7 @@ impl PaceWatch {
         }
         let worked_before = self.last_work;
         let limit_s = sample.ways.limit(None, |own| own.oldest_ready_s).unwrap_or(limits.oldest_ready_s);
-        let left = self.watch(sample, read, limit_s);
+        let left = self.watch(sample, read, tallies, limit_s);
         self.last_work = self.last_work.max(tallies.worked_after);
         let mut pace = self.with_table(sample);
         self.had_worker |= pace.last_progress.is_some() || self.has_trace_of_worker(sample, tallies);
@@ -106,7 +111,7 @@ impl PaceWatch {
             if self.last_work > worked_before.map(|at| at + TimeDelta::milliseconds(500)) {
                 self.line.accept_due_times(first_jobs);
             }
-            self.line.mark_overtaken(sample, &pace, tallies.last_id, read);
+            self.line.mark_overtaken(sample, &pace, tallies.last_id, tallies.served_after, read);
             sample.activity.line = self.line.describe(sample.taken_at);
         }
         let leases = sample.leases.current().into_iter().flatten();
@@ -116,6 +121,12 @@ impl PaceWatch {
             runs: leases.filter(|run| self.line.is_from_front(run)).collect(),
         };
         pace.shrinks_by = self.shrinking.update(sample, &front);
+        let oldest_s = sample.vitals.oldest_ready.current().copied().flatten();
+        let late_s =
+            sample.activity.line.as_ref().map_or(oldest_s, |line| line.others_s).filter(|s| *s > limit_s);
+        let due = late_s.and_then(|seconds| seconds_before(sample.taken_at, seconds));
+        self.late_since = due.map(|due| self.late_since.unwrap_or(due));
+        pace.late_since = self.late_since;
         sample.activity.pace = Some(pace);
         if sample.ways.lacks_due_times
             && let Some(watched_s) = self.line.first_wait_s(sample.taken_at).filter(|s| *s > limit_s)
@@ -127,7 +138,7 @@ impl PaceWatch {
     }
 
     /// Compares the sample with the one before. A pause beyond `limit_s` was an incident, and doesn't become usual.
-    fn watch(&mut self, sample: &Sample, read: &Followed, limit_s: f64) -> Departures {
+    fn watch(&mut self, sample: &Sample, read: &Followed, tallies: Tallies, limit_s: f64) -> Departures {
         let now = Moment::of(sample);
         let longest_gap = sample.cost.interval_ms as f64 / 1e3 * 3.0 + 30.0;
         let is_read = match sample.vitals.oldest_ready.trouble() {
@@ -138,8 +149,7 @@ impl PaceWatch {
             is_read && (0.0..=longest_gap).contains(&(now.at - before.at).as_seconds_f64())
         });
         self.are_runs_compared = before.as_ref().is_some_and(Moment::has_all_leases);
-        let extra = read.extra_leases.iter().flat_map(|extra| &extra.leases);
-        let leases = sample.leases.current().into_iter().flatten().chain(extra);
+        let leases = sample.leases.current().into_iter().flatten();
         let new_runs: Vec<&Lease> =
             before.as_ref().map_or_else(Vec::new, |before| before.new_among(leases));
         let by_id = read.first_jobs.as_ref().map(|first_jobs| self.line.update(first_jobs, &new_runs));
@@ -147,6 +157,7 @@ impl PaceWatch {
             // Anything may have happened while the table couldn't be read.
             self.since = now.at;
             self.last_progress = None;
+            self.late_since = None;
             self.before = is_read.then_some(now);
             return Departures::default();
         };
@@ -163,9 +174,8 @@ impl PaceWatch {
             self.last_progress = Some(now.at);
         }
         // A hint ends no outage, and makes no wait usual. It only lets a suspicion come sooner.
-        let lacks_ids = sample.activity.turnover.is_some_and(|turnover| turnover.gone > 0);
         let is_plausible = self.last_progress.is_some() || now.oldest_s.is_none();
-        if progress > Progress::None || lacks_ids && is_plausible {
+        if progress > Progress::None || tallies.are_ids_gone && is_plausible {
             self.pauses.add(0.0, now.at);
             self.moves += if (now.at - before.at).as_seconds_f64() >= FAR_APART_S { 2 } else { 1 };
         }
@@ -223,9 +233,7 @@ impl PaceWatch {
         let now = sample.taken_at;
         let reading = &sample.activity.attempts;
         let attempts = reading.current();
-        let ago = |seconds: Option<f64>| {
-            reading.at()?.checked_sub_signed(TimeDelta::try_milliseconds((seconds? * 1e3) as i64)?)
-        };
+        let ago = |seconds: Option<f64>| seconds_before(reading.at()?, seconds?);
         // In a large table, the newest rows may be far from those that finish.
         let on_record = attempts
             .filter(|attempts| attempts.has_successes && (attempts.is_whole || sample.survey.is_none()));
@@ -269,4 +277,8 @@ impl PaceWatch {
             ..Pace::default()
         }
     }
+}
+
+pub(super) fn seconds_before(at: DateTime<Utc>, seconds: f64) -> Option<DateTime<Utc>> {
+    at.checked_sub_signed(TimeDelta::try_milliseconds((seconds * 1e3) as i64)?)
 }

@@ -1,13 +1,10 @@
 //! Follows each run from sample to sample: since when it's there, whether it replaced another, and how long it took.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::config::Thresholds;
-use crate::diagnosis::Facts;
-use crate::diagnosis::constants::MISSING_IDS;
-use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
+use crate::model::constants::{BESIDE_OTHERS_S, FAR_LONGER, MISSING_IDS};
 use crate::model::{Lease, OnFailure, Rescuer, Sample, SeenRuns};
 
 /// A type's runs are forgotten once none has ended for this time.
@@ -15,6 +12,8 @@ const MEMORY: TimeDelta = TimeDelta::minutes(30);
 const MAX_TYPES: usize = 200;
 /// Runs of more seconds than this are kept one by one, because they may turn out to have been released.
 const SHORT_S: f64 = 10.0;
+/// No shorter run seems stuck.
+const SHORTEST_STUCK_S: f64 = 15.0;
 const MAX_LONGER_RUNS: usize = 200;
 /// A run that had lasted this long when pgwake arrived may have been stuck all along.
 const OLD_AT_ARRIVAL: TimeDelta = TimeDelta::minutes(5);
@@ -27,7 +26,8 @@ const MOMENT: TimeDelta = TimeDelta::seconds(2);
 /// A lease as it was last seen.
 struct Run {
     lease: Lease,
-    standing: Standing,
+    /// Whether its worker is known to be gone.
+    is_orphaned: bool,
     seen_at: DateTime<Utc>,
 }
 
@@ -45,7 +45,7 @@ impl Run {
         let ways = &sample.ways;
         // pgwake's worker stops a handler before its lease ends.
         let is_own = sample.workers.value().into_iter().flatten().any(|w| w.name == self.lease.holder);
-        let is_dead = matches!(self.standing, Standing::Orphaned(_)) || ways.leases_follow_heartbeats();
+        let is_dead = self.is_orphaned || ways.leases_follow_heartbeats();
         let is_by_hand = ways.rescue.as_ref().is_some_and(|rescue| rescue.by == Rescuer::Nobody);
         let is_late = self.lease.is_expired(sample.taken_at - RESCUED_WITHIN);
         if !ways.is_foreign || is_own || is_dead || is_by_hand || is_late {
@@ -117,8 +117,6 @@ pub(super) struct RunWatch {
     running: HashMap<String, Run>,
     /// Runs whose leases expired lately, and whose jobs haven't been claimed again.
     lapsed: HashMap<String, Run>,
-    /// Runs that began after the last sample, by the job's id.
-    glimpsed: HashMap<String, Run>,
     types: BTreeMap<String, TypeRuns>,
 }
 
@@ -135,7 +133,6 @@ impl RunWatch {
             self.arrived_at.get_or_insert(now);
         }
         self.was_whole = is_whole;
-        self.glimpsed.clear();
         self.lapsed.retain(|_, run| now - run.seen_at < RESCUED_WITHIN);
         self.types.retain(|_, runs| now - runs.last < MEMORY);
         if let Some(pace) = &mut sample.activity.pace {
@@ -144,24 +141,10 @@ impl RunWatch {
         self.remember(sample);
     }
 
-    /// Takes leases that were read between two samples. The next sample shows which of them have ended.
-    pub(super) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
-        for mut lease in leases {
-            if self.running.contains_key(&lease.id) || self.lapsed.contains_key(&lease.id) {
-                continue;
-            }
-            lease.run.first_seen = Some(at);
-            lease.run.is_start_seen = true;
-            let entry = self.glimpsed.entry(lease.id.clone());
-            entry.or_insert(Run { lease, standing: Standing::Normal, seen_at: at }).seen_at = at;
-        }
-    }
-
     fn follow(&mut self, leases: &[Lease], sample: &Sample, is_whole: bool) -> Vec<Lease> {
         let mut before = std::mem::take(&mut self.running);
         let mut leases = leases.to_vec();
         for lease in &mut leases {
-            self.glimpsed.remove(&lease.id);
             match before.remove(&lease.id).or_else(|| self.lapsed.remove(&lease.id)) {
                 Some(Run { lease: same, .. }) if is_same_run(&same, lease) => {
                     lease.run.first_seen = same.run.first_seen;
@@ -173,9 +156,8 @@ impl RunWatch {
             }
         }
         if is_whole && self.was_whole {
-            before.extend(self.glimpsed.drain());
             // Younger runs that end together with a stuck one were probably released with it.
-            let is_release = before.values().any(|run| matches!(run.standing, Standing::Long(_)));
+            let is_release = before.values().any(|run| self.seems_stuck(run, sample));
             for run in before.into_values() {
                 self.end(run, is_release, sample);
             }
@@ -212,7 +194,7 @@ impl RunWatch {
         let longest_gap_s = sample.cost.interval_ms as f64 / 1e3 * 3.0 + 30.0;
         let is_end_seen = (0.0..=longest_gap_s).contains(&(now - run.seen_at).as_seconds_f64());
         let has_room = self.types.len() < MAX_TYPES || self.types.contains_key(&run.lease.job_type);
-        if matches!(run.standing, Standing::Orphaned(_)) || !is_end_seen || !has_room {
+        if run.is_orphaned || !is_end_seen || !has_room {
             return;
         }
         let runs = self.types.entry(run.lease.job_type.clone()).or_default();
@@ -226,15 +208,31 @@ impl RunWatch {
         runs.add(&run, was_old || is_release);
     }
 
+    /// Whether it took far longer than any run of its type before, or than the user or its row allows.
+    fn seems_stuck(&self, run: &Run, sample: &Sample) -> bool {
+        let job_type = run.lease.job_type.as_str();
+        let recorded =
+            sample.activity.attempts.value().and_then(|all| all.of_type(job_type)?.longest_run_s);
+        let seen =
+            self.types.get(job_type).and_then(|runs| runs.summary(job_type)).map(|seen| seen.longest_s);
+        let longest_s = recorded.into_iter().chain(seen).max_by(f64::total_cmp);
+        let by_past_s =
+            longest_s.map_or(BESIDE_OTHERS_S, |seconds| (seconds * FAR_LONGER).max(SHORTEST_STUCK_S));
+        let allowed_s =
+            sample.ways.limit(Some(job_type), |own| own.longest_run_s).or(run.lease.run.timeout_s);
+        run.seconds() > allowed_s.unwrap_or(by_past_s)
+    }
+
     fn remember(&mut self, sample: &Sample) {
         let Some(leases) = sample.leases.current().filter(|leases| !leases.is_empty()) else { return };
-        // What's usual doesn't depend on when the user wants an alert.
-        let thresholds = Thresholds::default();
-        let mut judge = LeaseJudge::new(Facts::new(sample, None, &thresholds, 0.0));
+        let dead: HashSet<&str> =
+            sample.known_workers().filter(|worker| !worker.is_alive).map(|worker| worker.name).collect();
         for lease in leases {
-            let run =
-                Run { lease: lease.clone(), standing: judge.standing(lease), seen_at: sample.taken_at };
-            self.running.insert(lease.id.clone(), run);
+            let is_orphaned = lease.run.has_lost_lock || dead.contains(lease.holder.as_str());
+            self.running.insert(
+                lease.id.clone(),
+                Run { lease: lease.clone(), is_orphaned, seen_at: sample.taken_at },
+            );
         }
     }
 }
@@ -300,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn distant_samples_see_takeovers_and_learn_from_the_runs_between_them() {
+    fn distant_samples_see_takeovers() {
         let mut watch = RunWatch::default();
         let mut sample = Sample::empty("jobs", at(0));
         sample.ways.is_foreign = true;
@@ -310,15 +308,12 @@ mod tests {
             let hanging =
                 Lease { attempts: Some(1 + second / 30), expires: Some(at(start + 30)), ..lease(0, start) };
             sample.taken_at = at(second);
-            sample.leases = Reading::exact(vec![hanging.clone()], at(second));
+            sample.leases = Reading::exact(vec![hanging], at(second));
             watch.update(&mut sample);
             let run = sample.leases.value().unwrap()[0].run;
             assert_eq!(run.taken_over_after_s.is_some(), second > 30);
             assert_eq!(run.is_taken_over_again, second > 60);
-            watch.add_glimpse(vec![hanging, lease(second, second + 1)], at(second + 2));
         }
-        let seen = &sample.activity.pace.unwrap().runs[0];
-        assert_eq!((seen.runs, seen.longest_s), (12, 1.0));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use chrono::{DateTime, Utc};
 
-use crate::diagnosis::constants::{JUST_NOW_S, STOPPED_AFTER_S};
+use crate::model::constants::{JUST_NOW_S, STOPPED_AFTER_S};
 use crate::model::{Lease, Sample};
 
 const MINUTE_S: f64 = 60.0;

@@ -2,9 +2,8 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::diagnosis::constants::JUST_NOW_S;
+use crate::model::constants::JUST_NOW_S;
 use crate::model::{Attempts, Sample, Successes};
-use crate::queue::{EndedJobs, JobResult};
 
 #[derive(Default)]
 pub(super) struct SuccessWatch {
@@ -19,8 +18,12 @@ fn before(at: DateTime<Utc>, seconds: f64) -> DateTime<Utc> {
 
 impl SuccessWatch {
     /// `vanished` is the number of jobs that left the table without a failure in this pass, if that's known.
-    pub(super) fn update(&mut self, sample: &mut Sample, read: Option<&EndedJobs>, vanished: Option<f64>) {
-        let now = sample.taken_at;
+    pub(super) fn update(
+        &mut self,
+        sample: &Sample,
+        oldest_success_s: Option<f64>,
+        vanished: Option<f64>,
+    ) -> Successes {
         let activity = &sample.activity;
         let recorded = activity.attempts.current().filter(|attempts| attempts.all.last_success_s.is_some());
         if let Some((attempts, at)) = recorded.zip(activity.attempts.at()) {
@@ -33,40 +36,17 @@ impl SuccessWatch {
             }
             if attempts.types.len() < Attempts::MAX_TYPES as usize {
                 // Even a library that prunes its successes keeps them for a minute.
-                self.cover(
-                    before(at, attempts.reach_s.unwrap_or(f64::INFINITY).min(60.0 + JUST_NOW_S)),
-                    at,
-                );
+                let kept_s = oldest_success_s.unwrap_or(0.0).max(60.0 + JUST_NOW_S);
+                self.cover(before(at, attempts.reach_s.unwrap_or(f64::INFINITY).min(kept_s)), at);
             }
         } else {
             self.watch_deletions(sample, vanished);
         }
-        if let Some(read) = read.filter(|read| !read.is_dated_by_due) {
-            let mut oldest_s = None;
-            for of in &read.types {
-                let ages = || {
-                    of.ends
-                        .iter()
-                        .filter(|end| end.result == JobResult::Succeeded)
-                        .filter_map(|end| end.ago_s)
-                };
-                self.note(
-                    sample,
-                    &of.job_type,
-                    ages().min_by(f64::total_cmp).map(|seconds| before(now, seconds)),
-                );
-                oldest_s = ages().chain(oldest_s).max_by(f64::total_cmp);
-            }
-            if let Some(oldest_s) = oldest_s
-                && read.types.len() < Attempts::MAX_TYPES as usize
-            {
-                self.cover(before(now, oldest_s), now);
-            }
-        }
-        sample.activity.successes = self.known.clone();
+        let mut successes = self.known.clone();
         if recorded_or_watched_until(sample) > self.known_until {
-            sample.activity.successes.known_since = None;
+            successes.known_since = None;
         }
+        successes
     }
 
     /// A run that was seen has a type. Any other job that is gone may have been of any type.

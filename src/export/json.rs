@@ -50,7 +50,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         "problems": rows.iter().filter(|row| !matches!(row.stage, Stage::Pending | Stage::Ignored)).map(|row| problem(row, facts)).collect::<Vec<_>>(),
         "pending": rows.iter().filter(|row| row.stage == Stage::Pending).map(|row| problem(row, facts)).collect::<Vec<_>>(),
         "ignored": rows.iter().filter(|row| row.stage == Stage::Ignored).map(|row| problem(row, facts)).collect::<Vec<_>>(),
-        "work": { "queue": facts.work(), "types": facts.work_by_type() },
+        "work": *facts.work(),
         "last_successes": s.activity.successes.by_type.iter().map(|(name, at)| json!({ "type": name, "at": at })).collect::<Vec<_>>(),
         "pauses": s.pauses.value(),
         "pauses_are_cut": s.pauses.value().is_some_and(|all| Pause::is_list_cut(all.len())),

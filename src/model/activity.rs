@@ -68,8 +68,8 @@ pub struct Turnover {
     pub(crate) failed: Option<i64>,
 }
 
-/// How attempts ended while pgwake watched, by the changes from one sample to the next. Successes are an upper bound,
-/// because a job that was deleted or rolled back looks like one.
+/// The jobs that left the table while pgwake watched, as successes. That's an upper bound, because a job that was deleted
+/// or rolled back looks like one. Only older recordings have failures here.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SeenEnds {
@@ -79,11 +79,13 @@ pub struct SeenEnds {
     pub lately: Tally,
     /// Jobs that arrived in the last minute.
     pub arrived: u64,
+    /// Only in older recordings: the time in which most attempts failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub failing: Option<FailingSpell>,
     /// Only in older recordings: the time in which one type had all failures.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub one_type_failing: Option<FailingSpell>,
-    /// The time in which running jobs piled up and none ended, where a job that failed keeps its lease.
+    /// Only in older recordings: the time in which running jobs piled up and none ended.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unfinished: Option<FailingSpell>,
 }
@@ -134,6 +136,7 @@ pub struct Attempts {
 pub struct Outcomes {
     /// Within the span of a rate.
     pub just_now: Tally,
+    /// A job counts once.
     pub last_minute: Tally,
     pub last_success_s: Option<f64>,
     pub last_failure_s: Option<f64>,
@@ -199,6 +202,12 @@ impl Attempts {
             failed: failed as f64 / span,
             is_whole: self.is_whole,
         })
+    }
+
+    /// Failed attempts per second. `None` if the rows that were read cover less than a second.
+    pub(crate) fn failure_rate(&self) -> Option<f64> {
+        let span = self.rate_span_s();
+        (span >= 1.0).then(|| self.all.just_now.failed as f64 / span)
     }
 
     /// The type with at least nine in ten of the last minute's failures.
@@ -359,6 +368,9 @@ pub struct Pace {
     /// Since when jobs have only started or failed, which proves no work. `None`: the last progress was work.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_restarts_since: Option<DateTime<Utc>>,
+    /// While jobs are late without a break: when the first of them became due.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub late_since: Option<DateTime<Utc>>,
     /// Whether waiting jobs have vanished just now, and it's too early to tell work from a purge.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub may_move: bool,

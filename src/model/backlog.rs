@@ -181,7 +181,7 @@ impl Causes {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct JobGroups {
-    /// The states that the queue has.
+    /// The states that the queue has. Of the done jobs, it has only the newest, with their times.
     pub by_type: BTreeMap<JobState, Reading<ByType>>,
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub causes: Reading<Causes>,
@@ -255,7 +255,7 @@ impl Backlog {
             cancelled: of(JobState::Cancelled),
             blocked: of(JobState::Blocked),
             causes: groups.causes.clone(),
-            done: self.done.clone(),
+            done: groups.by_type.get(&JobState::Done).unwrap_or(&self.done).clone(),
             table: self.table.clone(),
             vacuum_blockers: self.vacuum_blockers.clone(),
             inconsistent: self.inconsistent.clone(),

@@ -71,7 +71,7 @@ pub enum OutageKind {
 pub struct Visit {
     pub server: Server,
     pub samples: Vec<Sample>,
-    /// The ready jobs by type, of the queues in which jobs wait.
+    /// Empty. The samples have the jobs by type.
     pub backlogs: Vec<Backlog>,
     /// Why some queues aren't read.
     pub left_out: Vec<String>,

@@ -59,6 +59,13 @@ pub struct Surge {
     pub stands_out: bool,
     /// The last failure at the surge's pace, if that's long ago.
     pub paused_s: Option<f64>,
+    /// Its pace now: this many jobs have failed within `last_jobs_s`.
+    pub last_jobs: u64,
+    pub last_jobs_s: f64,
+    /// About what share they have beside the jobs that were seen to go. `None` in older recordings.
+    pub failed_share: Option<f64>,
+    /// Whether pgwake hasn't watched for long enough to know that share.
+    pub is_too_early: bool,
 }
 
 /// When each type last succeeded.

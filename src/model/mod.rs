@@ -9,6 +9,7 @@ mod backlog;
 mod checklist;
 mod clients;
 mod connection_state;
+pub(crate) mod constants;
 mod doctor;
 mod drain;
 mod event;

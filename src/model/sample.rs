@@ -232,11 +232,25 @@ impl Sample {
         Self { queue: queue.into(), taken_at, ..Self::default() }
     }
 
-    /// The rates by the table's own times, unless they were read too long ago.
+    /// The history's sums, unless they're too old for a rate. While most attempts fail, even old ones beat a hint, which
+    /// takes a failed job that's deleted for a finished one.
+    fn fresh_attempts(&self) -> Option<&Attempts> {
+        let attempts = self.activity.attempts.current()?;
+        let age_s = (self.taken_at - self.activity.attempts.at()?).as_seconds_f64();
+        let ended = attempts.all.just_now;
+        (age_s <= Attempts::RATE_SPAN_S || attempts.is_whole && ended.failed > ended.succeeded)
+            .then_some(attempts)
+    }
+
+    /// The rates by the table's own times.
     pub(crate) fn table_rates(&self) -> Option<TableRates> {
-        let attempts = &self.activity.attempts;
-        let is_fresh = (self.taken_at - attempts.at()?).as_seconds_f64() <= Attempts::RATE_SPAN_S;
-        attempts.current().filter(|_| is_fresh)?.rates()
+        self.fresh_attempts()?.rates()
+    }
+
+    /// Failed attempts per second, by the history. Where successes leave no trace, a lack of failures proves nothing.
+    pub(crate) fn failure_rate(&self) -> Option<f64> {
+        let attempts = self.fresh_attempts()?;
+        attempts.failure_rate().filter(|rate| *rate > 0.0 || attempts.has_successes)
     }
 
     /// Whether `leases` has every lease that `holders` sums up. Of thousands, a dashboard lists only some.

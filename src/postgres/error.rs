@@ -246,6 +246,12 @@ pub(crate) fn text_column(row: &tokio_postgres::Row, name: &str) -> Result<Optio
     Ok(column::<Option<LossyText>>(row, name)?.map(|text| text.0))
 }
 
+/// Reads an array of texts by its name, as [`Fields::texts`] does.
+pub(crate) fn texts_column(row: &tokio_postgres::Row, name: &str) -> Result<Vec<String>, Error> {
+    let texts = column::<Option<Vec<Option<LossyText>>>>(row, name)?;
+    Ok(texts.into_iter().flatten().flatten().map(|text| text.0).collect())
+}
+
 impl From<tokio_postgres::Error> for Error {
     fn from(e: tokio_postgres::Error) -> Self {
         Self::Statement(error_details(&e))

@@ -36,7 +36,7 @@ pub use conninfo::{Conninfo, ConninfoError, Options, TrustedOwners};
 pub use error::Error;
 #[doc(hidden)]
 pub use error::{Fields, UntrustedOwner, error_details, raw_text, sqlstate};
-pub(crate) use error::{column, text_column};
+pub(crate) use error::{column, text_column, texts_column};
 #[doc(hidden)]
 pub use listen::ListenState;
 pub use listen::{ListenConfig, Listener};

@@ -38,15 +38,15 @@ pub(crate) use local_reports::{LocalReport, LocalReports};
 pub use mark::Mark;
 pub(crate) use observe::ReportedReconnect;
 pub(crate) use observe::{
-    ActivityPlan, AuditTrail, Bucket, Class, Connected, Detail, EndedJobs, EndsOfType, Extent, FailedIds,
-    FirstJob, FoundJob, Group, Groups, HistoryPoint, HistoryWatch, JobResult, LeaseLimits, PageTally,
-    Places, Question, Ranges, Rows, Scan, Share, StatePlaces, Thinning, Wanted, WorkerPast, read_pasts,
-    sum_by_cause, sum_by_type,
+    ActivityPlan, AuditTrail, Bucket, Class, Connected, Detail, End, Ends, EndsOfType, Extent, FirstJob,
+    FoundJob, Group, Groups, HistoryPoint, HistoryWatch, LISTED_JOBS, LeaseLimits, OpenJobs, Outcome,
+    PageTally, Places, Question, Ranges, Rows, Scan, Share, Span, StatePlaces, Thinning, Wanted,
+    WorkerPast, read_pasts, sum_by_cause, sum_by_type, timings,
 };
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};
 #[cfg(test)]
-pub(crate) use observe::{Errors, JobEnd, Kind};
+pub(crate) use observe::{Errors, Kind, OpenJob, Record};
 #[doc(hidden)]
 pub use plans::{MissingFigures, Part};
 #[doc(hidden)]

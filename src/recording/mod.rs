@@ -114,7 +114,7 @@ pub enum RecordError {
     TooNew(u32),
 }
 
-/// Reads a recording up to its end or the first damaged line.
+/// Reads a recording up to its end or the first damaged line. Figures of an older one get today's meaning.
 pub fn read(input: impl BufRead) -> Result<Recording, RecordError> {
     let mut input = input;
     let header = next_line(&mut input)?.unwrap_or_default();
@@ -141,6 +141,7 @@ pub fn read(input: impl BufRead) -> Result<Recording, RecordError> {
             }
         }
     }
+    out.upgrade();
     Ok(out)
 }
 

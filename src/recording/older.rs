@@ -3,9 +3,10 @@
 use std::collections::HashMap;
 
 use super::Recording;
+use crate::model::constants::MANY_FAILED;
 use crate::model::{
-    Attempts, Backlog, Event, FailedJobs, JobShare, LastJobs, Link, Outcomes, Pace, Sample, Server, Surge,
-    UnreadQueue,
+    Attempts, Backlog, Event, FailedJobs, JobShare, LastJobs, Link, Outcomes, Pace, Reading, Sample,
+    Server, Surge, UnreadQueue,
 };
 
 /// In older recordings, missed jobs are a problem only while a job has waited this many seconds.
@@ -15,7 +16,7 @@ const REPEATED: u64 = 5;
 
 impl Recording {
     /// Samples without `clients` count missed jobs against claim success for a minute after their cause has ended.
-    pub(crate) fn upgrade(&mut self) {
+    pub(super) fn upgrade(&mut self) {
         let mut paces = HashMap::new();
         for stamped in &mut self.events {
             if let Event::Link(Link::Up(server)) = &mut stamped.event
@@ -33,6 +34,7 @@ impl Recording {
             if sample.activity.last_jobs.is_unread() {
                 add_last_jobs(sample);
             }
+            weigh_surges(sample);
             if sample.activity.pace.is_none() {
                 add_pace(sample, &mut paces);
             }
@@ -101,8 +103,29 @@ fn add_last_jobs(sample: &mut Sample) {
             .collect(),
         has_failed_jobs: false,
     });
-    if let Some(seen) = &mut activity.seen_ends {
-        seen.failing = seen.failing.or(seen.one_type_failing);
+}
+
+/// Such a sample has the jobs that were seen to end beside its surges, and not in them.
+fn weigh_surges(sample: &mut Sample) {
+    let activity = &mut sample.activity;
+    let seen = activity.seen_ends.unwrap_or_default();
+    if let Some(spell) = seen.failing.or(seen.one_type_failing).or(seen.unfinished)
+        && spell.ends.failed >= MANY_FAILED
+    {
+        let mut last = activity.last_jobs.current().cloned().unwrap_or_default();
+        let failed = spell.ends.failed;
+        let failed_share = Some(failed as f64 / (failed + spell.ends.succeeded) as f64);
+        last.all.surge =
+            Some(Surge { jobs: failed, since_s: spell.seconds, failed_share, ..Surge::default() });
+        activity.last_jobs = Reading::exact(last, activity.last_jobs.at().unwrap_or(sample.taken_at));
+    }
+    let Some(last) = activity.last_jobs.current_mut() else { return };
+    for of in last.types.values_mut().chain([&mut last.all]) {
+        let Some(surge) = of.surge.as_mut().filter(|surge| surge.failed_share.is_none()) else { continue };
+        let failed = surge.jobs as f64 / surge.since_s.max(1.0) * seen.watched_s.max(1.0);
+        let succeeded =
+            if surge.stands_out && surge.paused_s.is_none() { 0 } else { seen.lately.succeeded };
+        surge.failed_share = Some(failed / (failed + succeeded as f64));
     }
 }
 

@@ -8,17 +8,16 @@ use chrono::{DateTime, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
+use super::ends::EndsReader;
 use super::fast::Histories;
 use super::first_jobs::FirstJobsReader;
 use super::given_up::{self, GivenUpReader};
-use super::glimpses::{self, Glimpses};
-use super::last_jobs::{Known, LastJobsReader};
 use super::{server_figures, standby};
 use crate::config::Sampling;
-use crate::estimate::{ExtraLeases, Followed};
+use crate::estimate::Followed;
 use crate::model::{Activity, Attempts, Limits, Reading, Sample, Trouble, WorkerSessions};
 use crate::postgres::{Error, Session};
-use crate::queue::{ActivityPlan, Connected, EndedJobs, Queue};
+use crate::queue::{ActivityPlan, Connected, Ends, Queue};
 
 /// How often the activity is read, unless that would use more than 1/[`SHARE`] of the server's time.
 const EVERY: Duration = Duration::from_secs(3);
@@ -45,13 +44,11 @@ struct Watch {
     last: Activity,
     /// The counts at the last read and its time, unless jobs have come or waited since.
     still: Option<(StillCounts, Instant)>,
-    glimpses: Glimpses,
     first_jobs: FirstJobsReader,
-    last_jobs: LastJobsReader,
+    ends_reader: EndsReader,
     given_up: GivenUpReader,
-    /// These three are for the next sample.
-    ended_jobs: Option<Reading<EndedJobs>>,
-    extra_leases: Vec<ExtraLeases>,
+    /// These two are for the next sample.
+    ends: Option<Result<Option<Ends>, Trouble>>,
     connected: Option<Connected>,
 }
 
@@ -87,25 +84,6 @@ impl ActivityWatch {
     /// The queues were opened again, so their statements may be others.
     pub(super) fn forget_plans(&mut self) {
         self.0.values_mut().for_each(|watch| (watch.plan, watch.read_again_at) = (None, None));
-    }
-
-    pub(super) fn wants_glimpse(&self, queue: &Queue) -> bool {
-        self.0.get(queue.name()).is_some_and(|watch| watch.glimpses.is_wanted())
-    }
-
-    /// Reads only the leases. If that fails, the next pass reports why.
-    pub(super) async fn glimpse(&mut self, session: &Session, queue: &Queue) {
-        let Some(watch) = self.0.get_mut(queue.name()) else { return };
-        let leases = queue.leases(session, glimpses::MAX_LEASES as i64).await;
-        if let Some(at) = watch.glimpses.spend(leases.is_err()) {
-            watch.extra_leases.push(ExtraLeases { at, leases: leases.unwrap_or_default() });
-        }
-    }
-
-    pub(super) fn plan_glimpses(&mut self, sample: &Sample) {
-        if let Some(watch) = self.0.get_mut(&sample.queue) {
-            watch.glimpses.plan(sample);
-        }
     }
 
     pub(super) async fn read(
@@ -173,17 +151,18 @@ impl Watch {
         };
         let mut given_up_reader = std::mem::take(&mut self.given_up);
         let before = given_up::Before {
-            failures: self.last.attempts.current().map_or(0, |attempts| attempts.all.just_now.failed),
+            failures: history.map_or(0, |history| history.estimator.failures_just_now()),
             has_leftovers: history.is_some_and(|history| history.estimator.is_first_job_overtaken()),
         };
         let read = async {
             if is_due {
                 self.last = self.read(context, queue, sample).await;
-                let is_read = self.last.attempts.is_current() || self.last.attempts.is_unread();
+                let is_read = matches!(self.ends, Some(Ok(_)));
                 self.still = still_counts(queue, sample).filter(|_| is_read).zip(Some(Instant::now()));
             } else if context.skips(sample) {
                 self.last = Activity::default();
-                self.ended_jobs = Some(Reading::default());
+                self.ends = Some(Ok(None));
+                self.ends_reader.restart();
             }
         };
         let (first_jobs, (), given_up, workers, elsewhere) = join!(
@@ -206,8 +185,7 @@ impl Watch {
             },
             library_workers: optional(workers, sample.taken_at),
             connected: self.connected.take(),
-            ended_jobs: self.ended_jobs.take(),
-            extra_leases: std::mem::take(&mut self.extra_leases),
+            ends: self.ends.take(),
             doubtful_states: queue.doubtful_states().to_vec(),
             elsewhere: match elsewhere.map_err(|e| e.trouble()) {
                 Ok(None) | Err(Trouble::Missing) => None,
@@ -226,19 +204,15 @@ impl Watch {
             Some(why) => Err(why),
             None => self.plan(session, queue).await.map_err(|e| e.trouble()),
         };
-        if let Err(why) = &plan
-            && self.last_jobs.interrupt()
-        {
-            self.ended_jobs = Some(Reading::unknown(why.clone()));
-        }
+        self.ends = plan.as_ref().err().cloned().map(Err);
         let plan = match plan {
             Ok(plan) => plan,
             // Other sessions can be read, however slow the table is.
-            Err(why @ Trouble::Skipped(_)) if is_foreign && !context.is_standby => {
+            Err(Trouble::Skipped(_)) if is_foreign && !context.is_standby => {
                 let sessions = self.follow(queue.worker_sessions(session).await.map(Some), at);
-                return Activity { attempts: Reading::unknown(why), sessions, ..Activity::default() };
+                return Activity { sessions, ..Activity::default() };
             }
-            Err(why) => return Activity { attempts: Reading::unknown(why), ..Activity::default() },
+            Err(_) => return Activity::default(),
         };
         let may_have = |count: &Reading<u64>| count.current() != Some(&0);
         let has_ready = may_have(&counts.ready);
@@ -249,9 +223,9 @@ impl Watch {
         let needs_sessions = is_foreign
             && (oldest >= WAITS || may_have(&counts.running) || has_arrivals && !context.is_one_of_many);
         let may_be_overdue = may_have(&counts.scheduled) || queue.has_recurring_jobs();
-        let (other_states, attempts, held_back, repeats, overdue, leader, poll, became_due, sessions) = join!(
+        let (other_states, ends, held_back, repeats, overdue, leader, poll, became_due, sessions) = join!(
             queue.other_states(session, &plan),
-            queue.attempts(session, &plan, oldest >= WAITS),
+            Box::pin(self.ends_reader.read(session, queue, &plan, sample, context.limits)),
             only_if(has_ready || has_blocked, queue.held_back(session, &plan)),
             only_if(has_jobs, queue.repeats(session)),
             only_if(may_be_overdue, queue.overdue(session, &plan)),
@@ -264,21 +238,11 @@ impl Watch {
                 if needs_sessions { queue.worker_sessions(session).await.map(Some) } else { Ok(None) }
             },
         );
-        if attempts.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut) {
+        if ends.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut) {
             self.plan = None;
-        } else {
-            let known = Known {
-                sample,
-                attempts: attempts.as_ref().ok().and_then(Option::as_ref),
-                limits: context.limits,
-            };
-            if self.last_jobs.is_due(known) {
-                self.ended_jobs =
-                    Some(optional(Box::pin(self.last_jobs.read(session, queue, &plan, known)).await, at));
-            }
         }
+        self.ends = Some(ends.map_err(|e| why_unread(&e)));
         Activity {
-            attempts: optional(attempts, at),
             held_back: optional(held_back, at),
             repeats: optional(repeats, at),
             overdue: optional(overdue, at),
@@ -314,6 +278,7 @@ impl Watch {
         }
         let plan = Box::pin(queue.plan_activity(session)).await?;
         self.plan = Some((plan.clone(), Instant::now()));
+        self.ends_reader.restart();
         Ok(plan)
     }
 }
@@ -337,10 +302,16 @@ fn optional<T>(answer: Result<Option<T>, Error>, at: DateTime<Utc>) -> Reading<T
     match answer {
         Ok(Some(value)) => Reading::exact(value, at),
         Ok(None) => Reading::default(),
-        Err(e) if e.trouble() == Trouble::Missing => Reading::unknown(Trouble::NotApplicable(
-            "this version of the library doesn't record it".to_owned(),
-        )),
-        Err(e) => Reading::unknown(e.trouble()),
+        Err(e) => Reading::unknown(why_unread(&e)),
+    }
+}
+
+fn why_unread(error: &Error) -> Trouble {
+    match error.trouble() {
+        Trouble::Missing => {
+            Trouble::NotApplicable("this version of the library doesn't record it".to_owned())
+        }
+        why => why,
     }
 }
 

@@ -5,9 +5,9 @@ use std::collections::HashMap;
 use chrono::{DateTime, TimeDelta, Utc};
 use tokio::join;
 
-use crate::diagnosis::constants::{FORGOTTEN_AFTER, MOST_LEFTOVERS};
 use crate::estimate::FirstJobs;
 use crate::model::Sample;
+use crate::model::constants::{FORGOTTEN_AFTER, MOST_LEFTOVERS};
 use crate::postgres::Session;
 use crate::queue::{FirstJob, Queue};
 

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::diagnosis::constants::WAITS_S;
 use crate::estimate::GivenUp;
+use crate::model::constants::WAITS_S;
 use crate::model::{JobState, Sample};
 use crate::postgres::Session;
 use crate::queue::Queue;

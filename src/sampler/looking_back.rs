@@ -3,13 +3,18 @@
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
 
+use tokio::join;
+
 use super::opened::Opened;
 use super::reading::reading;
 use super::readings::Surveys;
-use crate::model::{Event, FEW_QUEUES, LastHour, Reading, Sink};
-use crate::postgres::Session;
-use crate::queue::{self, AuditTrail, Queue};
+use crate::estimate::last_hour;
+use crate::model::{Event, FEW_QUEUES, LastHour, Reading, Rebuilt, Sink, Trouble};
+use crate::postgres::{Error, Session};
+use crate::queue::{self, AuditTrail, Queue, Span};
 
+/// Rows that are read from each source. The second limit is used only if the first doesn't cover the hour.
+const ROWS: [i64; 2] = [2_000, 30_000];
 const AUDIT_EVERY: Duration = Duration::from_secs(4);
 /// How often a failed read is repeated, and a database without audit tables is checked for them.
 const AGAIN_AFTER: Duration = Duration::from_secs(60);
@@ -65,10 +70,36 @@ impl LookingBack {
 }
 
 pub(super) async fn read_last_hour(session: &Session, queue: &Queue) -> LastHour {
-    let read = Box::pin(queue.last_hour(session)).await;
+    let read = Box::pin(rebuild(session, queue)).await;
     let rebuilt = match queue::server_now(session).await {
         Ok(now) => reading(read, now),
         Err(e) => Reading::unknown(e.trouble()),
     };
     LastHour { queue: queue.name().to_owned(), rebuilt }
+}
+
+async fn rebuild(session: &Session, queue: &Queue) -> Result<Rebuilt, Error> {
+    let plan = Box::pin(queue.plan_activity(session)).await?;
+    let read = async |rows: i64| {
+        let (ends, open) =
+            join!(queue.ends(session, &plan, Span::all_of(rows)), queue.open_jobs(session, rows));
+        let open = open?;
+        let rebuilt = match ends {
+            Err(why) if why.trouble().is_unasked() => {
+                Rebuilt { gap: Some(why.trouble().to_string()), ..last_hour(None, &open) }
+            }
+            ends => last_hour(ends?, &open),
+        };
+        Ok::<_, Error>((rebuilt, open.is_cut))
+    };
+    let [few, many] = ROWS;
+    let (rebuilt, are_ready_cut) = read(few).await?;
+    if !are_ready_cut && rebuilt.cut_at_s.is_none() {
+        return Ok(rebuilt);
+    }
+    match read(many).await {
+        Ok((further, _)) => Ok(further),
+        Err(e) if e.trouble() == Trouble::TimedOut => Ok(rebuilt),
+        Err(e) => Err(e),
+    }
 }

@@ -1,16 +1,12 @@
 //! Reads the queues of one database pass after pass, and remembers between the passes what it has found out. The caller
 //! brings the session: its own, or one that a fleet shares.
 
-use futures_util::future::join_all;
-
 use super::activity::{ActivityWatch, Context};
 use super::ask_server::SharedFigures;
 use super::fast::{Batch, Histories, Pass, Rewinds, note_dead_holders, run_pass};
 use super::known::Known;
 use super::readings::{Audience, Surveys};
 use super::setup::Setup;
-use super::slow::read_run_times;
-use crate::model::{Backlog, Sample};
 use crate::postgres::{Error, Session};
 use crate::queue::{BATCH, Queue};
 
@@ -112,38 +108,11 @@ impl Passes {
                 .or_default()
                 .estimator
                 .follow(sample, followed, thresholds);
-            self.activity.plan_glimpses(sample);
         }
         note_dead_holders(&mut self.histories, &samples, thresholds);
         for sample in &mut samples {
             sample.evidence.read_only = known.is_read_only(sample.taken_at);
         }
         Ok(Batch { samples, is_standby })
-    }
-
-    /// Reads how long done jobs took, for the queues in which jobs run and one may have waited for `least_s` seconds.
-    /// Findings need no more of the slow pass. `samples` are those of all queues.
-    pub(super) async fn read_waiting(
-        &self,
-        site: Site<'_>,
-        samples: &[Sample],
-        least_s: f64,
-    ) -> Vec<Backlog> {
-        let mut waiting = Vec::new();
-        for (queue, sample) in site.known.queues.iter().zip(samples) {
-            let has_waiting =
-                sample.vitals.oldest_ready.current().is_none_or(|oldest| *oldest >= Some(least_s));
-            if has_waiting && sample.counts.running.current() != Some(&0) {
-                waiting.push((queue, sample));
-            }
-        }
-        let mut backlogs = Vec::new();
-        for batch in waiting.chunks(BATCH) {
-            let reads = batch.iter().map(|(queue, sample)| {
-                read_run_times(site.session, self.surveys.queue(queue), sample.taken_at)
-            });
-            backlogs.extend(join_all(reads).await);
-        }
-        backlogs
     }
 }

@@ -12,7 +12,6 @@ use tokio::time::{sleep, sleep_until, timeout};
 use super::attention::{Attention, Shown};
 use super::channel_watch::ChannelWatch;
 use super::fast::Batch;
-use super::glimpses;
 use super::known::Known;
 use super::looking_back::read_last_hour;
 use super::opened::{Opened, open};
@@ -23,8 +22,8 @@ use super::setup::Setup;
 use super::standby::Lag;
 use crate::config::Sampling;
 use crate::model::{
-    Audited, Backlog, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink,
-    Trouble, WorkerRow,
+    Audited, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink, Trouble,
+    WorkerRow,
 };
 use crate::postgres::{Backoff, Error, Slots, sqlstate};
 use crate::queue::{self, AuditTrail, BATCH, Queue, QueueError};
@@ -209,12 +208,6 @@ impl Sampler {
             Box::pin(self.open.ensure_same_queues()).await?;
         }
         Ok(samples)
-    }
-
-    /// Reads the run times that findings need, for the queues in which jobs wait.
-    pub(super) async fn read_waiting(&self, samples: &[Sample]) -> Vec<Backlog> {
-        let site = Site { session: &self.open.session, known: &self.open.known, setup: &self.setup };
-        self.passes.read_waiting(site, samples, 0.0).await
     }
 
     /// Rebuilds the last hour of the queue with this name.
@@ -446,10 +439,8 @@ impl Sampler {
         let (due, mut pause) = (began + rhythm.all, self.setup.sampling.interval);
         pause = pause.max(self.pause_of_shown());
         let mut next = began + pause;
-        let mut glimpse_at = Instant::now() + glimpses::PAUSE;
         loop {
             self.ensure_same_tables().await?;
-            let wants_glimpse = self.queue_to_glimpse().is_some();
             let has_room = before.is_some() && next + pause / 2 <= due;
             tokio::select! {
                 biased;
@@ -470,10 +461,6 @@ impl Sampler {
                 () = sleep_until(next.into()), if has_room => {}
                 () = sleep_until(self.open.list_again_at.into()) => continue,
                 Ok(()) = shown.changed() => {}
-                () = sleep_until(glimpse_at.into()), if wants_glimpse => {
-                    glimpse_at = Box::pin(self.glimpse()).await?;
-                    continue;
-                }
             }
             let (name, started) = (shown.borrow_and_update().queue.clone(), Instant::now());
             // The queue that has left the screen must say that its next sample comes later, or it would seem stale.
@@ -495,21 +482,6 @@ impl Sampler {
                 sink.emit(Event::Sample(Box::new(sample)));
             }
         }
-    }
-
-    fn queue_to_glimpse(&self) -> Option<&Queue> {
-        self.open.known.queues.iter().find(|queue| self.passes.activity.wants_glimpse(queue))
-    }
-
-    /// Reads the leases of one queue between two passes. Returns the earliest time for the next such read.
-    async fn glimpse(&mut self) -> Result<Instant, Error> {
-        let began = Instant::now();
-        if let Some(queue) = self.queue_to_glimpse().cloned() {
-            let deadline = pass_deadline(1, self.setup.sampling.probe_timeout);
-            let read = self.passes.activity.glimpse(&self.open.session, &queue);
-            timeout(deadline, read).await.map_err(|_| Error::Deadline(deadline))?;
-        }
-        Ok(Instant::now() + glimpses::PAUSE.max(began.elapsed() * glimpses::PAUSE_PER_READ))
     }
 
     /// The shortest time between two samples of the queue on the screen.

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use super::attention::Attention;
 use super::run::Sampler;
 use super::slow::SlowSampler;
-use crate::model::{Event, Intent, Link, Note, Sample, Sink};
+use crate::model::{Event, Intent, Link, Note, Sink};
 use crate::postgres::{Error, ListenConfig, Listener};
 use crate::queue::{self, BATCH, QueueError};
 use crate::text::channel_problem;
@@ -125,11 +125,15 @@ impl Runner {
         let mut began = Instant::now();
         // Without the second session, only the expensive figures are missing.
         let connect = async { depth == Depth::All && Box::pin(self.slow.connect()).await.is_ok() };
-        let (samples, has_slow) = join!(pass(&mut self.sampler, self.sink.as_ref()), connect);
-        let depth = if has_slow { Depth::All } else { Depth::Findings };
+        let (passed, has_slow) = join!(pass(&mut self.sampler, self.sink.as_ref()), connect);
         let mut took = began.elapsed();
         let (mut clock, mut step_began) = (LookClock::new(), Instant::now());
-        self.read_backlogs(depth, &samples?).await;
+        passed?;
+        if has_slow {
+            for backlog in Box::pin(self.slow.pass()).await.unwrap_or_default() {
+                self.sink.emit(Event::Backlog(Box::new(backlog)));
+            }
+        }
         let mut passes = 1;
         loop {
             // With many queues, one pass takes so long that each queue's samples are far enough apart without a pause.
@@ -154,24 +158,14 @@ impl Runner {
         }
     }
 
-    async fn read_backlogs(&mut self, depth: Depth, samples: &[Sample]) {
-        let backlogs = match depth {
-            Depth::Findings => Box::pin(self.sampler.read_waiting(samples)).await,
-            Depth::All => Box::pin(self.slow.pass()).await.unwrap_or_default(),
-        };
-        for backlog in backlogs {
-            self.sink.emit(Event::Backlog(Box::new(backlog)));
-        }
-    }
-
     /// Opens the queues again, and samples them once.
     pub(crate) async fn read_afresh(&mut self) -> Result<(), QueueError> {
         reopen(&mut self.sampler, self.sink.as_ref()).await?;
-        pass(&mut self.sampler, self.sink.as_ref()).await.map(drop)
+        pass(&mut self.sampler, self.sink.as_ref()).await
     }
 }
 
-async fn pass(sampler: &mut Sampler, sink: &dyn Sink) -> Result<Vec<Sample>, QueueError> {
+async fn pass(sampler: &mut Sampler, sink: &dyn Sink) -> Result<(), QueueError> {
     let mut reopens = 0;
     let samples = loop {
         match Box::pin(sampler.sample()).await {
@@ -180,10 +174,10 @@ async fn pass(sampler: &mut Sampler, sink: &dyn Sink) -> Result<Vec<Sample>, Que
         }
         reopens += 1;
     };
-    for sample in &samples {
-        sink.emit(Event::Sample(Box::new(sample.clone())));
+    for sample in samples {
+        sink.emit(Event::Sample(Box::new(sample)));
     }
-    Ok(samples)
+    Ok(())
 }
 
 async fn reopen(sampler: &mut Sampler, sink: &dyn Sink) -> Result<(), QueueError> {

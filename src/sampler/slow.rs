@@ -39,7 +39,7 @@ const MAX_LISTED: i64 = 200;
 /// Payloads and errors are large, so a search by payload or by cause reads fewer jobs.
 const MAX_PAYLOADS: i64 = 2_000;
 const MAX_INCONSISTENT: i64 = 100;
-/// Maximum number of done jobs whose timings are read.
+/// Without a fast pass, the timings of this many done jobs are read.
 const MAX_DONE: i64 = 1_000;
 /// Without a fast pass, how often jobs are counted.
 const COUNT_EVERY: Duration = Duration::from_secs(2);
@@ -462,6 +462,11 @@ async fn read_queues(
                     let own = readings.entry(queue.name().to_owned()).or_default();
                     let figures = Box::pin(own.read_alone(context, queue, clock.now)).await;
                     backlog = backlog.with_groups(&figures.groups, clock.now);
+                    if is_full {
+                        let queue = how.surveys.queue(queue);
+                        let done = Box::pin(queue.by_type(session, JobState::Done, MAX_DONE)).await;
+                        backlog.done = reading(done, clock.now).or_last(&backlog.done);
+                    }
                 } else {
                     backlog.taken_at = clock.now;
                 }
@@ -506,12 +511,6 @@ fn context_alone<'a>(
     }
 }
 
-/// Reads only what findings need: how long done jobs took.
-pub(super) async fn read_run_times(session: &Session, queue: Queue, now: DateTime<Utc>) -> Backlog {
-    let done = reading(queue.by_type(session, JobState::Done, MAX_DONE).await, now);
-    Backlog { done, ..Backlog::empty(queue.name(), now) }
-}
-
 /// Adds the expensive figures if `is_full`. Those that fail keep their last value.
 async fn read_queue(
     session: &Session,
@@ -524,15 +523,13 @@ async fn read_queue(
         return last;
     }
     let now = clock.now;
-    let (done, table, inconsistent, triggers) = join!(
-        queue.by_type(session, JobState::Done, MAX_DONE),
+    let (table, inconsistent, triggers) = join!(
         queue.table_facts(session),
         queue.inconsistent(session, MAX_INCONSISTENT),
         queue.notify_triggers(session),
     );
     let table = table.and_then(|t| t.ok_or_else(|| Error::NotApplicable("not a plain table".to_owned())));
     let mut backlog = Backlog {
-        done: reading(done, now).or_last(&last.done),
         table: reading(table, now).or_last(&last.table),
         inconsistent: reading(inconsistent, now).or_last(&last.inconsistent),
         triggers: reading(triggers, now).or_last(&last.triggers),

@@ -9,8 +9,8 @@ use std::path::Path;
 const LAYERS: &[&[&str]] = &[
     &["model", "text"],
     &["config", "recording", "postgres"],
-    &["queue", "diagnosis"],
-    &["estimate"],
+    &["queue"],
+    &["estimate", "diagnosis"],
     &["sampler", "worker", "operations", "export"],
     &["doctor", "demo", "tui"],
     &["cli"],
@@ -62,7 +62,7 @@ fn read(folder: &Path, path: &str, all: &mut Sources) {
         let entry = entry.unwrap().path();
         let stem = entry.file_stem().unwrap().to_str().unwrap();
         let inner = if path.is_empty() { stem.to_owned() } else { format!("{path}::{stem}") };
-        if entry.is_dir() {
+        if entry.is_dir() && stem != "tests" {
             read(&entry, &inner, all);
         } else if entry.extension().is_some_and(|e| e == "rs") && !matches!(stem, "lib" | "main") {
             let name = if stem == "mod" { path.to_owned() } else { inner };

@@ -39,9 +39,18 @@ async fn a_watcher_takes_no_job_that_somebody_else_gave_up_for_a_failure() {
         let mut sampler = Box::pin(Sampler::connect(patient(f.db.conninfo()))).await.unwrap();
         let before = Box::pin(sampler.sample()).await.unwrap().remove(0);
         f.act("give-up --all");
-        let after = Box::pin(sampler.sample()).await.unwrap().remove(0);
+        // The ends are read less often than the counts.
+        let mut after = before.clone();
+        while after.activity.attempts.at() == before.activity.attempts.at() {
+            assert!((after.taken_at - before.taken_at).num_seconds() < 120, "{library}");
+            tokio::time::sleep(std::time::Duration::from_millis(200)).await;
+            after = Box::pin(sampler.sample()).await.unwrap().remove(0);
+        }
         assert!(after.counts.failed.value() > before.counts.failed.value(), "{library}");
-        assert_eq!(after.activity.seen_ends.map_or(0, |seen| seen.lately.failed), 0, "{library}");
+        let failed = |sample: &pgwake::model::Sample| {
+            sample.activity.attempts.value().unwrap().all.last_minute.failed
+        };
+        assert!(failed(&after) <= failed(&before), "{library}");
     }
 }
 

@@ -140,11 +140,8 @@ async fn check(table: &str, stale: bool) {
     let mut listed = vec![(&1000_i64 as &(dyn ToSql + Sync), Type::INT8), (&None::<&str>, Type::TEXT)];
     listed.extend([(&200_i64 as &(dyn ToSql + Sync), Type::INT8), (&None::<&str>, Type::TEXT)]);
     listed.extend([(&None::<&str> as &(dyn ToSql + Sync), Type::TEXT), (&None::<&str>, Type::TEXT)]);
-    let grouped = vec![(&1000_i64 as &(dyn ToSql + Sync), Type::INT8), (&500_i64, Type::INT8)];
-    for (name, params) in [("jobs", listed), ("done_by_type", grouped)] {
-        let text = plan(&client, &queue, name, &params).await;
-        assert!(!text.contains(&format!("Seq Scan on {table}")), "{}\n{text}", what(name));
-    }
+    let text = plan(&client, &queue, "jobs", &listed).await;
+    assert!(!text.contains(&format!("Seq Scan on {table}")), "{}\n{text}", what("jobs"));
     // Manual actions find their rows by ctid.
     let change: &[(&(dyn ToSql + Sync), Type)] = &[
         (&&["(0,1)", "(0,2)"][..], Type::TEXT_ARRAY),

@@ -141,7 +141,10 @@ fn the_late_type_is_selected_and_not_the_largest() {
 fn the_cause_of_the_current_failures_is_selected_and_not_the_largest() {
     let mut app = scene(|s| {
         let error = Some("no such customer: 17".to_owned());
-        let all = Outcomes { streak: 7, streak_s: Some(20.0), error, ..Outcomes::default() };
+        let in_a_row = JobShare { jobs: 7, failed: 7, since_s: 20.0 };
+        let all = FailedJobs { in_a_row, recent: in_a_row, ..FailedJobs::default() };
+        s.activity.last_jobs = Reading::exact(LastJobs { all, ..LastJobs::default() }, s.taken_at);
+        let all = Outcomes { error, ..Outcomes::default() };
         let attempts = Attempts { has_successes: true, all, ..Attempts::default() };
         s.activity.attempts = Reading::exact(attempts, s.taken_at);
     });

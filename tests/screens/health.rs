@@ -90,19 +90,6 @@ fn an_ok_says_that_no_due_job_was_seen_to_start() {
 }
 
 #[test]
-fn failures_count_without_recorded_successes() {
-    let failing = Some(FailingSpell { seconds: 60.0, ends: Tally { succeeded: 0, failed: 120 } });
-    let found =
-        said(|s| s.activity.seen_ends = Some(SeenEnds { watched_s: 90.0, failing, ..SeenEnds::default() }));
-    assert_eq!(found.headline.name, "failing");
-    assert!(
-        found.check.starts_with("PGWAKE WARNING") && found.check.contains("every job fails, 120"),
-        "{}",
-        found.check
-    );
-}
-
-#[test]
 fn one_long_job_doesnt_prove_that_nothing_finished_before_pgwake_came() {
     let found = said(|s| {
         with_waiting_jobs(s);

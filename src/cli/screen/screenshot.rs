@@ -163,13 +163,12 @@ pub fn listed_pictures(folder: &Path) -> Result<Vec<(String, String)>, Failure> 
 
 /// Prepares a recording to be played, with its setup changed by `change`.
 pub(in crate::cli) fn playback(
-    mut recording: Recording,
+    recording: Recording,
     change: impl FnOnce(Setup) -> Setup,
 ) -> Result<Playback, Failure> {
     if recording.events.is_empty() {
         return Err(Failure::failed("the recording contains no events"));
     }
-    recording.upgrade();
     let setup: Setup = serde_json::from_value(recording.about).unwrap_or_default();
     Ok(Playback::new(change(setup), recording.events))
 }

@@ -6,13 +6,13 @@ use super::alerts::{Phase, QueueAlerts};
 use super::health::Answer;
 use super::onset::{self, Watched};
 use super::ranking::{ignored, problems_among};
-use crate::diagnosis::constants::{LARGE_BACKLOG, WAITS_S};
 use crate::diagnosis::findings::FINDINGS;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Judged, Level, Scope, Verdict};
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::{Facts, quantity};
 use crate::diagnosis::state::series::Series;
+use crate::model::constants::{LARGE_BACKLOG, WAITS_S};
 use crate::model::{ErrorDetails, LinkState, Pause, Trouble};
 use crate::text::{age, ago, clean, rate};
 
@@ -58,12 +58,17 @@ fn answer(
 
 /// Reports the most serious problem or, if there is none, how well work is getting done.
 pub fn diagnose(e: &Inputs<'_>) -> Diagnosis {
-    diagnose_among(e, |_| true)
+    match e.facts {
+        Some(facts) if *e.link == LinkState::Up => {
+            facts.remembered("headline", || diagnose_among(e, |_| true))
+        }
+        _ => diagnose_among(e, |_| true),
+    }
 }
 
 /// The most serious of the findings that `counts` accepts, if one of them is a problem.
 pub(in crate::diagnosis) fn worst_among(e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Option<Diagnosis> {
-    worst_finding(Facts { trend: e.series.trend(e.mono), ..e.facts? }, e, counts)
+    worst_finding(e.facts?, e, counts)
 }
 
 /// Does what [`diagnose`] does, with only the findings that `counts` accepts.
@@ -75,7 +80,8 @@ pub(in crate::diagnosis) fn diagnose_among(e: &Inputs<'_>, counts: fn(&Finding) 
         let headline = if *e.link == LinkState::Up { "waiting for the first sample" } else { "connecting" };
         return answer("connecting", Level::Unknown, headline, "nothing is known yet");
     };
-    let facts = Facts { trend: e.series.trend(e.mono), ..facts };
+    // A caller outside a watch may have made the facts from the sample alone.
+    let facts = if facts.memo.is_some() { facts } else { Facts { trend: e.series.trend(e.mono), ..facts } };
     let mut found =
         worst_finding(facts, e, counts).or_else(|| withheld(facts)).unwrap_or_else(|| flow(facts));
     if found.is_pending {

@@ -1,12 +1,12 @@
 //! The evidence that a queue without a finding is healthy: do jobs start, do they succeed, and do they end?
 
-use crate::diagnosis::constants::{JUST_NOW_S, MANY_HELD, MOVES_SHOW_S, STOPPED_AFTER_S, WAITS_S};
 use crate::diagnosis::findings::FINDINGS;
 use crate::diagnosis::findings::{job_runs_long, no_success};
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::figures::OLDEST;
 use crate::diagnosis::rule::finding::{Level, Verdict};
 use crate::diagnosis::state::facts::Facts;
+use crate::model::constants::{JUST_NOW_S, MANY_HELD, MOVES_SHOW_S, STOPPED_AFTER_S, WAITS_S};
 use crate::model::{Attempts, OnFailure, Reading, Sample, SeenEnds, Tally, Trouble};
 use crate::text::{age, count, counted};
 
@@ -105,7 +105,11 @@ impl Facts<'_> {
     }
 
     pub(crate) fn health(self) -> Health {
-        Health { starts: starts(self), succeeds: succeeds(self), ends: ends(self) }
+        self.remembered("health", || Health {
+            starts: starts(self),
+            succeeds: succeeds(self),
+            ends: ends(self),
+        })
     }
 }
 
@@ -191,8 +195,7 @@ fn succeeds(facts: Facts<'_>) -> Answer {
         return Answer::TooEarly("too early to tell whether jobs succeed");
     }
     let recorded = attempts.map(|attempts| attempts.all.last_minute).unwrap_or_default();
-    let watched = seen.map(|seen| seen.last_minute).unwrap_or_default();
-    let failed = recorded.failed.max(watched.failed);
+    let failed = recorded.failed;
     if attempts.is_some_and(|attempts| attempts.has_successes) {
         return match recorded.succeeded + failed {
             0 => Answer::Idle,
@@ -200,7 +203,7 @@ fn succeeds(facts: Facts<'_>) -> Answer {
         };
     }
     if failed > 0 {
-        return Answer::Yes(format!("{} failed in the last minute", counted(failed, "attempt")));
+        return Answer::Yes(format!("{} failed in the last minute", counted(failed, "job")));
     }
     let any_ends = facts.trend.now.done.is_some_and(|done| done > 0.0);
     let counts_failures = seen.is_some() && sample.counts.failed.exact_value().is_some();
@@ -254,17 +257,17 @@ fn may_hide_failures(sample: &Sample) -> bool {
 
 /// Whether there are failures, and only watching can show how many successes they stand against.
 fn may_all_fail(facts: Facts<'_>, attempts: Option<&Attempts>, seen: SeenEnds) -> bool {
-    let Tally { succeeded, failed } = seen.last_minute;
+    let succeeded = seen.last_minute.succeeded;
     let are_many_held = facts.sample.counts.running.current().is_some_and(|jobs| *jobs >= MANY_HELD);
     if facts.sample.ways.on_failure() == OnFailure::Waits && are_many_held && succeeded <= 1 {
         return true;
     }
     let is_on_record = attempts
         .is_some_and(|attempts| attempts.has_successes && attempts.all.just_now != Tally::default());
-    if is_on_record || seen.watched_s >= JUST_NOW_S || succeeded > failed.max(1) {
+    if is_on_record || seen.watched_s >= JUST_NOW_S || succeeded > 1 {
         return false;
     }
-    if failed > 0 || attempts.is_some_and(|attempts| attempts.all.just_now.failed > 0) {
+    if attempts.is_some_and(|attempts| attempts.all.just_now.failed > 0) {
         return true;
     }
     let has_times = attempts.is_some_and(|attempts| attempts.all.last_failure_s.is_some());

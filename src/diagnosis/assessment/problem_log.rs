@@ -11,7 +11,6 @@ use crate::diagnosis::findings::FINDINGS;
 use crate::diagnosis::rule::finding::Rows;
 use crate::diagnosis::rule::summary::Spell;
 use crate::diagnosis::state::facts::Facts;
-use crate::diagnosis::state::memo::Recent;
 use crate::model::LinkState;
 
 const KEPT: usize = 50;
@@ -83,16 +82,7 @@ impl ProblemLog {
         if matches!(inputs.link, LinkState::Down { .. }) {
             return Arc::default();
         }
-        match facts.memo {
-            Some(memo) if facts.staleness().is_none() => {
-                // The rebuilt past arrives between two samples, and moves the starts.
-                let name = if inputs.series.past().is_some() { "rows with a past" } else { "rows" };
-                memo.verdict(name, Recent { heard: facts.heard, trend: facts.trend }, || {
-                    self.find_rows(facts, inputs)
-                })
-            }
-            _ => self.find_rows(facts, inputs),
-        }
+        facts.remembered("problems", || self.find_rows(facts, inputs))
     }
 
     fn find_rows(&self, facts: Facts<'_>, inputs: &Inputs<'_>) -> Arc<[Problem]> {

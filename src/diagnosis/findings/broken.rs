@@ -1,7 +1,7 @@
 //! Harm: nearly all jobs of a type, or of the queue, have failed for minutes.
 
 use super::{Facts, Judged, Verdict, failing, finding};
-use crate::diagnosis::state::failures::Weight;
+use crate::diagnosis::harm::{Harm, Weight};
 
 finding! {
     name: "broken",
@@ -22,7 +22,7 @@ finding! {
 
 fn judge(facts: Facts<'_>) -> Judged {
     match facts.failures().first() {
-        Some(worst) if worst.weight == Weight::Broken => failing::blame(facts, worst),
+        Some(worst) if facts.work().has(Harm::Broken) => failing::blame(facts, worst),
         Some(worst) if worst.weight == Weight::NearlyBroken => {
             Judged { verdict: Verdict::Near, ..Judged::good("nearly") }
         }

@@ -1,9 +1,9 @@
 //! Work has stalled while the server refuses new connections, so workers probably can't connect.
 
 use super::{FINDINGS, Facts, Judged, Verdict, finding};
-use crate::diagnosis::constants::WAITS_S;
 use crate::diagnosis::rule::connections::{describe_limit, reached_limits};
 use crate::model::LimitOf;
+use crate::model::constants::WAITS_S;
 
 finding! {
     name: "connection-limit",

@@ -1,10 +1,11 @@
 //! All or most jobs fail, or those of one type. Occasional failures don't count.
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
-use crate::diagnosis::constants::STOPPED_AFTER_S;
+use crate::diagnosis::harm::{Harm, Weight};
 use crate::diagnosis::rule::failed_jobs;
 use crate::diagnosis::rule::summary::Summary;
-use crate::diagnosis::state::failures::{Failures, Weight};
+use crate::diagnosis::state::failures::Failures;
+use crate::model::constants::STOPPED_AFTER_S;
 use crate::text::counted;
 
 finding! {
@@ -42,8 +43,8 @@ fn judge(facts: Facts<'_>) -> Judged {
         judged.detail += &format!(" · {}", facts.waiting());
     }
     let work = facts.work();
-    let do_all_fail = work.last_failure_s.is_some_and(|seconds| seconds < STOPPED_AFTER_S);
-    super::as_cause_if(work.is_stopped() && do_all_fail, judged)
+    let do_all_fail = work.queue.last_failure_s.is_some_and(|seconds| seconds < STOPPED_AFTER_S);
+    super::as_cause_if(work.has(Harm::Stopped) && do_all_fail, judged)
 }
 
 pub(super) fn blame(facts: Facts<'_>, of: &Failures<'_>) -> Judged {

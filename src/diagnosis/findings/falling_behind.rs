@@ -1,8 +1,8 @@
 //! Work gets done, but jobs become due faster.
 
 use super::{Facts, Judged, Verdict, finding};
-use crate::diagnosis::constants::{GROWTH_JOBS, GROWTH_SHARE, MOVES_WITHIN_S, SMALLEST_BACKLOG};
 use crate::model::Attempts;
+use crate::model::constants::{GROWTH_JOBS, GROWTH_SHARE, MOVES_WITHIN_S, SMALLEST_BACKLOG};
 use crate::text::rate;
 
 finding! {

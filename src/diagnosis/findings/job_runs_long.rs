@@ -1,10 +1,10 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::constants::STOPPED_AFTER_S;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use crate::model::Lease;
+use crate::model::constants::STOPPED_AFTER_S;
 use crate::text::{age, counted};
 
 finding! {

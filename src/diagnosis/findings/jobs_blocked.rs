@@ -1,7 +1,7 @@
 //! Jobs wait for a lock, a key or a serial queue, and the job that holds it is dead or doesn't end.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::constants::{HANDOVER_S, VERY_LATE};
+use crate::model::constants::{HANDOVER_S, VERY_LATE};
 use crate::model::{Blocked, Obstacle};
 use crate::text::{age, count, counted};
 
@@ -81,9 +81,11 @@ fn is_stuck(facts: Facts<'_>, group: &Blocked) -> bool {
         return false;
     }
     let lease = facts.leases().iter().find(|lease| Some(&lease.id) == by.job.as_ref());
-    let overlong = lease.and_then(|lease| facts.overlong_for_others(&lease.job_type));
+    // A job that keeps others waiting is compared even with a single earlier run.
+    let limit_s =
+        lease.and_then(|it| facts.too_long_after(&it.job_type, facts.flow_of(&it.job_type).longest_run_s));
     let held_s = by.held_s.unwrap_or(group.waited_s);
-    group.waited_s >= HANDOVER_S && held_s > overlong.unwrap_or_else(|| unknown_after(facts))
+    group.waited_s >= HANDOVER_S && held_s > limit_s.unwrap_or_else(|| unknown_after(facts))
 }
 
 /// The key may move, but too slowly. The jobs behind it may be of any type that has blocked ones.

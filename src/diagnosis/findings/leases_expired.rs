@@ -1,6 +1,7 @@
 //! Leases have expired, and no worker has claimed their jobs within a fallback interval.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::harm::Harm;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::model::Rescuer;
 use crate::text::{ago, counted};
@@ -58,7 +59,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     let detail =
         format!("{figure}, the first expired {}, and no worker has claimed its job{holder}", ago(overdue));
     let judged = Judged::bad(figure).blaming(named.into_iter().chain(culprits));
-    super::as_cause_if(facts.work().is_stopped(), judged.because(s.ways.with_lease_assumption(detail)))
+    super::as_cause_if(
+        facts.work().has(Harm::Stopped),
+        judged.because(s.ways.with_lease_assumption(detail)),
+    )
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

@@ -92,8 +92,6 @@ pub static FINDINGS: &[Finding] = &[
     leftovers::FINDING,
 ];
 
-pub(crate) const OF_FAILURES: [&str; 2] = [failing::FINDING.name, broken::FINDING.name];
-
 impl Finding {
     /// Whether it says why some jobs wait, or all.
     fn explains_waiting(&self) -> bool {
@@ -111,7 +109,7 @@ fn level_of_cause(facts: Facts<'_>) -> Level {
     {
         return Level::Critical;
     }
-    let work = facts.work();
+    let work = &facts.work().queue;
     if work.owed_for_s.is_none_or(|seconds| seconds > work.wait_limit_s) { Level::Warn } else { Level::Ok }
 }
 

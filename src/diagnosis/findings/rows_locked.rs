@@ -1,8 +1,8 @@
 //! Another transaction has locked the rows that workers would claim next.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding, level_of_cause};
-use crate::diagnosis::constants::FEW_LOCKED_ROWS;
 use crate::diagnosis::rule::summary::offer_to_end;
+use crate::model::constants::FEW_LOCKED_ROWS;
 use crate::model::{LockedRows, RowLocker, Trouble, locker_name};
 use crate::text::ago;
 

@@ -1,6 +1,7 @@
 //! Scheduled jobs are past their time, and the process that should make them ready hasn't.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::harm::Harm;
 use crate::text::{age, counted};
 
 finding! {
@@ -33,7 +34,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let judged = Judged::bad(format!("{jobs}, {late}"))
         .blaming(facts.mover().map(|w| Culprit::Worker(w.name.to_owned())))
         .because(format!("{jobs} up to {late} late · {}", facts.about_mover()));
-    super::as_cause_if(!facts.is_any_late() && facts.work().is_stopped(), judged)
+    super::as_cause_if(!facts.is_any_late() && facts.work().has(Harm::Stopped), judged)
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

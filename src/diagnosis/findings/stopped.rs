@@ -1,8 +1,9 @@
 //! Harm: work has been owed for minutes, and no job has succeeded in that time, whatever the cause.
 
 use super::{Facts, Judged, Verdict, finding};
-use crate::diagnosis::constants::STOPPED_AFTER_S;
+use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::figures;
+use crate::model::constants::STOPPED_AFTER_S;
 use crate::text::{age, count};
 
 finding! {
@@ -12,7 +13,7 @@ finding! {
     gauge: Gauge::Harm(figures::OLDEST),
     level: Level::Critical,
     lasts: Lasts::Fact,
-    began: Began::By(|clues| clues.ago(clues.facts.work().without_success_s())),
+    began: Began::By(|clues| clues.ago(clues.facts.work().queue.without_success_s())),
     scope: Scope::Queue,
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::No,
@@ -27,17 +28,17 @@ fn judge(facts: Facts<'_>) -> Judged {
         return unjudged;
     }
     let work = facts.work();
-    if !work.is_stopped() {
+    if !work.has(Harm::Stopped) {
         // If the alert ended with the first success, `very-late` might page again for the same backlog.
-        let may_get_very_late =
-            work.stays_later_than(STOPPED_AFTER_S.max(work.wait_limit_s)) && !work.is_very_late();
+        let may_get_very_late = work.queue.stays_later_than(STOPPED_AFTER_S.max(work.queue.wait_limit_s))
+            && !work.has(Harm::VeryLate);
         let verdict = if may_get_very_late { Verdict::Near } else { Verdict::Good };
         return Judged { verdict, ..Judged::good("no") };
     }
     if let Some(why) = facts.why_work_may_go_on() {
         return Judged::not_applicable(why);
     }
-    let time = age(work.without_success_s());
+    let time = age(work.queue.without_success_s());
     let owed = match facts.sample.counts.running.current() {
         Some(running @ 1..) if facts.awaited_ready() == Some(0) => format!("{} running", count(*running)),
         _ => facts.waiting(),

@@ -1,8 +1,8 @@
 //! Jobs of one type are waiting, and either other types are getting done or no worker claims this type.
 
 use super::{Clues, Culprit, FINDINGS, Facts, Judged, Since, Verdict, finding};
-use crate::diagnosis::constants::{JUST_NOW_S, SAME_AGE_S, SKIPPED_TYPE};
 use crate::diagnosis::rule::finding::StopsClaims;
+use crate::model::constants::{JUST_NOW_S, SAME_AGE_S, SKIPPED_TYPE};
 use crate::model::{Quality, TypeCount};
 use crate::text::age;
 

@@ -1,6 +1,7 @@
 //! Harm: a job has waited ten times its limit, and the backlog won't be gone soon.
 
 use super::{Facts, Judged, finding};
+use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::figures;
 use crate::text::age;
 
@@ -28,7 +29,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         return unjudged;
     }
     let late = facts.lateness();
-    if !facts.work().is_very_late() {
+    if !facts.work().has(Harm::VeryLate) {
         return Judged::good("no");
     }
     Judged::bad(age(late.seconds)).blaming(facts.latest_type()).because(format!(

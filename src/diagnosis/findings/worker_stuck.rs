@@ -1,7 +1,7 @@
 //! A worker sends heartbeats, but doesn't try to claim the jobs that are due.
 
 use super::{Culprit, Facts, Judged, finding};
-use crate::diagnosis::constants::REPORT_S;
+use crate::model::constants::REPORT_S;
 use crate::model::{BudgetState, WorkerRow};
 
 finding! {

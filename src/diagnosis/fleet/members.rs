@@ -271,13 +271,6 @@ impl Database {
 
     fn add_visit(&mut self, visit: Visit, mono: Duration) {
         self.watch.add_link(Link::Up(Box::new(visit.server.clone())), mono);
-        // A visit reads the times of done jobs only where some wait.
-        for queue in &mut self.watch.queues {
-            queue.backlog = None;
-        }
-        for backlog in visit.backlogs {
-            self.watch.add_backlog(backlog, mono);
-        }
         for sample in visit.samples {
             self.watch.add_sample(Arc::new(sample), mono);
         }

@@ -3,8 +3,8 @@
 use std::collections::{HashMap, HashSet};
 
 use super::orphans::{Death, Deaths, Held};
-use crate::diagnosis::constants::{BESIDE_OTHERS_S, STOPPED_AFTER_S, WITHOUT_PAST_S};
 use crate::diagnosis::state::facts::Facts;
+use crate::model::constants::{BESIDE_OTHERS_S, STOPPED_AFTER_S, WITHOUT_PAST_S};
 use crate::model::{Lease, OnFailure};
 
 #[derive(Clone, Copy, Debug)]
@@ -206,6 +206,7 @@ fn limit_of_type(facts: Facts<'_>, job_type: &str) -> Option<RunLimit> {
     if let Some(seconds) = facts.run_limit(job_type) {
         return Some(RunLimit { seconds, basis: Basis::Configured });
     }
-    let basis = Basis::OwnPast { usual_s: facts.usual_run(job_type)? };
-    Some(RunLimit { seconds: facts.overlong_after(job_type)?, basis })
+    let usual_s = facts.usual_run(job_type)?;
+    let seconds = facts.too_long_after(job_type, Some(usual_s))?;
+    Some(RunLimit { seconds, basis: Basis::OwnPast { usual_s } })
 }

@@ -4,8 +4,8 @@ use super::culprit::Culprit;
 use super::since::{Clues, Since};
 use super::summary::{Spell, Summary};
 use crate::config::keys::Action;
-use crate::diagnosis::constants::{CONFIRMED_FOR_S, FACT_IS_OVER_S, MARGIN};
 use crate::diagnosis::state::facts::Facts;
+use crate::model::constants::{CONFIRMED_FOR_S, FACT_IS_OVER_S, MARGIN};
 use crate::model::{Reading, Screen, Trouble, text_enum};
 use crate::text::counted;
 

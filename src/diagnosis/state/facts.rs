@@ -1,6 +1,6 @@
 //! The facts by which findings are judged.
 
-use super::memo::{Memo, Recent};
+use super::assessment::Assessment;
 use super::series::{Heard, Trend};
 use crate::config::Thresholds;
 use crate::model::{
@@ -23,9 +23,9 @@ pub struct Facts<'a> {
     /// `None` if pgwake doesn't listen.
     pub heard: Option<Heard>,
     pub trend: Trend,
-    /// Earlier verdicts on this sample and backlog.
+    /// What's already known about this sample and backlog.
     #[doc(hidden)]
-    pub memo: Option<&'a Memo>,
+    pub memo: Option<&'a Assessment>,
 }
 
 impl<'a> Facts<'a> {
@@ -55,7 +55,7 @@ impl<'a> Facts<'a> {
         find: impl FnOnce() -> T,
     ) -> T {
         match self.memo {
-            Some(memo) => memo.verdict(name, Recent { heard: self.heard, trend: self.trend }, find),
+            Some(assessment) => assessment.part(name, find),
             None => find(),
         }
     }

@@ -1,7 +1,7 @@
 //! When a backlog that shrinks will be gone.
 
 use super::facts::Facts;
-use crate::diagnosis::constants::{LARGE_BACKLOG, RATE_NOISE, SMALLEST_BACKLOG};
+use crate::model::constants::{LARGE_BACKLOG, RATE_NOISE, SMALLEST_BACKLOG};
 use crate::model::{Quality, TypeCount};
 use crate::text::ago;
 

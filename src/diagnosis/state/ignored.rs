@@ -83,14 +83,7 @@ fn keep_failures(sample: &mut Sample, counts: &dyn Fn(&str) -> bool) {
     if let Some(repeats) = activity.repeats.current_mut() {
         repeats.worst.retain(|job| counts(&job.job_type));
     }
-    let Some(attempts) = activity.attempts.current_mut() else { return };
-    for of in attempts.types.extract_if(.., |of| !counts(&of.job_type)) {
-        attempts.all.streak = attempts.all.streak.saturating_sub(of.outcomes.streak);
-        // Watching doesn't tell the types apart.
-        if let Some(seen) = &mut activity.seen_ends
-            && of.outcomes.last_minute.failed + of.outcomes.retrying > 0
-        {
-            seen.failing = None;
-        }
+    if let Some(attempts) = activity.attempts.current_mut() {
+        attempts.types.retain(|of| counts(&of.job_type));
     }
 }

@@ -2,7 +2,7 @@
 
 use super::facts::Facts;
 use crate::config::Thresholds;
-use crate::diagnosis::constants::{FAR_LONGER, SHORTEST_RUN, SHORTEST_WAIT, UNKNOWN_WAIT, WAITS_S};
+use crate::model::constants::{FAR_LONGER, SHORTEST_RUN, SHORTEST_WAIT, UNKNOWN_WAIT, WAITS_S};
 use crate::model::{Lease, TypeCount};
 
 /// The wait that's closest to its limit, or furthest beyond it.
@@ -110,17 +110,16 @@ impl<'a> Facts<'a> {
         self.lateness().limit_s * SHORTEST_RUN
     }
 
-    /// After how many seconds a job of this type takes far too long. `None` without a limit or a past.
-    pub(crate) fn overlong_after(&self, job_type: &str) -> Option<f64> {
-        let by_past = || Some((self.usual_run(job_type)? * FAR_LONGER).max(self.shortest_long_run()));
-        self.run_limit(job_type).or_else(by_past)
+    /// The one rule for a job that runs too long: beyond the user's limit, or else far longer than its type has taken.
+    pub(in crate::diagnosis) fn too_long_after(&self, job_type: &str, usual_s: Option<f64>) -> Option<f64> {
+        self.run_limit(job_type).or_else(|| Some((usual_s? * FAR_LONGER).max(self.shortest_long_run())))
     }
 
-    /// The same for a job that keeps others waiting. Then a single earlier run is enough to compare with.
-    pub(in crate::diagnosis) fn overlong_for_others(&self, job_type: &str) -> Option<f64> {
-        let by_past =
-            || Some((self.flow_of(job_type).longest_run_s? * FAR_LONGER).max(self.shortest_long_run()));
-        self.run_limit(job_type).or_else(by_past)
+    /// Whether this run is no surprise so far: it's within its limit, or within twice the longest run of its type.
+    pub(in crate::diagnosis) fn is_expected_run(&self, lease: &Lease) -> bool {
+        let by_past = || Some(self.flow_of(&lease.job_type).longest_run_s? * 2.0);
+        let run_s = lease.known_run_s(self.sample.taken_at).unwrap_or(0.0);
+        self.run_limit(&lease.job_type).or_else(by_past).is_some_and(|seconds| run_s < seconds)
     }
 
     /// How long a worker may keep a row lock that it has held for `held_s`. The job may be of any type that was due by then.
@@ -133,12 +132,12 @@ impl<'a> Facts<'a> {
             if read_ago_s > held_s || of.edge.is_some_and(|waited_s| waited_s + read_ago_s + 1.0 < held_s) {
                 continue;
             }
-            let mut limit = self.wait_limit(Some(&of.job_type));
             // Without a start time, the recorded wait includes the run.
-            if let Some(usual_s) = self.flow_of(&of.job_type).longest_wait_s {
-                limit = limit.min((usual_s * FAR_LONGER).max(self.shortest_long_run()));
-            }
-            limits.push(self.run_limit(&of.job_type).unwrap_or(limit));
+            let by_past = self.too_long_after(&of.job_type, self.flow_of(&of.job_type).longest_wait_s);
+            let of_waits = self.wait_limit(Some(&of.job_type));
+            limits.push(
+                self.run_limit(&of.job_type).unwrap_or(by_past.map_or(of_waits, |it| it.min(of_waits))),
+            );
         }
         limits.into_iter().max_by(f64::total_cmp).unwrap_or(self.wait_limit(None))
     }

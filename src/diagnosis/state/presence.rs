@@ -1,7 +1,7 @@
 //! Whether any worker is there, by the best evidence that the queue has: reports, heartbeats, a leader or sessions.
 
 use super::facts::Facts;
-use crate::diagnosis::constants::{HINTED_RATE, PICK_UP_S, RECENT_REPORT_S};
+use crate::model::constants::{HINTED_RATE, PICK_UP_S, RECENT_REPORT_S};
 use crate::model::{KnownWorker, Trouble, WorkerRecord};
 use crate::text::{age, ago, counted};
 
@@ -82,14 +82,11 @@ impl<'a> Facts<'a> {
         let at = self.sample.taken_at;
         let has_beaten = self.has_heartbeat_within(still.seconds - PICK_UP_S);
         // A worker that runs a long job needs no session meanwhile.
-        let may_be_busy = self.leases().iter().any(|lease| {
-            let longest = self
-                .run_limit(&lease.job_type)
-                .or(self.usual_run(&lease.job_type).map(|usual| usual * 2.0));
-            let follows_heartbeat = self.sample.ways.leases_follow_heartbeats();
-            let is_beating = follows_heartbeat && !lease.is_expired(at);
-            is_beating || self.held_s(lease).zip(longest).is_some_and(|(held, longest)| held < longest)
-        });
+        let follows_heartbeat = self.sample.ways.leases_follow_heartbeats();
+        let may_be_busy = self
+            .leases()
+            .iter()
+            .any(|lease| follows_heartbeat && !lease.is_expired(at) || self.is_expected_run(lease));
         if sessions.workers > 0 || has_beaten || may_be_busy {
             return None;
         }

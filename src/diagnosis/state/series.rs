@@ -19,7 +19,7 @@ const JUMP_SHARE: f64 = 0.25;
 const JUMP_JOBS: f64 = 500.0;
 
 /// A queue counts as silent if jobs arrived within this window but no wake-up did.
-const HEARD_SPAN: Duration = Duration::from_secs(2);
+const HEARD_SPAN: Duration = Duration::from_millis(1_800);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Curve {
@@ -125,8 +125,9 @@ pub struct Series {
     points: VecDeque<Point>,
     running: RunningJobs,
     pub(in crate::diagnosis) chain: ChainWatch,
-    /// The rates that the newest sample has from the table's own times.
+    /// The rates that the newest sample has from the history. They're averages already.
     of_table: Option<TableRates>,
+    failure_rate: Option<f64>,
     /// The time before the first point, and when it was read (monotonic).
     past: Option<(Arc<Reading<Rebuilt>>, Duration)>,
 }
@@ -236,6 +237,7 @@ impl Series {
         }
         self.points.push_back(point);
         self.of_table = sample.table_rates();
+        self.failure_rate = sample.failure_rate();
     }
 
     pub(in crate::diagnosis) fn forget_before(&mut self, at: Duration) {
@@ -245,6 +247,7 @@ impl Series {
     pub fn forget_after(&mut self, at: Duration) {
         self.points.retain(|p| p.at <= at);
         self.of_table = None;
+        self.failure_rate = None;
     }
 
     /// Splits `curve` into `columns` buckets of length `width`, ending at `now`. An empty bucket repeats the previous
@@ -286,7 +289,7 @@ impl Series {
         let counted = self.mean(curve, RATE_SPAN, now)?;
         Some(match (self.of_table, curve) {
             (Some(table), Curve::Done) if table.is_whole => table.done,
-            (Some(table), Curve::Failed) if table.is_whole => table.failed,
+            (_, Curve::Failed) => self.failure_rate.unwrap_or(counted),
             // A few samples miss jobs that end rarely.
             (Some(table), Curve::Done) if self.length(now) < RATE_SPAN => counted.max(table.done),
             _ => counted,

@@ -1,7 +1,7 @@
 //! Whether jobs that could start have waited unusually long while none started or ended. That's a symptom, not a cause.
 
 use super::facts::Facts;
-use crate::diagnosis::constants::POLL_SLACK_S;
+use crate::model::constants::POLL_SLACK_S;
 use crate::text::age;
 
 #[derive(Clone, Copy, Debug)]
@@ -47,6 +47,11 @@ impl<'a> Facts<'a> {
 
     /// A standstill while a job has been due for `waited` seconds.
     pub(in crate::diagnosis) fn standstill_of(&self, waited: f64) -> Option<Standstill> {
+        self.unusual_pause(waited).filter(|_| !self.is_blocked())
+    }
+
+    /// The same, even if a lock explains it.
+    pub(in crate::diagnosis) fn unusual_pause(&self, waited: f64) -> Option<Standstill> {
         let pace = self.sample.activity.pace.as_ref()?;
         let seconds = self.quiet_s().map_or(waited, |quiet| quiet.min(waited));
         let job_type = self.lateness().job_type;
@@ -55,7 +60,7 @@ impl<'a> Facts<'a> {
             pace.known_since.map_or(seconds, |since| (self.sample.taken_at - since).as_seconds_f64());
         let is_proven = known_s.min(seconds) >= patience;
         let seconds = if is_proven { seconds.min(known_s) } else { seconds };
-        (seconds >= patience && !self.is_blocked()).then_some(Standstill { seconds, is_proven })
+        (seconds >= patience).then_some(Standstill { seconds, is_proven })
     }
 
     /// Whether a job waits, and pgwake hasn't watched long enough to know whether others get done meanwhile.

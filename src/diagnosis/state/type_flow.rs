@@ -1,7 +1,7 @@
 //! One account of each type's recent runs, from the table's record and from the leases that pgwake saw.
 
 use super::facts::Facts;
-use crate::diagnosis::constants::{RECORDED_RUNS, SAME_AGE_S, SEEN_RUNS};
+use crate::model::constants::{RECORDED_RUNS, SAME_AGE_S, SEEN_RUNS};
 use crate::model::{SeenRuns, TypeCount, TypeOutcomes};
 
 /// All times are in seconds.
@@ -51,14 +51,6 @@ impl<'a> Facts<'a> {
             longest_wait_s: recorded.longest_wait_s,
             has_few_runs: (1..RECORDED_RUNS).contains(&recorded.runs),
         }
-    }
-
-    /// The longest recent run, or the 95th percentile of the older ones if that's longer.
-    pub(in crate::diagnosis) fn slow_run(&self, job_type: &str) -> Option<f64> {
-        let done =
-            self.backlog.and_then(|backlog| backlog.done.current()).map_or(&[][..], |done| &done.types);
-        let p95_ms = done.iter().filter(|of| of.job_type == job_type).find_map(|of| of.times?.run.p95);
-        longer(p95_ms.map(|ms| ms / 1e3), self.flow_of(job_type).longest_run_s)
     }
 
     /// How long jobs of this type may have been passed over before they started.

@@ -3,7 +3,7 @@
 //! A deploy leaves wake-ups unanswered, too. A worker that only polls differs in that it takes the waiting jobs, and then
 //! lets the next ones wait again.
 
-use crate::diagnosis::constants::{AT_ONCE_S, PICK_UP_S, PROMPT_JOBS, WAITS_S};
+use crate::model::constants::{AT_ONCE_S, PICK_UP_S, PROMPT_JOBS, WAITS_S};
 
 /// The longest time to a claim counts this much less with each further claim.
 const FADES: f64 = 0.9;

@@ -2,7 +2,7 @@
 
 use super::facts::Facts;
 use super::wake_chain::{Break, Chain, Polling, Step, Wait};
-use crate::diagnosis::constants::{
+use crate::model::constants::{
     FAR_BEYOND_POLL, JUST_NOW_S, NOT_ANNOUNCED, NOT_POLLED_S, PICK_UP_S, SAME_AGE_S,
 };
 use crate::model::{BudgetState, Reading, WorkerRow};

@@ -1,35 +1,46 @@
 //! Fills the records that decide whether the jobs are worth a page.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 
 use super::facts::Facts;
-use crate::diagnosis::constants::{JUST_NOW_S, LAST_JOBS, MANY_STUCK, STOPPED_AFTER_S};
-use crate::diagnosis::harm::WorkState;
+use crate::diagnosis::harm::{Harm, Work, WorkState};
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::culprit::Culprit;
+use crate::model::constants::{JUST_NOW_S, LAST_JOBS, MANY_STUCK, STOPPED_AFTER_S};
 use crate::model::{JobShare, Lease, Rescuer};
 
 impl<'a> Facts<'a> {
-    /// The record of the whole queue.
-    pub(crate) fn work(&self) -> WorkState {
-        self.remembered("work", || self.work_anew())
+    pub(crate) fn work(&self) -> Arc<Work> {
+        self.remembered("work", || {
+            let long_runs = self.types_with_usual_long_runs();
+            Arc::new(Work {
+                queue: self.work_of_queue(!long_runs.is_empty()),
+                types: self.work_by_type(&long_runs),
+            })
+        })
     }
 
-    fn work_anew(&self) -> WorkState {
+    fn work_of_queue(&self, has_usual_long_run: bool) -> WorkState {
         let late = self.lateness();
         let oldest_due_s = self.sample.vitals.oldest_ready.is_current().then_some(late.seconds);
         let overdue_s = self.sample.activity.overdue.current().map(|overdue| overdue.longest_s);
         // The types of those jobs aren't known, so they may have the longest limit.
         let overdue_s = overdue_s.filter(|seconds| self.wait_limits().all(|limit_s| *seconds > limit_s));
-        let owed = [oldest_due_s, overdue_s, self.owed_by_leases_s()];
+        // The front of the line also moves if each job that starts is lost.
+        let late_since = self.sample.activity.pace.as_ref().and_then(|pace| pace.late_since);
+        let late_for_s = late_since
+            .filter(|_| self.is_any_late() && !self.has_type_limits())
+            .map(|at| self.seconds_since(at));
+        let owed = [oldest_due_s, late_for_s, overdue_s, self.owed_by_leases_s()];
         let mut work = WorkState {
             oldest_due_s,
             wait_limit_s: late.limit_s,
             owed_for_s: owed.into_iter().flatten().max_by(f64::total_cmp),
             last_success_s: self.last_work().map(|at| self.seconds_since(at)),
-            has_usual_long_run: !self.types_with_usual_long_runs().is_empty(),
+            has_usual_long_run,
             ..self.failing_work(None)
         };
         // The rates may be from before the stop.
@@ -39,9 +50,7 @@ impl<'a> Facts<'a> {
         work
     }
 
-    /// The records of the types that have ready jobs, failures or a usual long run.
-    pub(crate) fn work_by_type(&self) -> Vec<WorkState> {
-        let long_runs = self.types_with_usual_long_runs();
+    fn work_by_type(&self, long_runs: &BTreeSet<&'a str>) -> Vec<WorkState> {
         let mut names = long_runs.clone();
         names.extend(self.ready_types().map(|of| of.job_type.as_str()));
         if let Some(last) = self.sample.activity.last_jobs.current() {
@@ -65,19 +74,25 @@ impl<'a> Facts<'a> {
     }
 
     /// The part of a record that's about failures.
-    pub(super) fn failing_work(&self, job_type: Option<&str>) -> WorkState {
+    fn failing_work(&self, job_type: Option<&str>) -> WorkState {
         let mut work = WorkState {
             job_type: job_type.map(str::to_owned),
             is_paused: self.pauses().iter().any(|pause| pause.covers(job_type.unwrap_or(""))),
             ..WorkState::default()
         };
-        let Some(of) = self.failed_jobs(job_type).filter(|of| of.recent.failed > 0 || of.surge.is_some())
+        let Some(of) = self
+            .failed_jobs(job_type)
+            .filter(|of| of.recent.failed + of.in_a_row.failed > 0 || of.surge.is_some())
         else {
             return work;
         };
         let share = |of: JobShare| of.failed as f64 / of.jobs.max(LAST_JOBS) as f64;
         work.failed_share = (of.recent.failed > 0).then(|| share(of.recent));
         work.lasting_failed_share = of.lasting.map(share);
+        work.failed_in_a_row = Some(of.in_a_row.failed).filter(|jobs| *jobs > 0);
+        work.failed_in_a_row_s = work.failed_in_a_row.map(|_| of.in_a_row.since_s + self.read_ago_s());
+        work.probable_failed_share =
+            of.surge.filter(|surge| !surge.is_too_early).and_then(|surge| surge.failed_share);
         work.last_failure_s = Some(of.last_failure_s + self.read_ago_s());
         work.failure_gap_s = of.failure_gap_s;
         work
@@ -158,7 +173,7 @@ impl<'a> Facts<'a> {
 
     /// Whether these stuck jobs are why work is owed: they're many, or all that runs of the type that's latest.
     pub(in crate::diagnosis) fn is_held_up_by(&self, stuck: &[&Lease]) -> bool {
-        if stuck.len() >= MANY_STUCK && self.work().is_stopped() {
+        if stuck.len() >= MANY_STUCK && self.work().has(Harm::Stopped) {
             return true;
         }
         let name = match self.latest_type() {
@@ -193,6 +208,6 @@ impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn may_show_work(&self) -> bool {
         let is_unrecorded =
             self.sample.activity.pace.as_ref().is_some_and(|pace| pace.known_since.is_some());
-        is_unrecorded || self.work().without_success_s() < JUST_NOW_S
+        is_unrecorded || self.work().queue.without_success_s() < JUST_NOW_S
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::facts::Facts;
-use crate::diagnosis::constants::{AFTER_THE_STOP, JUST_NOW_S};
+use crate::model::constants::{AFTER_THE_STOP, JUST_NOW_S};
 use crate::model::{BudgetState, KnownWorker, Trouble, WorkerSessions};
 use crate::text::{age, ago, counted};
 

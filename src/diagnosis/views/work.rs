@@ -8,8 +8,9 @@ const MOST_TYPES: usize = 5;
 
 /// One line for the queue, and one for each of the types that wait longest or fail most.
 pub(crate) fn describe_work(facts: Facts<'_>) -> Vec<String> {
-    let mut lines = vec![describe("all jobs", &facts.work())];
-    let mut types = facts.work_by_type();
+    let work = facts.work();
+    let mut lines = vec![describe("all jobs", &work.queue)];
+    let mut types = Vec::from_iter(&work.types);
     types.retain(|work| work.job_type.as_ref().is_some_and(|name| !name.is_empty()));
     let urgency = |work: &WorkState| {
         work.failed_share.unwrap_or(0.0) + work.oldest_due_s.unwrap_or(0.0) / work.wait_limit_s
@@ -47,6 +48,9 @@ fn describe(name: &str, work: &WorkState) -> String {
     }
     if let Some(share) = work.failed_share {
         parts.push(format!("{:.0} % of the last jobs failed", share * 100.0));
+    }
+    if let Some(share) = work.probable_failed_share {
+        parts.push(format!("probably {:.0} % fail, but successes aren't recorded", share * 100.0));
     }
     if let Some(seconds) = work.last_failure_s {
         parts.push(format!("last failure {}", ago(seconds)));

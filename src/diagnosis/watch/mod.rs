@@ -162,7 +162,7 @@ impl<V: Default> Watch<V> {
 
     pub(crate) fn add_last_hour(&mut self, hour: LastHour, mono: Duration) {
         if let Some(place) = self.places.get(&hour.queue) {
-            self.queues[*place].series.set_past(hour.rebuilt, mono);
+            self.queues[*place].set_past(hour.rebuilt, mono);
         }
     }
 

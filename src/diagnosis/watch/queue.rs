@@ -12,10 +12,10 @@ use crate::config::Thresholds;
 use crate::diagnosis::assessment::alerts::{Change, QueueAlerts};
 use crate::diagnosis::assessment::headline::{Inputs, with_onsets};
 use crate::diagnosis::assessment::problem_log::ProblemLog;
+use crate::diagnosis::state::assessment::Assessment;
 use crate::diagnosis::state::facts::Facts;
-use crate::diagnosis::state::memo::Memo;
-use crate::diagnosis::state::series::Series;
-use crate::model::{Backlog, Holder, LinkState, Sample};
+use crate::diagnosis::state::series::{Heard, Series, Trend};
+use crate::model::{Backlog, Holder, LinkState, Reading, Rebuilt, Sample};
 
 /// How much of each series a fleet keeps.
 const KEPT_IN_FLEET: Duration = Duration::from_secs(120);
@@ -26,6 +26,13 @@ pub(super) struct Rules {
     pub limits: Thresholds,
     pub fallback_s: f64,
     pub is_in_fleet: bool,
+}
+
+/// What the last samples add to the newest.
+#[derive(Clone, Copy)]
+struct Recent {
+    heard: Option<Heard>,
+    trend: Trend,
 }
 
 /// The fields of the view `V` read like its own.
@@ -44,7 +51,7 @@ pub struct QueueWatch<V = ()> {
     pub(crate) reconnects: Reconnects,
     /// All wake-ups on its channels until the newest sample.
     wakeups: u64,
-    memo: Memo,
+    assessment: Assessment,
     view: V,
 }
 
@@ -118,11 +125,11 @@ impl<V: Default> QueueWatch<V> {
         self.sample = Some((sample.clone(), mono));
         self.take_groups();
         let mut alerts = std::mem::take(&mut self.alerts);
-        let changes = alerts.observe(self.judged_once(&sample, &rules.limits, rules.fallback_s, mono));
+        let changes = alerts.observe(self.facts_of(&sample, &rules.limits, rules.fallback_s, mono));
         self.alerts = alerts;
         let mut problems = std::mem::take(&mut self.problems);
         let inputs = Inputs {
-            facts: Some(self.judged_once(&sample, &rules.limits, rules.fallback_s, mono)),
+            facts: Some(self.facts_of(&sample, &rules.limits, rules.fallback_s, mono)),
             alerts: &self.alerts,
             series: &self.series,
             link: &LinkState::Up,
@@ -156,7 +163,14 @@ impl<V: Default> QueueWatch<V> {
         self.alerts.miss(Facts { age_s, ..Facts::new(sample, None, &rules.limits, rules.fallback_s) })
     }
 
-    /// Everything that findings judge. Alerts and all outputs get their facts here, so that they agree.
+    /// The rebuilt past arrives between two samples, and moves the starts of problems.
+    pub(super) fn set_past(&mut self, past: Reading<Rebuilt>, mono: Duration) {
+        self.series.set_past(past, mono);
+        self.assessment = Assessment::default();
+    }
+
+    /// Everything that findings judge. Alerts and all outputs get their facts here. Until the newest sample is stale, they
+    /// share its assessment, as of its arrival.
     pub(crate) fn facts_of<'a>(
         &'a self,
         sample: &'a Sample,
@@ -164,25 +178,24 @@ impl<V: Default> QueueWatch<V> {
         fallback_s: f64,
         mono: Duration,
     ) -> Facts<'a> {
-        let backlog = self.backlog.as_ref().map(|(backlog, _)| backlog.as_ref());
-        Facts {
+        let backlog = self.backlog.as_ref().map(|(backlog, _)| backlog);
+        let facts = Facts {
             age_s: self.age_s(mono),
-            heard: self.series.heard(mono),
-            trend: self.series.trend(mono),
-            ..Facts::new(sample, backlog, limits, fallback_s)
-        }
-    }
-
-    /// The same facts, whose verdicts the alerts and every frame share.
-    pub(crate) fn judged_once<'a>(
-        &'a self,
-        sample: &'a Arc<Sample>,
-        limits: &'a Thresholds,
-        fallback_s: f64,
-        mono: Duration,
-    ) -> Facts<'a> {
-        let memo = self.memo.about(sample, self.backlog.as_ref().map(|(backlog, _)| backlog));
-        Facts { memo: Some(memo), ..self.facts_of(sample, limits, fallback_s, mono) }
+            ..Facts::new(sample, backlog.map(Arc::as_ref), limits, fallback_s)
+        };
+        let recent = |at: Duration| Recent { heard: self.series.heard(at), trend: self.series.trend(at) };
+        let newest = self
+            .sample
+            .as_ref()
+            .filter(|(newest, _)| std::ptr::eq(&**newest, sample) || **newest == *sample);
+        let (Recent { heard, trend }, memo) = match newest {
+            Some((newest, arrived)) if facts.age_s <= facts.longest_pause_s() => {
+                let assessment = self.assessment.about(newest, backlog);
+                (assessment.part("recent", || recent(*arrived)), Some(assessment))
+            }
+            _ => (recent(mono), None),
+        };
+        Facts { heard, trend, memo, ..facts }
     }
 
     /// The server's clock at `mono`, extrapolated from the newest sample. `None` before the first sample.

@@ -64,7 +64,8 @@ impl Day {
 }
 
 fn pages_in_a_day(keeps_done: bool, level_of_failures: Level) -> u32 {
-    let mut model = Model::new(Setting { keeps_done, reads_sequence: true, upserts: false, run_s: 1 }, 1);
+    let mut model =
+        Model::new(Setting { keeps_done, reads_sequence: true, run_s: 1, ..Setting::default() }, 1);
     model.fails_one_in = Some(500);
     let mut day = Day { model, pages: 0, is_paging: false };
     day.ordinary_hours(6);

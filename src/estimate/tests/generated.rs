@@ -24,12 +24,17 @@ type Outcome = Result<(), String>;
 impl Day {
     fn draw(seed: u64) -> Self {
         let mut random = fastrand::Rng::with_seed(seed);
-        let setting = Setting {
+        let mut setting = Setting {
             keeps_done: random.bool(),
             reads_sequence: random.bool(),
-            upserts: false,
             run_s: random.choice([0, 1, 4, 20]).unwrap(),
+            ..Setting::default()
         };
+        match random.u8(..4) {
+            0 if setting.keeps_done => setting.prunes_after_s = Some(MINUTE),
+            1 if setting.keeps_done => setting.lacks_end_times = true,
+            _ => {}
+        }
         let gap_s = random.choice([2, 5, 12, 30]).unwrap();
         let (rare_one_in, rare_extra_s) = (random.i64(2..=5), random.choice([0, 10, 45]).unwrap());
         // Enough workers for twice the load.
@@ -55,16 +60,31 @@ impl Day {
         self.model.pass(20 * MINUTE);
         for _ in 0..if self.fault.is_some() { 1 } else { 4 } {
             self.work(2 * MINUTE)?;
+            if self.model.random.u8(..3) == 0 {
+                self.add_batch();
+            }
+            // Workers that scale to zero stay away for longer than a deploy takes.
+            let longest_s = if self.model.random.u8(..4) == 0 { 4 * MINUTE } else { 2 * MINUTE };
+            let away_s = self.model.random.i64(15..=longest_s);
             self.model.workers = Workers::Gone;
-            let deploy_s = self.model.random.i64(15..=2 * MINUTE);
-            self.work(deploy_s)?;
+            self.work(away_s)?;
             self.model.workers = Workers::Work;
             self.work(4 * MINUTE)?;
+            while self.model.oldest_s() > MINUTE && self.model.now < 3 * 60 * MINUTE {
+                self.work(MINUTE)?;
+            }
         }
         self.others_agree(false)?;
         let Some(fault) = self.fault else { return Ok(()) };
         self.suffer(fault)?;
         self.recover()
+    }
+
+    /// The jobs of two minutes arrive at once.
+    fn add_batch(&mut self) {
+        for _ in 0..2 * MINUTE / i64::from(self.model.traffic.gap_s) {
+            self.model.add(0);
+        }
     }
 
     fn fail(&self, what: &str, verdict: &Diagnosis) -> Outcome {
@@ -78,6 +98,12 @@ impl Day {
             if pages && self.model.oldest_s() <= BY_HAND_S {
                 return self.fail("a working queue pages", &verdict);
             }
+            if self.model.setting.shows_successes()
+                && verdict.name == "failing"
+                && verdict.level == Level::Warn
+            {
+                return self.fail("everyday failures warn", &verdict);
+            }
         }
         Ok(())
     }
@@ -90,20 +116,37 @@ impl Day {
             // One type pages after ten minutes, and ten late jobs may be leftovers.
             Workers::Skip(_) => Some((due? + BY_HAND_S).max(world.ready().get(10)?.due)),
             Workers::Fail(_) | Workers::FailAll => {
-                let mut failed = world.ends.iter().filter(|end| end.at > since && !end.has_succeeded);
-                let is_hit = |job_type| fault == Workers::FailAll || fault == Workers::Fail(job_type);
-                let many = failed.by_ref().filter(|end| is_hit(end.job.job_type)).nth(MANY - 1);
-                many.map(|end| end.at).filter(|_| world.setting.keeps_done)
+                self.many_failed_at(fault, since).filter(|_| world.setting.keeps_done)
             }
             _ => {
                 let mut lost = world.jobs.iter().filter(|job| job.is_lost).filter_map(|job| job.started);
                 // Far too long is five times the longest run. Without a record of runs, pgwake may not know that.
                 let longest_s = (5 * (world.setting.run_s + world.traffic.rare_extra_s)).max(15);
                 let stuck =
-                    lost.nth(MANY - 1).map(|at| at + longest_s).filter(|_| world.setting.keeps_done);
+                    lost.nth(MANY - 1).map(|at| at + longest_s).filter(|_| world.setting.records_ends());
                 let owed = due.into_iter().chain(stuck).min()?;
                 Some(owed.max(world.last_success.unwrap_or(0)))
             }
+        }
+    }
+
+    /// When the 20th job failed for good because of the fault.
+    fn many_failed_at(&self, fault: Workers, since: i64) -> Option<i64> {
+        let is_hit = |job_type| fault == Workers::FailAll || fault == Workers::Fail(job_type);
+        let failed = self.model.ends.iter().filter(|end| end.at > since && !end.has_succeeded);
+        failed.filter(|end| is_hit(end.job.job_type)).nth(MANY - 1).map(|end| end.at)
+    }
+
+    /// Whether a page may end although the fault lasts, because the jobs no longer show a harm.
+    fn may_end_rightly(&self, fault: Workers, last: Option<&Diagnosis>) -> bool {
+        match fault {
+            // The other type may pause or go unseen for minutes, and up to ten jobs may turn out to be leftovers.
+            Workers::Skip(_) => {
+                last.is_some_and(|last| last.name == "nothing-starts") || self.model.ready().len() <= 10
+            }
+            // Stuck jobs are owed work only where successes are recorded.
+            Workers::CrashLoop => !self.model.setting.records_ends() && self.model.oldest_s() <= MINUTE,
+            _ => false,
         }
     }
 
@@ -117,10 +160,21 @@ impl Day {
             let pages = self.model.watcher.pages();
             let began = self.harm_began(fault, since);
             let is_overdue = began.is_some_and(|began| self.model.now > began + PAGES_WITHIN_S);
+            if self.may_end_rightly(fault, last.as_ref()) {
+                (has_paged, last) = (false, Some(verdict));
+                continue;
+            }
             if !pages && (has_paged || is_overdue) {
                 return self.fail(if has_paged { "the page ends early" } else { "no page" }, &verdict);
             }
             has_paged |= pages;
+            // Where successes are deleted, failures only warn.
+            if self.many_failed_at(fault, since).is_some_and(|at| self.model.now > at + MINUTE)
+                && self.model.setting.shows_successes()
+                && verdict.level < Level::Warn
+            {
+                return self.fail("failures don't warn", &verdict);
+            }
             // Before the harm, single jobs may be late and then start.
             let does_harm = began.is_some_and(|began| self.model.now > began + 2 * MINUTE);
             if let Some(last) = last.filter(|last| last.level >= Level::Warn && (does_harm || has_paged)) {
@@ -143,7 +197,7 @@ impl Day {
 
     /// Where the table records ends, one look and a latecomer page just as the watcher does.
     fn others_agree(&self, is_critical: bool) -> Outcome {
-        if !self.model.setting.keeps_done || !is_critical && self.model.oldest_s() > BY_HAND_S {
+        if !self.model.setting.records_ends() || !is_critical && self.model.oldest_s() > BY_HAND_S {
             return Ok(());
         }
         let mut world = self.model.world.clone();

@@ -20,6 +20,7 @@ fn for_all(test: impl Fn(&mut Model, Setting)) {
             reads_sequence: seed & 2 > 0,
             upserts: seed & 4 > 0,
             run_s: i64::from(seed & 8 > 0),
+            ..Setting::default()
         };
         println!("{setting:?}");
         test(&mut Model::new(setting, seed), setting);
@@ -116,8 +117,10 @@ fn a_forgotten_job_only_warns_and_hides_no_outage() {
 fn an_old_backlog_pages_only_if_it_lasts_for_over_an_hour() {
     // A job a second gets done, and one in three seconds arrives.
     for (jobs, level) in [(600, Level::Warn), (6_000, Level::Critical)] {
-        let mut model =
-            Model::new(Setting { keeps_done: false, reads_sequence: true, upserts: false, run_s: 1 }, 1);
+        let mut model = Model::new(
+            Setting { keeps_done: false, reads_sequence: true, run_s: 1, ..Setting::default() },
+            1,
+        );
         (0..jobs).for_each(|_| model.add(700));
         run(&mut model, 40, ANY);
         assert_eq!(run(&mut model, 300, &[level]).name, "oldest-ready");

@@ -8,19 +8,19 @@ use crate::config::Thresholds;
 use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::{Level, Watch};
 use crate::estimate::{Counted, Estimator, Followed};
-use crate::model::{Reading, Sample, Trouble};
+use crate::model::{Sample, Trouble};
 
 /// One running pgwake.
-pub struct Watcher {
-    pub sample: Sample,
-    pub interval_s: u64,
+pub(super) struct Watcher {
+    pub(super) sample: Sample,
+    pub(super) interval_s: u64,
     ends_read_at: Option<i64>,
     estimator: Estimator,
     watch: Watch,
 }
 
 impl Watcher {
-    pub fn new() -> Self {
+    pub(super) fn new() -> Self {
         Self {
             sample: Sample::empty("jobs", at(0)),
             interval_s: 5,
@@ -31,7 +31,7 @@ impl Watcher {
     }
 
     /// Takes a sample. Its statement for the oldest job may run `delay_s` late.
-    pub fn look(&mut self, world: &World, delay_s: f64) -> Diagnosis {
+    pub(super) fn look(&mut self, world: &World, delay_s: f64) -> Diagnosis {
         let mut figures = world.figures(delay_s);
         figures.cost.interval_ms = self.interval_s * 1_000;
         figures.cost.effective_ms = figures.cost.interval_ms;
@@ -54,20 +54,16 @@ impl Watcher {
         let mut followed = Followed { first_jobs, ..Followed::default() };
         followed.ways.is_foreign = true;
         followed.ways.may_disconnect = true;
-        followed.activity.attempts = Reading::exact(world.attempts(), sample.taken_at);
-        if self.ends_read_at <= Some(world.now - 30)
-            && let Some(read) = world.ended_jobs()
-        {
-            self.ends_read_at = Some(world.now);
-            followed.ended_jobs = Some(Reading::exact(read, sample.taken_at));
-        }
+        let is_whole = self.ends_read_at.is_none_or(|then| then / 60 < world.now / 60);
+        let known_until = self.ends_read_at.replace(world.now).filter(|_| !is_whole).map(|then| then - 10);
+        followed.ends = Some(Ok(Some(world.ends(known_until))));
         self.estimator.follow(&mut sample, followed, &Thresholds::default());
         self.watch.observe(&sample, None);
         self.sample = sample;
         self.watch.diagnose(&self.sample)
     }
 
-    pub fn pages(&self) -> bool {
+    pub(super) fn pages(&self) -> bool {
         self.watch
             .alerts("jobs")
             .any(|(alert, state)| alert.level == Level::Critical && state.phase.is_firing())
@@ -75,9 +71,9 @@ impl Watcher {
 }
 
 /// A queue with its watcher. The queue's fields read like its own.
-pub struct Model {
-    pub world: World,
-    pub watcher: Watcher,
+pub(super) struct Model {
+    pub(super) world: World,
+    pub(super) watcher: Watcher,
 }
 
 impl Deref for Model {
@@ -95,17 +91,17 @@ impl DerefMut for Model {
 }
 
 impl Model {
-    pub fn new(setting: Setting, seed: u64) -> Self {
+    pub(super) fn new(setting: Setting, seed: u64) -> Self {
         Self { world: World::new(setting, seed), watcher: Watcher::new() }
     }
 
     /// Lets time pass until the next sample, which may be late or follow some missing ones.
-    pub fn step(&mut self) -> Diagnosis {
+    pub(super) fn step(&mut self) -> Diagnosis {
         let seconds = if self.random.u8(..20) == 0 { 12 } else { self.random.i64(3..=6) };
         self.step_by(seconds)
     }
 
-    pub fn step_by(&mut self, seconds: i64) -> Diagnosis {
+    pub(super) fn step_by(&mut self, seconds: i64) -> Diagnosis {
         self.world.pass(seconds);
         let delay_s = if self.random.u8(..10) == 0 { 2.5 } else { 0.0 };
         self.watcher.look(&self.world, delay_s)

@@ -6,14 +6,14 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::world::{End, Job, World};
 use crate::estimate::FirstJobs;
-use crate::model::{Attempts, ByType, JobState, Lease, Outcomes, Reading, Sample, TypeCount, TypeOutcomes};
-use crate::queue::{EndedJobs, EndsOfType, FirstJob, FoundJob, JobEnd, JobResult};
+use crate::model::{ByType, JobState, Lease, Reading, Sample, TypeCount};
+use crate::queue::{self, Ends, EndsOfType, FirstJob, FoundJob, Outcome, Record, Span};
 
 const TYPES: [&str; 2] = ["common", "rare"];
 /// The newest rows that are read. It's fewer than pgwake reads, to keep the tests quick.
 const ROWS: usize = 400;
 
-pub fn at(second: i64) -> DateTime<Utc> {
+pub(super) fn at(second: i64) -> DateTime<Utc> {
     DateTime::UNIX_EPOCH + TimeDelta::days(20_000) + TimeDelta::seconds(second)
 }
 
@@ -31,7 +31,7 @@ impl World {
     }
 
     /// The age of the oldest job is measured `delay_s` late.
-    pub fn figures(&self, delay_s: f64) -> Sample {
+    pub(super) fn figures(&self, delay_s: f64) -> Sample {
         let now = at(self.now);
         let mut leases = Vec::new();
         for job in self.jobs.iter().filter(|job| job.started.is_some()) {
@@ -73,7 +73,7 @@ impl World {
         figures
     }
 
-    pub fn first_jobs(&self, followed: Vec<String>) -> FirstJobs {
+    pub(super) fn first_jobs(&self, followed: Vec<String>) -> FirstJobs {
         let mut found = HashMap::new();
         for id in followed {
             let number: i64 = id.parse().unwrap();
@@ -100,89 +100,69 @@ impl World {
         FirstJobs { jobs, skips_forgotten: false, found: Some(found) }
     }
 
-    pub fn attempts(&self) -> Attempts {
-        let mut attempts = Attempts {
-            has_successes: self.setting.keeps_done,
-            is_whole: true,
-            reach_s: (self.ends.len() > ROWS).then(|| self.ago_s(self.newest_ends()[0].at)),
-            all: self.outcomes(None),
-            ..Attempts::default()
-        };
+    fn are_ids_dense(&self) -> Option<bool> {
+        let ids = self.newest_ends().iter().map(|end| end.job.id);
+        let span = ids.clone().max()? - ids.min()? + 1;
+        Some(self.newest_ends().len() >= 3 && self.newest_ends().len() as i64 * 5 >= span * 4)
+    }
+
+    /// What a read of the newest rows returns that leaves out those before `known_until`.
+    pub(super) fn ends(&self, known_until: Option<i64>) -> Ends {
+        let rows = self.newest_ends();
+        let mut types = Vec::new();
         for name in TYPES {
-            let mut of = TypeOutcomes {
-                job_type: name.to_owned(),
-                outcomes: self.outcomes(Some(name)),
-                ..Default::default()
-            };
-            for end in self.newest_ends().iter().filter(|end| end.job.job_type == name) {
-                let started = end.job.started.unwrap();
-                of.longest_wait_s =
-                    Some(of.longest_wait_s.unwrap_or(0.0).max((started - end.job.due) as f64));
-                if end.has_succeeded {
-                    of.runs += 1;
-                    of.longest_run_s = Some(of.longest_run_s.unwrap_or(0.0).max((end.at - started) as f64));
-                }
+            let mut of =
+                EndsOfType { job_type: name.to_owned(), key: name.to_owned(), ..EndsOfType::default() };
+            let new = rows.iter().rev().take_while(|end| Some(end.at) >= known_until);
+            for end in new.filter(|end| end.job.job_type == name) {
+                let outcome = if end.has_succeeded { Outcome::Succeeded } else { Outcome::Failed };
+                let at = if self.setting.lacks_end_times { end.job.started.unwrap() } else { end.at };
+                of.logged.push(read_end(&end.job, outcome, at));
             }
-            if of.outcomes != Outcomes::default() {
-                attempts.types.push(of);
+            of.logged.sort_by(|a, b| b.at.unwrap().total_cmp(&a.at.unwrap()));
+            // The server compares the time that the row has.
+            of.logged.retain(|end| end.at >= known_until.map(epoch));
+            for job in self.retried().filter(|job| job.job_type == name) {
+                let outcome =
+                    if job.started.is_some() { Outcome::RunsAgain } else { Outcome::WaitsForRetry };
+                of.retried.push(queue::End { due: None, ..read_end(job, outcome, job.failed_at.unwrap()) });
             }
-        }
-        attempts
-    }
-
-    fn outcomes(&self, job_type: Option<&str>) -> Outcomes {
-        let counts = |job: &Job| job_type.is_none_or(|name| job.job_type == name);
-        let mut of = Outcomes::default();
-        let mut failures = Vec::new();
-        for end in self.newest_ends().iter().filter(|end| counts(&end.job)) {
-            let ago_s = self.ago_s(end.at);
-            if end.has_succeeded {
-                of.last_success_s = Some(ago_s);
-                of.just_now.succeeded += u64::from(ago_s <= Attempts::RATE_SPAN_S);
-                of.last_minute.succeeded += u64::from(ago_s <= 60.0);
-            } else {
-                failures.push(ago_s);
-            }
-        }
-        let success_s = of.last_success_s.unwrap_or(f64::INFINITY);
-        for job in self.retried().filter(|job| counts(job) && job.started.is_none()) {
-            let ago_s = self.ago_s(job.failed_at.unwrap());
-            failures.push(ago_s);
-            of.retrying += 1;
-            of.retrying_again += u64::from(job.attempts >= 2 && ago_s < success_s);
-        }
-        for ago_s in failures {
-            of.last_failure_s = Some(of.last_failure_s.map_or(ago_s, |known| known.min(ago_s)));
-            of.just_now.failed += u64::from(ago_s <= Attempts::RATE_SPAN_S);
-            of.last_minute.failed += u64::from(ago_s <= 60.0);
-            if ago_s < success_s && ago_s <= Attempts::LATELY_S {
-                of.streak += 1;
-                of.streak_s = Some(of.streak_s.unwrap_or(0.0).max(ago_s));
-            }
-        }
-        of
-    }
-
-    /// `None` while no job has failed, because pgwake doesn't ask then.
-    pub fn ended_jobs(&self) -> Option<EndedJobs> {
-        if self.failed == 0 && self.retried().next().is_none() {
-            return None;
+            types.push(of);
         }
         let keeps_done = self.setting.keeps_done;
-        let mut read = EndedJobs { keeps_successes: keeps_done, is_whole: true, ..EndedJobs::default() };
-        read.are_failures_cut = !keeps_done && self.ends.len() > ROWS;
-        for name in TYPES {
-            let mut of = EndsOfType { job_type: name.to_owned(), ..EndsOfType::default() };
-            for end in self.newest_ends().iter().rev().filter(|end| end.job.job_type == name) {
-                let result = if end.has_succeeded { JobResult::Succeeded } else { JobResult::Failed };
-                of.ends.push(JobEnd { ago_s: Some(self.ago_s(end.at)), result, is_logged: true });
-            }
-            for job in self.retried().filter(|job| job.job_type == name) {
-                let ago_s = job.failed_at.map(|at| self.ago_s(at));
-                of.ends.push(JobEnd { ago_s, result: JobResult::Retried, is_logged: false });
-            }
-            read.types.push(of);
+        Ends {
+            now: epoch(self.now),
+            span: Span { rows: ROWS as i64, newer_than_s: known_until.map(|then| self.ago_s(then)) },
+            record: Record {
+                has_successes: keeps_done,
+                may_delete: true,
+                lacks_end_times: self.setting.lacks_end_times,
+                is_whole: true,
+                ..Record::default()
+            },
+            gap: None,
+            rows: rows.len() as i64,
+            oldest_at: rows.first().map(|end| epoch(end.at)),
+            is_cut: rows.len() >= ROWS,
+            first_id: rows.first().map(|end| end.job.id),
+            is_dense: self.are_ids_dense(),
+            types,
         }
-        Some(read)
+    }
+}
+
+fn epoch(second: i64) -> f64 {
+    at(second).timestamp() as f64
+}
+
+fn read_end(job: &Job, outcome: Outcome, at: i64) -> queue::End {
+    queue::End {
+        job: job.id,
+        outcome,
+        at: Some(epoch(at)),
+        due: Some(epoch(job.due)),
+        started: job.started.map(epoch),
+        attempts: job.attempts,
+        others: 0,
     }
 }

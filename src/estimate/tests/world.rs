@@ -6,7 +6,7 @@ use std::collections::HashMap;
 const RESTART_S: i64 = 10;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Workers {
+pub(super) enum Workers {
     Work,
     /// They finish their jobs, and take no more.
     Gone,
@@ -25,73 +25,87 @@ pub enum Workers {
     Skip(&'static str),
 }
 
-#[derive(Clone, Copy, Debug)]
-pub struct Setting {
-    pub keeps_done: bool,
-    pub reads_sequence: bool,
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Setting {
+    pub(super) keeps_done: bool,
+    /// The library deletes successes after this time, and keeps the failed jobs.
+    pub(super) prunes_after_s: Option<i64>,
+    pub(super) lacks_end_times: bool,
+    pub(super) reads_sequence: bool,
     /// Whether an insert replaces the due time of a waiting job, once 15 wait.
-    pub upserts: bool,
+    pub(super) upserts: bool,
     /// With 0, no lease is ever seen.
-    pub run_s: i64,
+    pub(super) run_s: i64,
+}
+
+impl Setting {
+    pub(super) fn shows_successes(self) -> bool {
+        self.keeps_done || self.reads_sequence
+    }
+
+    /// Whether one look finds every end of the last minutes.
+    pub(super) fn records_ends(self) -> bool {
+        self.keeps_done && self.prunes_after_s.is_none() && !self.lacks_end_times
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
-pub struct Traffic {
+pub(super) struct Traffic {
     /// The mean time between two jobs.
-    pub gap_s: u32,
-    pub workers: usize,
+    pub(super) gap_s: u32,
+    pub(super) workers: usize,
     /// One job in this many is of the type `rare`, and the others are `common`.
-    pub rare_one_in: i64,
+    pub(super) rare_one_in: i64,
     /// How much longer than `run_s` a rare job takes.
-    pub rare_extra_s: i64,
-    pub tries: i64,
+    pub(super) rare_extra_s: i64,
+    pub(super) tries: i64,
 }
 
 #[derive(Clone)]
-pub struct Job {
-    pub id: i64,
-    pub job_type: &'static str,
-    pub due: i64,
-    pub attempts: i64,
-    pub started: Option<i64>,
-    pub failed_at: Option<i64>,
+pub(super) struct Job {
+    pub(super) id: i64,
+    pub(super) job_type: &'static str,
+    pub(super) due: i64,
+    pub(super) attempts: i64,
+    pub(super) started: Option<i64>,
+    pub(super) failed_at: Option<i64>,
     /// Whether its run will never end.
-    pub is_lost: bool,
+    pub(super) is_lost: bool,
 }
 
 /// An attempt that has ended.
 #[derive(Clone)]
-pub struct End {
-    pub job: Job,
-    pub at: i64,
-    pub has_succeeded: bool,
+pub(super) struct End {
+    pub(super) job: Job,
+    pub(super) at: i64,
+    pub(super) has_succeeded: bool,
 }
 
 #[derive(Clone)]
-pub struct World {
-    pub now: i64,
-    pub workers: Workers,
-    pub setting: Setting,
-    pub traffic: Traffic,
+pub(super) struct World {
+    pub(super) now: i64,
+    pub(super) workers: Workers,
+    pub(super) setting: Setting,
+    pub(super) traffic: Traffic,
     /// One attempt in this many fails anyway.
-    pub fails_one_in: Option<u32>,
+    pub(super) fails_one_in: Option<u32>,
     /// When a job really last started or ended.
-    pub last_move: Option<i64>,
-    pub last_success: Option<i64>,
-    pub last_id: i64,
+    pub(super) last_move: Option<i64>,
+    pub(super) last_success: Option<i64>,
+    pub(super) last_id: i64,
     /// The open jobs, in the order in which workers take them.
-    pub jobs: Vec<Job>,
+    pub(super) jobs: Vec<Job>,
     /// The last attempts of the finished jobs that the table keeps, oldest first.
-    pub ends: Vec<End>,
+    pub(super) ends: Vec<End>,
     /// The attempts of each job that succeeded and is kept.
-    pub done: HashMap<i64, i64>,
-    pub failed: u64,
-    pub random: fastrand::Rng,
+    pub(super) done: HashMap<i64, i64>,
+    pub(super) failed: u64,
+    pub(super) random: fastrand::Rng,
     forgotten: usize,
 }
 
 impl World {
-    pub fn new(setting: Setting, seed: u64) -> Self {
+    pub(super) fn new(setting: Setting, seed: u64) -> Self {
         Self {
             now: 0,
             workers: Workers::Work,
@@ -110,7 +124,7 @@ impl World {
         }
     }
 
-    pub fn add(&mut self, waited_s: i64) {
+    pub(super) fn add(&mut self, waited_s: i64) {
         self.last_id += 1;
         self.jobs.push(Job {
             id: self.last_id,
@@ -124,17 +138,17 @@ impl World {
     }
 
     /// Adds a job that no worker takes. Call it before any other arrives.
-    pub fn add_forgotten(&mut self, waited_s: i64) {
+    pub(super) fn add_forgotten(&mut self, waited_s: i64) {
         self.add(waited_s);
         self.forgotten += 1;
     }
 
-    pub fn purge(&mut self, jobs: usize) {
+    pub(super) fn purge(&mut self, jobs: usize) {
         self.jobs.drain(..jobs);
     }
 
     /// Somebody repairs the workers, and releases the jobs that they have lost.
-    pub fn fix(&mut self) {
+    pub(super) fn fix(&mut self) {
         self.workers = Workers::Work;
         for job in self.jobs.iter_mut().filter(|job| job.is_lost) {
             job.is_lost = false;
@@ -143,7 +157,7 @@ impl World {
         }
     }
 
-    pub fn pass(&mut self, seconds: i64) {
+    pub(super) fn pass(&mut self, seconds: i64) {
         for _ in 0..seconds {
             self.now += 1;
             self.end_runs();
@@ -152,17 +166,23 @@ impl World {
                 self.arrive();
             }
         }
+        if let Some(seconds) = self.setting.prunes_after_s {
+            let before = self.now - seconds;
+            for end in self.ends.extract_if(.., |end| end.has_succeeded && end.at < before) {
+                self.done.remove(&end.job.id);
+            }
+        }
     }
 
     /// The longest wait comes first.
-    pub fn ready(&self) -> Vec<&Job> {
+    pub(super) fn ready(&self) -> Vec<&Job> {
         let mut ready: Vec<&Job> =
             self.jobs.iter().filter(|job| job.started.is_none() && job.due <= self.now).collect();
         ready.sort_by_key(|job| job.due);
         ready
     }
 
-    pub fn oldest_s(&self) -> i64 {
+    pub(super) fn oldest_s(&self) -> i64 {
         let waiting = self.jobs.iter().filter(|job| job.started.is_none());
         waiting.map(|job| self.now - job.due).fold(0, i64::max)
     }

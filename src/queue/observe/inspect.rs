@@ -1,4 +1,4 @@
-//! Reads lists of jobs, one job in full, the times of done jobs, and the table's size.
+//! Reads lists of jobs, one job in full, and the table's size.
 //!
 //! Lists read only the first jobs in each state, so they can miss a rare type. Payloads are read only for a search or on
 //! request, and only the beginning of one is returned.
@@ -10,15 +10,13 @@ use tokio_postgres::types::Type;
 
 use super::evidence::read_lockers;
 use crate::model::{
-    ByType, Counting, JobFacts, JobQuery, JobRow, JobState, JobTimes, PastRelease, Payload, Percentiles,
-    PlaceInLine, Reading, TableFacts, TypeCount,
+    Counting, JobFacts, JobQuery, JobRow, JobState, PastRelease, Payload, PlaceInLine, Reading, TableFacts,
 };
 use crate::postgres::{Error, Fields, Param, Session, sqlstate};
 use crate::queue::{Queue, shown_id, used_params};
 use crate::text::error::{has_cause, headline, in_full, summary};
 use crate::text::{clean, clean_block};
 
-const MAX_TYPES: i64 = 500;
 /// Longest part of a payload that is read, in characters.
 pub(in crate::queue) const PAYLOAD: u32 = 4096;
 /// A job's release history is looked up in this many of the newest rows of `pgwake.releases`.
@@ -47,39 +45,6 @@ where r.ledger = $1 and r.job_id = $2
 limit 10";
 
 impl Queue {
-    /// Reads how long the newest done jobs waited and ran, by type.
-    pub(super) async fn done_by_type(&self, session: &Session, limit: i64) -> Result<ByType, Error> {
-        let sql = &self.inner.sql.done_by_type;
-        if sql.is_empty() {
-            // The library doesn't have this state.
-            return Ok(ByType::default());
-        }
-        let mut rows =
-            self.query(session, sql, &[(&(limit + 1), Type::INT8), (&(MAX_TYPES + 1), Type::INT8)]).await?;
-        let is_cut = rows.len() > MAX_TYPES as usize;
-        rows.truncate(MAX_TYPES as usize);
-        let seen: i64 = rows.first().map_or(Ok(0), |r| r.field(4))?;
-        Ok(ByType {
-            types: rows
-                .iter()
-                .map(|r| {
-                    Ok(TypeCount {
-                        key: r.field(0)?,
-                        job_type: r.clean_text(1)?.unwrap_or_default(),
-                        named_queue: r.clean_text(5)?,
-                        jobs: number(r, 2)?.unwrap_or(0),
-                        times: Some(times(r)?),
-                        ..TypeCount::default()
-                    })
-                })
-                .collect::<Result<_, Error>>()?,
-            seen: u64::try_from(seen.min(limit)).unwrap_or(0),
-            more: seen > limit,
-            is_cut,
-            ..ByType::default()
-        })
-    }
-
     /// Lists at most `limit` jobs of each state that match. Reads only the first `among` jobs of each state.
     pub async fn jobs(
         &self,
@@ -255,16 +220,6 @@ fn job_row(r: &Row, counting: Counting) -> Result<JobRow, Error> {
         error: r.text(7)?.as_deref().map(summary),
         counting,
     })
-}
-
-fn times(r: &Row) -> Result<JobTimes, Error> {
-    let spread = |at: usize| -> Result<Percentiles, Error> {
-        let found: Option<Vec<Option<f64>>> = r.field(at)?;
-        // The clocks of two clients may differ, so a duration can be negative.
-        let [p50, p95, p99] = [0, 1, 2].map(|i| found.as_ref()?.get(i)?.map(|ms| ms.max(0.0)));
-        Ok(Percentiles { p50, p95, p99 })
-    };
-    Ok(JobTimes { wait: spread(6)?, run: spread(7)? })
 }
 
 /// A count; `None` if it's null or negative.

@@ -1,13 +1,13 @@
 //! Every read for figures, lists and evidence. It never writes.
 //!
 //! Most of it is methods of [`Queue`](super::Queue): counts in `groups`, leases in `read`, lists of jobs in `inspect`, the last
-//! minutes in `activity` and `attempts`, and causes of trouble in `evidence`.
+//! minutes in `activity` and `ends`, and causes of trouble in `evidence`.
 
 mod activity;
 mod activity_plan;
-mod attempts;
 mod audit_trail;
 mod causes;
+mod ends;
 mod evidence;
 mod first_groups;
 mod first_jobs;
@@ -15,8 +15,6 @@ mod groups;
 mod history;
 mod inspect;
 mod job_log;
-mod last_hour;
-mod last_jobs;
 mod library_workers;
 mod lookups;
 mod old_jobs;
@@ -27,16 +25,19 @@ mod pauses;
 mod places;
 mod question;
 mod read;
-mod rebuild;
 mod scans;
 mod sql;
 mod step_reader;
 mod sums;
 mod table_size;
+mod timings;
 mod worker_history;
 
 pub(crate) use activity_plan::ActivityPlan;
 pub(crate) use audit_trail::AuditTrail;
+#[cfg(test)]
+pub(crate) use ends::OpenJob;
+pub(crate) use ends::{End, Ends, EndsOfType, OpenJobs, Outcome, Span};
 pub use first_groups::{CappedCounts, Claimable};
 pub(crate) use first_jobs::{FirstJob, FoundJob};
 pub(crate) use groups::{Bucket, Class, Group, Groups, PageTally};
@@ -44,9 +45,6 @@ pub(crate) use groups::{Bucket, Class, Group, Groups, PageTally};
 pub(crate) use groups::{Errors, Kind};
 pub(crate) use history::{HistoryPoint, HistoryWatch};
 pub(in crate::queue) use inspect::payload_pattern;
-#[cfg(test)]
-pub(crate) use last_jobs::JobEnd;
-pub(crate) use last_jobs::{EndedJobs, EndsOfType, FailedIds, JobResult};
 pub(crate) use library_workers::Connected;
 pub(in crate::queue) use lookups::look_up;
 pub use own_workers::{server_now, workers};
@@ -56,6 +54,10 @@ pub(crate) use places::{Places, StatePlaces};
 pub(crate) use question::{Detail, LeaseLimits, Question, Ranges, Rows, Scan, Thinning, Wanted};
 pub(super) use scans::place_states;
 pub(super) use sql::ActivityStatements;
+pub(crate) use sql::LISTED_JOBS;
+#[cfg(test)]
+pub(crate) use sql::Record;
 pub use step_reader::{StepReader, watch_workers};
 pub(crate) use sums::{Share, sum_by_cause, sum_by_type};
+pub(crate) use timings::timings;
 pub(crate) use worker_history::{ReportedReconnect, WorkerPast, read_pasts};

@@ -121,7 +121,6 @@ statements! {
         inconsistent: Sometimes(&[("int8", "101")]),
         enqueue: Work,
         enqueue_quiet: Work,
-        done_by_type: Sometimes(&[("int8", "10000"), ("int8", "500")]),
         jobs: Sometimes(LIST),
         search_payloads: Sometimes(LIST),
         job: Sometimes(&[ANY_ID]),

@@ -136,7 +136,6 @@ impl Reader for Visitor<'_> {
         for sample in &mut samples {
             sample.cost.effective_ms = sample.cost.interval_ms;
         }
-        let backlogs = self.passes.read_waiting(site, &samples, WAITS_S).await;
         let is_missing = |sample: &Sample| sample.counts.ready.trouble() == Some(&Trouble::Missing);
         if samples.iter().any(is_missing) {
             self.catalog.search_soon();
@@ -145,7 +144,7 @@ impl Reader for Visitor<'_> {
         let looks_again = !std::mem::replace(&mut self.had_waiting, waits) && waits;
         let left_out = self.left_out.clone();
         let server = self.known.as_ref().map(|known| known.server.clone());
-        Ok(server.map(|server| Visit { server, samples, backlogs, left_out, looks_again }))
+        Ok(server.map(|server| Visit { server, samples, backlogs: Vec::new(), left_out, looks_again }))
     }
 }
 

@@ -39,7 +39,7 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         } else {
             String::new()
         };
-        page.fields([("last minute", format!("{} failed{succeeded}", counted(minute.failed, "attempt")))]);
+        page.fields([("last minute", format!("{} failed{succeeded}", counted(minute.failed, "job")))]);
     }
     page.problems(|culprit| matches!(culprit, Culprit::Type(blamed) if blamed == name));
     let all = causes(ui);

@@ -46,7 +46,7 @@ impl QueueState {
     /// The input for evaluating findings. `None` before the first sample.
     pub fn facts<'a>(&'a self, setup: &'a Setup, mono: Duration) -> Option<Facts<'a>> {
         let (sample, _) = self.sample.as_ref()?;
-        Some(self.judged_once(sample, &setup.thresholds, setup.fallback_s, mono))
+        Some(self.facts_of(sample, &setup.thresholds, setup.fallback_s, mono))
     }
 }
 

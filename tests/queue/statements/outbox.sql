@@ -6,193 +6,6 @@ select count(*) from (select * from (
 (select 1 from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) and ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz < $2 limit $1)
 ) a limit $1) capped;
 
--- attempts_1
--- Times are seconds before now. $1 limit of rows from each source, $2 limit of types.
-with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as materialized (
-  (select h.job::text, coalesce(h.kind::text, h.queue::text, ''), h.outcome::text,
-          date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
-          date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
-          date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
-          h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end, false
-   from (select t."id", null::text, t."topic",
-          case when ((t."status" = 'SENT')) then 'succeeded' when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then 'failed' end,
-          coalesce(t."sent_at", case when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then t."started_at" end), greatest(coalesce(t."next_attempt_at", t."created_at"), t."created_at"), t."started_at", (t."attempts"::int8)::int8,
-          case when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then (t."last_error")::text end
-   from (
-     (select * from "pgwake"."outbox" t order by t."id" desc limit $1)
-     union all
-     (select * from "pgwake"."outbox" t where t."id" <= (select r.id from ((select t."id" as id from "pgwake"."outbox" t where false) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PROCESSING') order by t."locked_until", t."id" limit $1) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1)) r order by r.id desc limit 1)
-        and t."id" < (select t."id" from "pgwake"."outbox" t order by t."id" desc offset $1 - 1 limit 1)
-      order by t."id" desc limit $1)
-   ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
-  union all
-  (select (t."id")::text, coalesce((t."topic")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, (t."last_error")::text, true
-   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
-  union all
-  (select (t."id")::text, coalesce((t."topic")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, (t."last_error")::text, true
-   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
-), bounds as (
-  select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
-         coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success
-  from seen where not waits
-), ended as materialized (
-  select s.*, b.reach, b.success,
-         coalesce(min(ago) filter (where outcome = 'succeeded') over (partition by kind), 'infinity') as type_success
-  from seen s, bounds b
-  where outcome is not null or waits
-), starts as (
-  select count(*) as n, min(at) as last, max(at) as first,
-         max(least(before - at, due - at)) filter (where before is not null) as pause
-  from (select coalesce(started, ago) as at, due,
-               lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc, due desc) as before
-        from ended where not waits and ago is not null) s
-), ids as materialized (
-  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted. Jobs of a backlog say nothing about that.
-  select job::int8 as id, bool_or(outcome = 'failed') as failed,
-         bool_and(outcome is null and not waits and started is null and due > 0) as is_backlog
-  from seen where exists (select from ended where outcome = 'failed') and translate(job, '0123456789', '') = ''
-    and length(job) between 1 and 18
-  group by job
-), failed_ids as (
-  select min(id) as first, max(id) as last from (select id from ids where failed order by id desc limit 10) f
-), types as (
-  select kind,
-         count(*) filter (where outcome = 'succeeded' and ago between -10 and least(reach, 10)),
-         count(*) filter (where outcome = 'failed' and ago between -10 and least(reach, 10)),
-         count(*) filter (where outcome = 'succeeded' and ago <= least(reach, 60)),
-         count(*) filter (where outcome = 'failed' and ago <= least(reach, 60)),
-         min(ago) filter (where outcome = 'succeeded'),
-         min(ago) filter (where outcome = 'failed'),
-         count(distinct job) filter (where outcome = 'failed' and ago < type_success and ago <= least(reach, 300)),
-         max(ago) filter (where outcome = 'failed' and ago < type_success and ago <= least(reach, 300)),
-         count(distinct job) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
-         max(ago) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
-         count(*) filter (where waits),
-         count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
-         bool_or(error is not null),
-         count(started - ago) filter (where outcome = 'succeeded'),
-         max(started - ago) filter (where outcome = 'succeeded'),
-         max(due - coalesce(started, ago)) filter (where not waits)
-  from ended group by kind
-  order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
-  limit $2
-)
-select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minute, t.last_success, t.last_failure,
-       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
-       case when t.has_error then array(
-         select (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
-         from (select e.error from ended e
-               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
-               order by e.ago limit 25) x) end,
-       t.runs, t.longest_run, t.longest_wait,
-       b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
-       (select count(*) from ids where id between f.first and f.last and is_backlog is not true),
-       (select count(*) from ids where id >= f.first)
-from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
-             streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
-     bounds b, starts s, failed_ids f;
-
--- attempts_2
--- Times are seconds before now. $1 limit of rows from each source, $2 limit of types.
-with seen(job, kind, outcome, ago, due, started, attempts, error, waits) as materialized (
-  (select (t."id")::text, coalesce((t."topic")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, (t."last_error")::text, true
-   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
-  union all
-  (select (t."id")::text, coalesce((t."topic")::text, ''), 'failed'::text, date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8, null::float8, (t."attempts"::int8)::int8, (t."last_error")::text, true
-   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
-), bounds as (
-  select coalesce(case when count(*) >= $1 then max(ago) end, 'infinity') as reach,
-         coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success
-  from seen where not waits
-), ended as materialized (
-  select s.*, b.reach, b.success,
-         coalesce(min(ago) filter (where outcome = 'succeeded') over (partition by kind), 'infinity') as type_success
-  from seen s, bounds b
-  where outcome is not null or waits
-), starts as (
-  select count(*) as n, min(at) as last, max(at) as first,
-         max(least(before - at, due - at)) filter (where before is not null) as pause
-  from (select coalesce(started, ago) as at, due,
-               lag(coalesce(started, ago)) over (order by coalesce(started, ago) desc, due desc) as before
-        from ended where not waits and ago is not null) s
-), ids as materialized (
-  -- Gaps between the ids of failed jobs show that other jobs succeeded and were deleted. Jobs of a backlog say nothing about that.
-  select job::int8 as id, bool_or(outcome = 'failed') as failed,
-         bool_and(outcome is null and not waits and started is null and due > 0) as is_backlog
-  from seen where exists (select from ended where outcome = 'failed') and translate(job, '0123456789', '') = ''
-    and length(job) between 1 and 18
-  group by job
-), failed_ids as (
-  select min(id) as first, max(id) as last from (select id from ids where failed order by id desc limit 10) f
-), types as (
-  select kind,
-         count(*) filter (where outcome = 'succeeded' and ago between -10 and least(reach, 10)),
-         count(*) filter (where outcome = 'failed' and ago between -10 and least(reach, 10)),
-         count(*) filter (where outcome = 'succeeded' and ago <= least(reach, 60)),
-         count(*) filter (where outcome = 'failed' and ago <= least(reach, 60)),
-         min(ago) filter (where outcome = 'succeeded'),
-         min(ago) filter (where outcome = 'failed'),
-         count(distinct job) filter (where outcome = 'failed' and ago < type_success and ago <= least(reach, 300)),
-         max(ago) filter (where outcome = 'failed' and ago < type_success and ago <= least(reach, 300)),
-         count(distinct job) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
-         max(ago) filter (where outcome = 'failed' and ago < success and ago <= least(reach, 300)),
-         count(*) filter (where waits),
-         count(*) filter (where waits and attempts >= 2 and coalesce(ago, 0) < type_success),
-         bool_or(error is not null),
-         count(started - ago) filter (where outcome = 'succeeded'),
-         max(started - ago) filter (where outcome = 'succeeded'),
-         max(due - coalesce(started, ago)) filter (where not waits)
-  from ended group by kind
-  order by count(*) filter (where outcome = 'failed' or waits) desc, count(*) desc, kind
-  limit $2
-)
-select left(t.kind, 512), t.done_now, t.failed_now, t.done_minute, t.failed_minute, t.last_success, t.last_failure,
-       t.streak, t.streak_since, t.streak_of_all, t.streak_of_all_since, t.retrying, t.retrying_again,
-       case when t.has_error then array(
-         select (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
-         from (select e.error from ended e
-               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < e.type_success or e.ago <= 60)
-               order by e.ago limit 25) x) end,
-       t.runs, t.longest_run, t.longest_wait,
-       b.reach, s.n, s.last, s.first, s.pause, f.first, f.last,
-       (select count(*) from ids where id between f.first and f.last and is_backlog is not true),
-       (select count(*) from ids where id >= f.first)
-from types t(kind, done_now, failed_now, done_minute, failed_minute, last_success, last_failure, streak, streak_since,
-             streak_of_all, streak_of_all_since, retrying, retrying_again, has_error, runs, longest_run, longest_wait),
-     bounds b, starts s, failed_ids f;
-
 -- became_due
 select (select count(*) from (select from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) and (coalesce(t."next_attempt_at", t."created_at")) > now() - interval '10 seconds' limit $1) new);
 
@@ -839,26 +652,6 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
       and g.tgname <> 'pgwake_plain_sql'))) is not null;
 
--- done_by_type
-select md5(s.kind), left(s.kind, 512), count(*), max(s.edge), (sum(count(*)) over ())::int8, min(s.queue),
-       percentile_cont('{0.5,0.95,0.99}'::float8[]) within group (order by s.wait) as wait, percentile_cont('{0.5,0.95,0.99}'::float8[]) within group (order by s.run) as run
-from (select * from (
-  select t."id" as id, coalesce((t."topic")::text, '') as kind, null::text as queue, case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end as ended, null::float8 as edge,
-         extract(epoch from case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end - greatest(case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end))::float8 * 1000 as wait,
-         extract(epoch from case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end - case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end)::float8 * 1000 as run
-  from (select * from "pgwake"."outbox" t order by t."id" desc limit $1) t
-  where ((t."status" = 'SENT')) and case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end is not null
-  union
-  select t."id" as id, coalesce((t."topic")::text, '') as kind, null::text as queue, case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end as ended, null::float8 as edge,
-         extract(epoch from case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end - greatest(case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end))::float8 * 1000 as wait,
-         extract(epoch from case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end - case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end)::float8 * 1000 as run
-  from (select * from "pgwake"."outbox" t where t."id" <= (select r.id from ((select t."id" as id from "pgwake"."outbox" t where false) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PROCESSING') order by t."locked_until", t."id" limit $1) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1)) r order by r.id desc limit 1) order by t."id" desc limit $1) t
-  where ((t."status" = 'SENT')) and case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end is not null
-  ) d order by d.ended desc limit $1) s
-group by s.kind
-order by 3 desc, 2
-limit $2;
-
 -- earliest
 select (case when isfinite(r.due) then extract(epoch from r.due - now()) else 0 end)::text
 from (
@@ -951,6 +744,149 @@ from (
   ) r
   order by r.due, r.id limit 1
 ) r;
+
+-- ends_1
+-- Times are seconds before now. $1 limit of rows from the record, $2 limit of types, $3 limit of failed jobs, $4 the age
+-- from which recorded ends are already known.
+with logged as materialized (
+  select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end as number, s.* from (
+  (select h.job::text, coalesce(h.kind::text, h.queue::text, ''), null::text, h.outcome::text,
+          date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
+          date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
+          date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
+          h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end
+   from (select t."id", null::text, t."topic",
+          case when ((t."status" = 'SENT')) then 'succeeded' when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then 'failed' end,
+          coalesce(t."sent_at", case when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then t."started_at" end), greatest(coalesce(t."next_attempt_at", t."created_at"), t."created_at"), t."started_at", (t."attempts"::int8)::int8,
+          case when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then (t."last_error")::text end
+   from (
+     (select * from "pgwake"."outbox" t order by t."id" desc limit $1)
+     union all
+     (select * from "pgwake"."outbox" t where t."id" <= (select r.id from ((select t."id" as id from "pgwake"."outbox" t where false) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PROCESSING') order by t."locked_until", t."id" limit $1) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1)) r order by r.id desc limit 1)
+        and t."id" < (select t."id" from "pgwake"."outbox" t order by t."id" desc offset $1 - 1 limit 1)
+      order by t."id" desc limit $1)
+   ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
+  ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
+), ends as materialized (
+  select * from logged where outcome in ('succeeded', 'failed')
+  union all
+  select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
+  (select (t."id")::text, coalesce((t."topic")::text, ''), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
+   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1000) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+  union all
+  (select (t."id")::text, coalesce((t."topic")::text, ''), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
+   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1000) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+  union all
+  (select (t."id")::text, coalesce((t."topic")::text, ''), null::text, 'runs', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
+   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PROCESSING') order by t."locked_until", t."id" limit 1000) t where (t."attempts"::int8) > 0 and (t."last_error")::text <> '')
+  union all
+  (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text
+   from (select (t."id")::text, coalesce((t."topic")::text, ''), coalesce(date_part('epoch', now()) - date_part('epoch', (t."sent_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (coalesce(t."next_attempt_at", t."created_at"))::timestamptz), null::float8), starts_with(t."last_error"::text, 'given up by ')
+         from "pgwake"."outbox" t where (t."status" = 'FAILED') order by t."id" desc limit $3) f(id, kind, ago, created, is_given_up)
+   where f.is_given_up is not true)
+  ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
+), bounds as (
+  select count(*) as logged, max(ago) as reach, min(number) as first_id, max(number) as last_id from logged
+), types as (
+  select kind, min(queue) as queue, bool_or(error is not null) as has_error,
+         coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success,
+         array_agg(coalesce(number, hashtextextended(job, 0) | (1::int8 << 63))) filter (where is_new) as jobs,
+         array_agg(outcome) filter (where is_new) as outcomes, array_agg(ago) filter (where is_new) as agos,
+         array_agg(due) filter (where is_new) as dues, array_agg(started) filter (where is_new) as starts,
+         array_agg(attempts) filter (where is_new) as attempts
+  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
+  group by kind
+  order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind
+  limit $2
+)
+select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_id,
+       md5(t.kind) as key, left(t.kind, 512) as kind, left(t.queue, 512) as queue, t.jobs, t.outcomes, t.agos, t.dues, t.starts, t.attempts,
+       case when t.has_error then array(
+         select (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
+         from (select e.error from ends e
+               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
+               order by e.ago limit 25) x) end as errors
+from bounds b left join types t on true;
+
+-- ends_2
+-- Times are seconds before now. $1 limit of rows from the record, $2 limit of types, $3 limit of failed jobs, $4 the age
+-- from which recorded ends are already known.
+with logged as materialized (
+  select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end as number, s.* from (
+  select null::text, null::text, null::text, null::text, null::float8, null::float8, null::float8, null::int8, null::text where false
+  ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
+), ends as materialized (
+  select * from logged where outcome in ('succeeded', 'failed')
+  union all
+  select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
+  (select (t."id")::text, coalesce((t."topic")::text, ''), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
+   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1000) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+  union all
+  (select (t."id")::text, coalesce((t."topic")::text, ''), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
+   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1000) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+  union all
+  (select (t."id")::text, coalesce((t."topic")::text, ''), null::text, 'runs', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
+   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PROCESSING') order by t."locked_until", t."id" limit 1000) t where (t."attempts"::int8) > 0 and (t."last_error")::text <> '')
+  union all
+  (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text
+   from (select (t."id")::text, coalesce((t."topic")::text, ''), coalesce(date_part('epoch', now()) - date_part('epoch', (t."sent_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (coalesce(t."next_attempt_at", t."created_at"))::timestamptz), null::float8), starts_with(t."last_error"::text, 'given up by ')
+         from "pgwake"."outbox" t where (t."status" = 'FAILED') order by t."id" desc limit $3) f(id, kind, ago, created, is_given_up)
+   where f.is_given_up is not true)
+  ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
+), bounds as (
+  select count(*) as logged, max(ago) as reach, min(number) as first_id, max(number) as last_id from logged
+), types as (
+  select kind, min(queue) as queue, bool_or(error is not null) as has_error,
+         coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success,
+         array_agg(coalesce(number, hashtextextended(job, 0) | (1::int8 << 63))) filter (where is_new) as jobs,
+         array_agg(outcome) filter (where is_new) as outcomes, array_agg(ago) filter (where is_new) as agos,
+         array_agg(due) filter (where is_new) as dues, array_agg(started) filter (where is_new) as starts,
+         array_agg(attempts) filter (where is_new) as attempts
+  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
+  group by kind
+  order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind
+  limit $2
+)
+select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_id,
+       md5(t.kind) as key, left(t.kind, 512) as kind, left(t.queue, 512) as queue, t.jobs, t.outcomes, t.agos, t.dues, t.starts, t.attempts,
+       case when t.has_error then array(
+         select (select case when e is null or octet_length(e) <= 2000 then e
+    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
+    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
+      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
+      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
+    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
+      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
+    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
+      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
+      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
+      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
+      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
+   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
+      when octet_length(e) <= 1200000 then e || ''
+      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
+    from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
+         from (select e.error from ends e
+               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
+               order by e.ago limit 25) x) end as errors
+from bounds b left join types t on true;
 
 -- enqueue
 with added as (
@@ -1284,82 +1220,6 @@ union all
    and (coalesce($5::text, '') = '' or b.error is not null)
    and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
  limit $3);
-
--- last_jobs
--- Times are seconds before now. $1 limit of rows from the record of attempts, $2 limit of types.
-with logged as materialized (
-  select job, kind, outcome, ago from (
-  (select h.job::text, coalesce(h.kind::text, h.queue::text, ''), h.outcome::text,
-          date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
-          date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
-          date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
-          h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end, false
-   from (select t."id", null::text, t."topic",
-          case when ((t."status" = 'SENT')) then 'succeeded' when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then 'failed' end,
-          coalesce(t."sent_at", case when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then t."started_at" end), greatest(coalesce(t."next_attempt_at", t."created_at"), t."created_at"), t."started_at", (t."attempts"::int8)::int8,
-          case when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then (t."last_error")::text end
-   from (
-     (select * from "pgwake"."outbox" t order by t."id" desc limit $1)
-     union all
-     (select * from "pgwake"."outbox" t where t."id" <= (select r.id from ((select t."id" as id from "pgwake"."outbox" t where false) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PROCESSING') order by t."locked_until", t."id" limit $1) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1)) r order by r.id desc limit 1)
-        and t."id" < (select t."id" from "pgwake"."outbox" t order by t."id" desc offset $1 - 1 limit 1)
-      order by t."id" desc limit $1)
-   ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
-  ) s(job, kind, outcome, ago, due, started, attempts, error, waits)
-), listed(job, kind, first, last, is_lasting, is_final) as (
-  (select (t."id")::text, coalesce((t."topic")::text, ''),
-          case when (t."attempts"::int8)::int8 > 3 then coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8) else coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8) end,
-          coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), (t."attempts"::int8)::int8 >= 3 is true, false
-   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1000) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
-  union all
-  (select (t."id")::text, coalesce((t."topic")::text, ''),
-          case when (t."attempts"::int8)::int8 > 3 then coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8) else coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8) end,
-          coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), (t."attempts"::int8)::int8 >= 3 is true, false
-   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1000) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
-  union all
-  (select (t."id")::text, coalesce((t."topic")::text, ''),
-          case when (t."attempts"::int8)::int8 > 3 then coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8) else coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8) end,
-          coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), (t."attempts"::int8)::int8 >= 3 is true, false
-   from (select t.* from "pgwake"."outbox" t where (t."status" = 'PROCESSING') order by t."locked_until", t."id" limit 1000) t where (t."attempts"::int8) > 0 and (t."last_error")::text <> '')
-  union all
-  (select f.id, f.kind, f.ago, f.ago, true, true
-   from (select (t."id")::text, coalesce((t."topic")::text, ''), coalesce(date_part('epoch', now()) - date_part('epoch', (t."sent_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (coalesce(t."next_attempt_at", t."created_at"))::timestamptz), null::float8), starts_with(t."last_error"::text, 'given up by ')
-         from "pgwake"."outbox" t where (t."status" = 'FAILED') order by t."id" desc limit 1000) f(id, kind, ago, is_given_up)
-   where f.is_given_up is not true and f.ago is not null)
-), bounds as materialized (
-  select count(*) as n, max(ago) as reach, max(ago) filter (where outcome = 'failed') as oldest_failure,
-         count(*) > 0.8 * (max(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end) - min(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end)) as is_dense
-  from logged
-), jobs as materialized (
-  select job, min(kind) as kind, bool_or(is_logged) as is_logged, min(last) as last,
-         case when bool_or(outcome = 'succeeded') then 0 when bool_or(not is_lasting) then 1 else 2 end as result,
-         coalesce(min(first) filter (where outcome = 'succeeded'), max(first)) as first
-  from (select job, case when outcome is not null then kind end, outcome, at, at, true, true
-        from logged, lateral (select case when outcome is not null then ago end) e(at)
-        union all
-        -- The record may have a failed job under another id.
-        select job, kind, 'failed', first, last, is_lasting, false from listed, bounds
-        where not is_final or oldest_failure is null or last > oldest_failure + 1 or true
-       ) j(job, kind, outcome, first, last, is_lasting, is_logged)
-  group by job having count(outcome) > 0
-), failed as (
-  select count(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end) as ids, min(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end) as first_id, max(case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end) as last_id from jobs where result > 0
-), groups as (
-  -- Jobs whose ages differ by less than 2 % make one group.
-  select kind, result, is_logged, count(*) as jobs, min(first) as newest, max(first) as oldest, min(last) as last,
-         row_number() over (partition by kind, result order by min(first)) as place,
-         row_number() over (partition by kind, result order by min(first) desc) as from_end
-  from jobs where first is null or first between -60 and 1e9
-  group by kind, result, is_logged, first is null, floor(50 * ln(1 + greatest(first, 0)))
-), types as (
-  select kind, min(last) filter (where result > 0) as last_failure, array_agg(result) as results, array_agg(is_logged) as are_logged,
-         array_agg(jobs) as jobs, array_agg(newest) as newest, array_agg(oldest) as oldest
-  from groups where result > 0 or place <= 60 or newest <= 400 or from_end = 1
-  group by kind order by 2, 1 limit $2
-)
-select left(t.kind, 512) as kind, t.last_failure, t.results, t.are_logged, t.jobs, t.newest, t.oldest,
-       b.n as logged, b.reach, b.is_dense, f.ids, f.first_id, f.last_id
-from bounds b cross join failed f left join types t on true;
 
 -- leases
 (select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."topic")::text, ''), 512), case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, (t."expiries"::int8)::int8 as expiries, case when (t."started_at") is null then greatest(case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool, null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" >= to_timestamp($2::float8) order by t."locked_until", t."id" limit $1)

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::history::HistorySource;
+use super::ends::{HASH, HistorySource, NUMBER};
 use super::other_states::OtherStatesSource;
 use crate::model::{Attempts, JobState, Repeater};
 use crate::queue::plans::{MissingFigures, Part};
@@ -25,11 +25,7 @@ pub(in crate::queue) struct ActivityStatements {
     pub held_back: Vec<HeldBackSource>,
     /// Alternatives, the best first.
     pub other_states: Vec<OtherStatesSource>,
-    /// The last jobs where no attempts can be read.
-    pub last_failed_jobs: String,
-    pub lists_failed_jobs: bool,
     pub newest_given_up: String,
-    pub has_done_jobs: bool,
     pub first_jobs: String,
     pub followed_jobs: String,
     pub repeats: String,
@@ -37,9 +33,7 @@ pub(in crate::queue) struct ActivityStatements {
     pub became_due: String,
     pub awaits_poll: String,
     pub workers: String,
-    /// The last hour where no attempts can be read, so that only the waiting jobs are known.
-    pub hour_without_attempts: String,
-    pub ages: String,
+    pub open_jobs: String,
 }
 
 #[derive(Clone, Debug)]
@@ -51,7 +45,7 @@ pub(in crate::queue) struct HeldBackSource {
 
 impl ActivityStatements {
     pub(in crate::queue) fn named(&self) -> Vec<(String, &str)> {
-        let history = self.history.iter().map(|source| ("attempts", &source.statement));
+        let history = self.history.iter().map(|source| ("ends", &source.statement));
         let held_back = self.held_back.iter().map(|source| ("held_back", &source.of_queue));
         let other_states = self.other_states.iter().map(|source| ("other_states", &source.statement));
         let numbered = history.zip(1..).chain(held_back.zip(1..)).chain(other_states.zip(1..));
@@ -60,7 +54,6 @@ impl ActivityStatements {
         let others = [
             ("first_jobs", &self.first_jobs),
             ("followed_jobs", &self.followed_jobs),
-            ("last_jobs", self.history.first().map_or(&self.last_failed_jobs, |best| &best.last_jobs)),
             ("newest_given_up", &self.newest_given_up),
             ("repeats", &self.repeats),
             ("overdue", &self.overdue),
@@ -88,10 +81,7 @@ impl LibraryBuilder<'_> {
                 .filter_map(|blocked| lists.held_back(blocked, missing))
                 .collect(),
             other_states: if self.l.shows_other_states() { self.other_states() } else { Vec::new() },
-            last_failed_jobs: lists.last_jobs(None, missing),
-            lists_failed_jobs: lists.lists_failed_jobs(missing),
             newest_given_up: lists.newest_given_up(missing),
-            has_done_jobs: !self.l.sources(JobState::Done).is_empty(),
             first_jobs: self.first_in_line(missing),
             followed_jobs: self.followed_jobs(),
             repeats: lists.repeats(missing),
@@ -99,8 +89,7 @@ impl LibraryBuilder<'_> {
             became_due: self.became_due(missing),
             awaits_poll: lists.awaits_poll(missing),
             workers: self.workers(),
-            hour_without_attempts: lists.last_hour(&[], missing),
-            ages: self.ages(),
+            open_jobs: lists.open_jobs(missing),
         }
     }
 
@@ -233,6 +222,31 @@ impl LibraryBuilder<'_> {
             self.types.error_excerpt("r.error"),
             sources.join("\n  union all\n  "),
             lost_runs = Repeater::LOST_RUNS,
+        )
+    }
+
+    /// The id and due time of the first $1 ready and running jobs of each source.
+    fn open_jobs(&self, missing: &MissingFigures) -> String {
+        let mut selects = Vec::new();
+        for state in [JobState::Ready, JobState::Running].into_iter().filter(|it| !missing.lacks_state(*it))
+        {
+            for source in self.l.sources(state) {
+                selects.push(format!(
+                    "(select {}, {}, {} from {}{} limit $1)",
+                    self.id(),
+                    self.ago(&self.due(source)),
+                    state == JobState::Ready,
+                    self.rows(source),
+                    self.cheap_order(source, state, missing)
+                ));
+            }
+        }
+        if selects.is_empty() {
+            return String::new();
+        }
+        let jobs = selects.join("\n  union all\n  ");
+        format!(
+            "select coalesce({NUMBER}, {HASH}) as number, due, is_ready from (\n  {jobs}\n) o(job, due, is_ready)"
         )
     }
 

@@ -34,7 +34,6 @@ impl LibraryBuilder<'_> {
             next_scheduled: self.edge(JobState::Scheduled, missing.has(Part::Next)),
             leases,
             locked_rows: lists.locked_rows(missing),
-            done_by_type: lists.done_by_type(missing),
             job_log: self.job_log(),
             jobs: lists.jobs(missing, false),
             search_payloads: lists.jobs(missing, true),

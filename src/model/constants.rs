@@ -14,7 +14,7 @@ pub(crate) const WORKED_OFF_WITHIN_S: f64 = 3600.0;
 pub(crate) const MANY_STUCK: usize = 20;
 /// Up to this many overtaken jobs are leftovers. More of them are a type that starves.
 pub(crate) const MOST_LEFTOVERS: usize = 10;
-/// This many missing ids for each late job show that they were overtaken. If rollbacks took them, the next job still pages.
+/// This many later jobs that have ended, or missing ids for each late job, show that they were overtaken. If rollbacks took them, the next job still pages.
 pub(crate) const OVERTAKING_IDS: i64 = 5;
 /// Nobody waits for a job or a lease of this age any more.
 pub(crate) const FORGOTTEN_AFTER: TimeDelta = TimeDelta::days(7);
@@ -109,6 +109,8 @@ pub(crate) const WITHOUT_PAST_S: f64 = 3600.0;
 pub(crate) const LAST_JOBS: u64 = 20;
 /// From this share, jobs fail. One customer's bad endpoint stays below it.
 pub(crate) const FAILING_SHARE: f64 = 0.6;
+/// The same where successes are only seen to go, which overstates them.
+pub(crate) const PROBABLE_SHARE: f64 = 0.5;
 /// From this share, for as long as [`STOPPED_AFTER_S`], work has as good as stopped.
 pub(crate) const BROKEN_SHARE: f64 = 0.9;
 /// An alert ends this far below its share. Among 20 jobs, chance moves a share that much.
@@ -121,20 +123,10 @@ pub(crate) const FAILURES_ARE_OLD_S: f64 = 86_400.0;
 pub(crate) const FEW_FAILED: u64 = 5;
 /// The same where it isn't known whether successes lie between them.
 pub(crate) const MANY_FAILED: u64 = 10;
-/// Such a share of the jobs may fail on any day. It's low, because it's compared with a rough guess of the arrivals.
-pub(crate) const EVERYDAY_SHARE: f64 = 0.1;
 /// Ten failures hardly ever come this many times as quickly as usual by chance.
 pub(crate) const FAR_QUICKER: f64 = 10.0;
-/// Without a past to compare with, ten failures count if they fall within this time.
-pub(crate) const QUICK_FAILURES_S: f64 = 1800.0;
-/// Failures that have kept their pace for this long are usual. Older ones may just have been deleted.
-pub(crate) const PRUNED_AFTER_S: f64 = 43_200.0;
-/// The same where the ids show that many jobs came before the first failed one.
-pub(crate) const SURGE_IS_OLD_S: f64 = 3.0 * FAILURES_ARE_OLD_S;
 /// Seconds without a success before failures count. One bad batch fails at once, and the next one succeeds.
 pub(crate) const FAILS_FOR_S: f64 = 5.0;
-/// A shorter pause never ends a surge of failures, because the rows are read only every few seconds.
-pub(crate) const OVER_AFTER_S: f64 = 15.0;
 /// Seconds of watching that show whether anything moves at all.
 pub(crate) const MOVES_SHOW_S: f64 = 1.0;
 /// Where a job that failed keeps its lease, this many running jobs need evidence that others succeed.

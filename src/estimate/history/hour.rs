@@ -1,0 +1,165 @@
+//! Rebuilds the last hour of a queue from its history. What the rows can't show stays unknown.
+
+use std::collections::HashMap;
+
+use super::recent::start;
+use super::{History, time};
+use crate::model::{FailingSince, Rebuilt, Stretch};
+use crate::queue::{End, Ends, EndsOfType, OpenJobs, Outcome};
+
+const HOUR_S: f64 = Stretch::IN_AN_HOUR as f64 * Stretch::SECONDS;
+/// Where successes leave no trace, failures belong together if they're at most this many seconds apart.
+const TOGETHER_S: f64 = 120.0;
+/// The beginning of their failures is found for this many types.
+const FAILING_TYPES: usize = 5;
+/// The job with this rank by age stands for the retried jobs, so that one or two old stragglers don't.
+const RANK: usize = 3;
+
+/// The number of jobs in each stretch of the hour.
+#[derive(Clone)]
+struct Counts(Vec<u64>);
+
+impl Counts {
+    fn new() -> Self {
+        Self(vec![0; Stretch::IN_AN_HOUR])
+    }
+
+    fn add(&mut self, ago_s: f64) {
+        if let Some(count) = self.0.get_mut((ago_s.max(0.0) / Stretch::SECONDS) as usize) {
+            *count += 1;
+        }
+    }
+}
+
+/// `ends` is `None` if the table says nothing about them.
+pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
+    let history = ends.map(History::new);
+    let reach_s = history.as_ref().and_then(History::reach_s).map_or(HOUR_S, |seconds| seconds.min(HOUR_S));
+    let done_reach_s = history.as_ref().and_then(History::done_reach_s).map(|seconds| seconds.min(reach_s));
+    let [mut arrived, mut done, mut failed, mut due, mut started] = [(); 5].map(|()| Counts::new());
+    let mut first_seen: HashMap<i64, f64> = HashMap::new();
+    let mut note = |job: i64, ago_s: f64| {
+        let known_s = first_seen.entry(job).or_insert(ago_s);
+        *known_s = known_s.max(ago_s);
+    };
+    if let Some(history) = &history {
+        for end in history.ends.types.iter().flat_map(|of| history.dated_ends(of)) {
+            (if end.has_failed() { &mut failed } else { &mut done }).add(history.ago_s(time(end)));
+            let due_at = end.due.filter(|_| end.outcome != Outcome::WaitsForRetry);
+            note(end.job, history.ago_s(due_at.unwrap_or(start(end))));
+            if let Some(at) = due_at.filter(|at| *at <= start(end)) {
+                due.add(history.ago_s(at));
+                started.add(history.ago_s(start(end)));
+            }
+        }
+    }
+    let mut waiting = 0;
+    let mut longest_wait_s: f64 = 0.0;
+    for job in &open.jobs {
+        note(job.job, job.due_s);
+        if job.is_ready {
+            due.add(job.due_s);
+            waiting += 1;
+            longest_wait_s = longest_wait_s.max(job.due_s);
+        }
+    }
+    for ago_s in first_seen.into_values() {
+        arrived.add(ago_s);
+    }
+    // Without the finished jobs, only those that still wait are known.
+    let jobs_reach_s = done_reach_s.unwrap_or(0.0).max(longest_wait_s.min(reach_s));
+    let mut stretches = Vec::new();
+    for at in 0..Stretch::IN_AN_HOUR {
+        let from_s = at as f64 * Stretch::SECONDS;
+        let has_jobs = from_s < jobs_reach_s && !open.is_cut;
+        stretches.push(Stretch {
+            arrived: has_jobs.then_some(arrived.0[at]),
+            done: (Some(from_s) < done_reach_s).then_some(done.0[at]),
+            failed: (history.is_some() && from_s < reach_s).then_some(failed.0[at]),
+            waiting: has_jobs.then_some(waiting),
+        });
+        waiting = (waiting + started.0[at]).saturating_sub(due.0[at]);
+    }
+    let has_any = |s: &Stretch| [s.arrived, s.done, s.failed, s.waiting].iter().any(|n| *n > Some(0));
+    stretches.truncate(stretches.iter().rposition(has_any).map_or(0, |last| last + 1));
+    let better = history.as_ref().and_then(|history| history.ends.gap.clone());
+    Rebuilt {
+        stretches,
+        cut_at_s: (reach_s < HOUR_S).then_some(reach_s),
+        gap: done_reach_s
+            .is_none()
+            .then(|| better.unwrap_or_else(|| "no finished job is on record".to_owned())),
+        failing: history.map_or_else(Vec::new, |history| history.failing(reach_s, done_reach_s)),
+    }
+}
+
+impl History {
+    /// How far back successes are known. Before the oldest one, they may have been deleted.
+    fn done_reach_s(&self) -> Option<f64> {
+        let record = self.ends.record;
+        let known_s = if record.may_delete { self.oldest_success_s()? } else { HOUR_S };
+        record.has_successes.then_some(known_s)
+    }
+
+    /// The attempts of a type whose ends are known.
+    fn dated_ends<'a>(&self, of: &'a EndsOfType) -> impl Iterator<Item = &'a End> {
+        let record = self.ends.record;
+        let logged = of.logged.iter().filter(move |end| end.has_failed() || !record.lacks_end_times);
+        let retried = of.retried.iter().filter(move |end| {
+            end.outcome == Outcome::WaitsForRetry && end.at.is_some() && !record.has_retries
+        });
+        logged.chain(retried)
+    }
+
+    /// For the queue, and for the types that failed last.
+    fn failing(&self, reach_s: f64, done_reach_s: Option<f64>) -> Vec<FailingSince> {
+        let all = &self.ends.types;
+        let mut found = Vec::from_iter(self.failing_since(all, reach_s, done_reach_s));
+        // The read has the types that failed last first.
+        for of in all.iter().take(FAILING_TYPES) {
+            if let Some(since) = self.failing_since(std::slice::from_ref(of), reach_s, done_reach_s) {
+                found.push(FailingSince { job_type: Some(of.job_type.clone()), ..since });
+            }
+        }
+        found.sort_by(|a, b| a.job_type.cmp(&b.job_type));
+        found
+    }
+
+    /// Goes back in time to where failures lead successes by the most.
+    fn failing_since(
+        &self,
+        types: &[EndsOfType],
+        reach_s: f64,
+        done_reach_s: Option<f64>,
+    ) -> Option<FailingSince> {
+        let mut ends: Vec<&End> = types.iter().flat_map(|of| self.dated_ends(of)).collect();
+        ends.sort_by(|a, b| time(b).total_cmp(&time(a)));
+        let (mut lead, mut best, mut since_s) = (0, 0, None::<f64>);
+        for end in &ends {
+            let ago_s = self.ago_s(time(end));
+            let is_apart = since_s.is_some_and(|since_s| ago_s - since_s > TOGETHER_S);
+            if ago_s > done_reach_s.unwrap_or(reach_s) || done_reach_s.is_none() && is_apart {
+                break;
+            }
+            lead += if end.has_failed() { 1 } else { -1 };
+            if lead > best {
+                (best, since_s) = (lead, Some(ago_s));
+            }
+        }
+        let since_s = since_s?;
+        let successes = ends.iter().filter(|end| !end.has_failed());
+        let success_s = successes.map(|end| self.ago_s(time(end))).find(|ago_s| *ago_s >= since_s);
+        // A row keeps only the time of its last attempt. The first one wasn't before the job was created.
+        let mut retried: Vec<f64> = Vec::new();
+        for end in types.iter().flat_map(|of| &of.retried).filter(|end| end.attempts >= 2) {
+            retried.extend(end.due.map(|created| self.ago_s(created)));
+        }
+        retried.sort_by(|a, b| b.total_cmp(a));
+        let tried_s = retried.get(RANK - 1).or(retried.last()).copied().unwrap_or(0.0);
+        Some(FailingSince {
+            job_type: None,
+            since_s: tried_s.min(success_s.unwrap_or(f64::INFINITY)).max(since_s),
+            or_earlier: success_s.is_none() && since_s + TOGETHER_S >= reach_s,
+        })
+    }
+}

@@ -1,0 +1,118 @@
+//! Turns the ends of a type into its jobs. A job counts once: as failed from its first failure until it succeeds.
+
+use std::collections::{HashMap, HashSet};
+
+use super::{History, oldest_success, time};
+use crate::model::constants::STOPPED_AFTER_S;
+use crate::queue::{End, EndsOfType, Outcome};
+
+/// Some libraries' records are read only this far back at first, so that older successes may be missing.
+const SHORTEST_RECORD_S: f64 = 600.0;
+/// A job that has failed this often is unlikely to succeed with its next retry. If it fails again, it counts from its
+/// creation. Otherwise, a few jobs that back off for days would always be among the last.
+const LASTING_ATTEMPTS: i64 = 3;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum JobResult {
+    Succeeded,
+    /// One of its first attempts has failed.
+    Retried,
+    Failed,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct JobEnd {
+    pub result: JobResult,
+    /// Of its success, or of its first failure.
+    pub ago_s: f64,
+    /// Of its last attempt, if that's known.
+    pub last_s: Option<f64>,
+    /// Whether the successes of its time are known.
+    pub has_share: bool,
+    /// Its id, which is negative unless it's a number.
+    pub id: i64,
+    /// Old ends of about the same time are one entry.
+    pub jobs: u64,
+}
+
+impl JobEnd {
+    pub(super) fn has_failed(&self) -> bool {
+        self.result != JobResult::Succeeded
+    }
+}
+
+impl History {
+    /// Newest first.
+    pub(super) fn jobs_of(&self, of: &EndsOfType) -> Vec<JobEnd> {
+        let mut jobs: Vec<JobEnd> = Vec::with_capacity(of.logged.len());
+        // The newest entry of each job that has ever failed.
+        let mut places: HashMap<i64, usize> = HashMap::new();
+        let failures: Vec<&End> = of.logged.iter().filter(|end| end.has_failed()).collect();
+        let ever_failed: HashSet<i64> = failures.iter().map(|end| end.job).collect();
+        // A whole record has these, too, and perhaps under other ids.
+        let logged_from = failures.last().filter(|_| self.ends.record.is_whole).map(|end| time(end) - 1.0);
+        let unlogged =
+            of.failed.iter().filter(|end| logged_from.is_none() || end.at.or(end.due) < logged_from);
+        for end in of.retried.iter().chain(unlogged) {
+            if places.insert(end.job, jobs.len()).is_none() {
+                jobs.push(self.listed_job(end));
+            }
+        }
+        for end in &of.logged {
+            let ago_s = self.ago_s(time(end));
+            let is_alone = end.others == 0 && !ever_failed.is_empty() && ever_failed.contains(&end.job);
+            if is_alone
+                && end.has_failed()
+                && let Some(later) = places.get(&end.job).and_then(|place| jobs.get_mut(*place))
+            {
+                if later.has_failed() {
+                    later.ago_s = later.ago_s.max(ago_s);
+                    later.last_s = Some(later.last_s.map_or(ago_s, |last_s| last_s.min(ago_s)));
+                    later.has_share = true;
+                }
+                continue;
+            }
+            if is_alone {
+                places.insert(end.job, jobs.len());
+            }
+            jobs.push(JobEnd {
+                result: if end.has_failed() { JobResult::Failed } else { JobResult::Succeeded },
+                ago_s,
+                last_s: Some(ago_s),
+                has_share: true,
+                id: end.job,
+                jobs: end.jobs(),
+            });
+        }
+        // A library may delete the successes of one type only, or sooner than the failures.
+        let record = self.ends.record;
+        let is_all_kept = !record.may_delete || self.ends.is_dense == Some(true);
+        let kept_s = oldest_success(of).map(|at| self.ago_s(at));
+        for job in &mut jobs {
+            job.has_share &= record.has_successes && (is_all_kept || Some(job.ago_s) <= kept_s);
+        }
+        jobs.sort_by(|a, b| a.ago_s.total_cmp(&b.ago_s));
+        jobs
+    }
+
+    fn listed_job(&self, end: &End) -> JobEnd {
+        let first = if end.attempts > LASTING_ATTEMPTS { end.due.or(end.at) } else { end.at.or(end.due) };
+        let is_lasting = end.outcome == Outcome::Failed || end.attempts >= LASTING_ATTEMPTS;
+        let is_in_reach = if self.ends.record.is_whole {
+            let oldest_s = self.ends.oldest_at.map_or(0.0, |at| self.ago_s(at));
+            let known_s = self.reach_s().unwrap_or(oldest_s.max(SHORTEST_RECORD_S));
+            first.is_some_and(|at| self.ago_s(at) <= known_s)
+        } else {
+            first.is_some() && self.ends.first_id.is_some_and(|id| end.job >= id)
+        };
+        JobEnd {
+            result: if is_lasting && first.is_some() { JobResult::Failed } else { JobResult::Retried },
+            // Any recent success speaks against a failure without a time.
+            ago_s: first.map_or(STOPPED_AFTER_S, |at| self.ago_s(at)),
+            last_s: end.at.filter(|_| end.outcome != Outcome::RunsAgain).map(|at| self.ago_s(at)),
+            has_share: is_in_reach,
+            id: end.job,
+            jobs: 1,
+        }
+    }
+}

@@ -1,0 +1,217 @@
+//! The one history of what has ended. Rates, shares, timings and the last hour are sums over it.
+//!
+//! A read replaces the time that it covers, because the table is the truth. What's older is remembered.
+
+mod hour;
+mod jobs;
+mod recent;
+mod shares;
+mod sums;
+mod surge;
+#[cfg(test)]
+mod tests;
+
+use std::collections::HashMap;
+
+pub(crate) use hour::last_hour;
+pub(super) use sums::Sums;
+
+use crate::model::Attempts;
+use crate::model::constants::{OVERTAKING_IDS, STOPPED_AFTER_S};
+use crate::queue::{End, Ends, EndsOfType, LISTED_JOBS, Outcome};
+
+/// What's usual is taken from this many of the newest ends, and from the newest [`OF_EACH_TYPE`] of a rarer type.
+const NEWEST: usize = 1_000;
+const OF_EACH_TYPE: usize = 50;
+/// Beyond this many ends, those whose ages differ by less than [`SAME_AGE`] become one. So the history stays small.
+const KEPT_APART: usize = 3_000;
+const SAME_AGE: f64 = 0.02;
+/// Two reads give the same end times that differ by less.
+const SAME_TIME_S: f64 = 1e-4;
+/// An end that lies further in the future was written with a wrong clock or zone.
+const CLOCKS_DIFFER_S: f64 = 60.0;
+/// With this many such ends, the table's times prove no work.
+const FUTURE_ENDS: usize = 5;
+/// A failure without a time is dated by the read that finds it, if the read before is at most this old.
+const WATCHED_WITHIN_S: f64 = 90.0;
+
+pub(crate) struct History {
+    /// The last read, with the older ends added.
+    ends: Ends,
+    /// Since when no end of the record is missing. `None`: all were read.
+    whole_since: Option<f64>,
+    /// When the first read was.
+    began: f64,
+    has_future_ends: bool,
+}
+
+impl History {
+    pub(crate) fn new(mut ends: Ends) -> Self {
+        let mut future = 0;
+        for of in &mut ends.types {
+            future += of.logged.extract_if(.., |end| end.at > Some(ends.now + CLOCKS_DIFFER_S)).count();
+        }
+        let has_future_ends = future >= FUTURE_ENDS;
+        ends.record.lacks_end_times |= has_future_ends;
+        Self { whole_since: ends.oldest_at.filter(|_| ends.is_cut), began: ends.now, has_future_ends, ends }
+    }
+
+    /// Adds a later read.
+    fn with(mut self, read: Ends) -> Self {
+        let mut next = Self::new(read);
+        if self.ends.now > next.ends.now || self.ends.record.is_whole != next.ends.record.is_whole {
+            return next;
+        }
+        next.began = self.began;
+        if next.whole_since <= Some(self.ends.now) {
+            next.whole_since = next.whole_since.zip(self.whole_since).map(|(new, known)| new.min(known));
+            next.ends.first_id = next.ends.first_id.into_iter().chain(self.ends.first_id).min();
+        }
+        self.merge_old_ends();
+        self.date_failures(&mut next.ends);
+        let mut places = HashMap::new();
+        for (place, of) in next.ends.types.iter().enumerate() {
+            places.insert(of.key.clone(), place);
+        }
+        for mut known in self.ends.types {
+            let read = places.get(&known.key).map(|place| &next.ends.types[*place]);
+            forget_covered(&mut known, read, &next.ends);
+            match places.get(&known.key).map(|place| &mut next.ends.types[*place]) {
+                Some(of) => {
+                    of.logged.append(&mut known.logged);
+                    of.logged.sort_by(|a, b| time(b).total_cmp(&time(a)));
+                    of.failed.append(&mut known.failed);
+                }
+                None if known.logged.is_empty() && known.failed.is_empty() => {}
+                None => next.ends.types.push(EndsOfType { retried: Vec::new(), ..known }),
+            }
+        }
+        next.ends.types.truncate(Attempts::MAX_TYPES as usize * 2);
+        next
+    }
+
+    /// Gives the failures without a time that of the read that first had them.
+    fn date_failures(&self, read: &mut Ends) {
+        let mut undated = Vec::new();
+        for of in &mut read.types {
+            undated.extend(of.retried.iter_mut().chain(&mut of.failed).filter(|end| end.at.is_none()));
+        }
+        if undated.is_empty() {
+            return;
+        }
+        let mut known = HashMap::new();
+        for of in &self.ends.types {
+            known.extend(of.retried.iter().chain(&of.failed).map(|end| (end.job, end)));
+        }
+        // Jobs enter a list that's cut for other reasons, too.
+        let is_watched = known.len() < LISTED_JOBS && read.now - self.ends.now <= WATCHED_WITHIN_S;
+        for end in undated {
+            let was = known.get(&end.job);
+            let is_known =
+                was.is_some_and(|was| was.outcome == end.outcome && was.attempts == end.attempts);
+            if is_watched && !is_known && end.outcome != Outcome::RunsAgain {
+                end.at = Some(read.now);
+            } else {
+                end.at = was.and_then(|was| was.at);
+            }
+        }
+    }
+
+    fn merge_old_ends(&mut self) {
+        let Some(before) = self.time_of_end(KEPT_APART) else { return };
+        let now = self.ends.now;
+        for of in &mut self.ends.types {
+            let apart = of.logged.partition_point(|end| time(end) >= before).max(OF_EACH_TYPE);
+            let older = of.logged.split_off(apart.min(of.logged.len()));
+            // The newest group of successes, and that of failures.
+            let mut groups: [Option<usize>; 2] = [None; 2];
+            for end in older {
+                let place = &mut groups[usize::from(end.has_failed())];
+                match place.map(|place| &mut of.logged[place]) {
+                    Some(group) if time(group) - time(&end) < (now - time(group)) * SAME_AGE => {
+                        group.others += end.jobs();
+                    }
+                    _ => {
+                        *place = Some(of.logged.len());
+                        of.logged.push(end);
+                    }
+                }
+            }
+        }
+    }
+
+    /// When the end happened that has this many newer ones.
+    fn time_of_end(&self, newer: usize) -> Option<f64> {
+        let mut times = Vec::new();
+        for of in &self.ends.types {
+            times.extend(of.logged.iter().take(newer + 1).map(time));
+        }
+        (times.len() > newer).then(|| *times.select_nth_unstable_by(newer, |a, b| b.total_cmp(a)).1)
+    }
+
+    /// Seconds for which no end is missing. `None`: all were read.
+    fn reach_s(&self) -> Option<f64> {
+        self.whole_since.map(|since| self.ago_s(since))
+    }
+
+    fn ago_s(&self, at: f64) -> f64 {
+        ((self.ends.now - at).max(0.0) * 1e3).round() / 1e3
+    }
+
+    /// Where successes have no time of their own: a job has succeeded that started or became due this many seconds ago.
+    fn worked_within_s(&self) -> Option<f64> {
+        let newest =
+            self.ends.types.iter().filter_map(|of| of.logged.iter().find(|end| !end.has_failed())?.at);
+        let is_proof = self.ends.record.lacks_end_times && !self.has_future_ends;
+        newest.max_by(f64::total_cmp).filter(|at| is_proof && *at <= self.ends.now).map(|at| self.ago_s(at))
+    }
+
+    /// Several jobs have ended that became due within this many seconds.
+    fn served_within_s(&self) -> Option<f64> {
+        let newest = self.ends.types.iter().flat_map(|of| of.logged.iter().take(OF_EACH_TYPE));
+        let mut dues: Vec<f64> = newest.filter_map(|end| Some(end.due?.min(time(end)))).collect();
+        dues.sort_by(|a, b| b.total_cmp(a));
+        dues.get(OVERTAKING_IDS as usize - 1).filter(|_| !self.has_future_ends).map(|at| self.ago_s(*at))
+    }
+
+    /// The age of the oldest success. Those before it may have been deleted.
+    fn oldest_success_s(&self) -> Option<f64> {
+        let oldest = self.ends.types.iter().filter_map(oldest_success).min_by(f64::total_cmp);
+        oldest.filter(|_| !self.ends.record.lacks_end_times).map(|at| self.ago_s(at))
+    }
+}
+
+/// Every end of the record has a time.
+fn time(end: &End) -> f64 {
+    end.at.unwrap_or(f64::NEG_INFINITY)
+}
+
+fn oldest_success(of: &EndsOfType) -> Option<f64> {
+    of.logged.iter().rfind(|end| !end.has_failed())?.at
+}
+
+/// Leaves only the ends of a type that `read` doesn't cover. `fresh` is what it has of that type.
+fn forget_covered(known: &mut EndsOfType, fresh: Option<&EndsOfType>, read: &Ends) {
+    let oldest_at = read.oldest_at.unwrap_or(f64::INFINITY);
+    if let Some(seconds) = read.span.newer_than_s {
+        let from = if read.is_cut { oldest_at.max(read.now - seconds) } else { read.now - seconds };
+        known.logged.retain(|end| time(end) < from - SAME_TIME_S);
+        return;
+    }
+    known.failed.clear();
+    if read.is_cut {
+        known.logged.retain(|end| time(end) < oldest_at - SAME_TIME_S);
+        return;
+    }
+    // A success that the library has pruned still happened. A failure that's gone may have been retried, so it's only kept
+    // beside pruned successes, and only for as long as the harm needs it.
+    let first_success = fresh.and_then(oldest_success).unwrap_or(f64::INFINITY);
+    known.logged.retain(|end| {
+        if end.has_failed() {
+            read.record.has_successes
+                && (read.now - STOPPED_AFTER_S * 2.0..oldest_at - SAME_TIME_S).contains(&time(end))
+        } else {
+            time(end) < first_success - SAME_TIME_S
+        }
+    });
+}

@@ -1,0 +1,160 @@
+//! Sums up the last minutes of the history: rates, the last ends, and how long jobs usually wait and run.
+
+use std::cmp::Reverse;
+
+use super::jobs::JobEnd;
+use super::{History, NEWEST, OF_EACH_TYPE, time};
+use crate::model::constants::STOPPED_AFTER_S;
+use crate::model::{Attempts, Outcomes, Tally, TypeOutcomes};
+use crate::queue::{End, EndsOfType, Outcome};
+
+/// The usual pause is known after this many starts, if they're spread over [`STARTS_SPAN_S`] seconds.
+const STARTS: usize = 5;
+const STARTS_SPAN_S: f64 = 5.0;
+const MINUTE_S: f64 = 60.0;
+
+impl History {
+    /// `jobs` are those of each type.
+    pub(super) fn attempts(&self, jobs: &[Vec<JobEnd>]) -> Attempts {
+        let mut attempts = Attempts {
+            gap: self.ends.gap.clone(),
+            is_whole: self.ends.record.is_whole,
+            reach_s: self.reach_s(),
+            ..Attempts::default()
+        };
+        let usual_since = self.time_of_end(NEWEST).unwrap_or(f64::NEG_INFINITY);
+        let mut newest = Vec::new();
+        for (of, jobs) in self.ends.types.iter().zip(jobs) {
+            let count = of.logged.partition_point(|end| time(end) >= usual_since);
+            newest.extend(&of.logged[..count]);
+            let mut sum = TypeOutcomes {
+                job_type: of.job_type.clone(),
+                outcomes: self.outcomes(of, jobs),
+                ..TypeOutcomes::default()
+            };
+            sum.longest_wait_s = longest(of.logged[..count].iter().filter_map(wait_s));
+            if !self.ends.record.lacks_end_times {
+                let ends = of.logged.iter().take(count.max(OF_EACH_TYPE));
+                let runs =
+                    ends.filter(|end| !end.has_failed()).filter_map(|end| Some(end.at? - end.started?));
+                sum.runs = runs.clone().count() as u64;
+                sum.longest_run_s = longest(runs);
+            }
+            attempts.types.push(sum);
+        }
+        attempts.types.sort_by_key(|of| Reverse(of.outcomes.last_minute.failed + of.outcomes.retrying));
+        for of in &attempts.types {
+            add(&mut attempts.all, &of.outcomes);
+        }
+        attempts.types.truncate(Attempts::MAX_TYPES as usize);
+        self.add_streak(&mut attempts.all, jobs.iter().flatten());
+        attempts.has_successes = self.shows_successes(&attempts.all);
+        if attempts.has_successes {
+            self.add_starts(&mut attempts, newest);
+        }
+        attempts
+    }
+
+    /// An old success proves nothing if only scattered failures have come since. The library may delete successes by now.
+    fn shows_successes(&self, all: &Outcomes) -> bool {
+        let record = self.ends.record;
+        let within_s = match self.ends.is_dense {
+            Some(false) => all.last_failure_s.map_or(f64::INFINITY, |s| s.max(Attempts::LATELY_S)),
+            _ => f64::INFINITY,
+        };
+        let is_kept = !record.may_delete
+            || self.ends.is_dense == Some(true) && all.last_end_s().is_some()
+            || all.last_success_s.is_some_and(|seconds| seconds <= within_s);
+        record.has_successes && !record.lacks_end_times && is_kept
+    }
+
+    fn outcomes(&self, of: &EndsOfType, jobs: &[JobEnd]) -> Outcomes {
+        let reach_s = self.reach_s().unwrap_or(f64::INFINITY);
+        let rate_span_s = reach_s.min(Attempts::RATE_SPAN_S);
+        let mut sum = Outcomes::default();
+        for job in jobs.iter().filter(|job| job.has_failed() || !self.ends.record.lacks_end_times) {
+            let Some(ago_s) = job.last_s else { continue };
+            let last_s = if job.has_failed() { &mut sum.last_failure_s } else { &mut sum.last_success_s };
+            *last_s = Some(last_s.map_or(ago_s, |known_s| known_s.min(ago_s)));
+            for (tally, span_s) in
+                [(&mut sum.just_now, rate_span_s), (&mut sum.last_minute, reach_s.min(MINUTE_S))]
+            {
+                if ago_s <= span_s {
+                    *(if job.has_failed() { &mut tally.failed } else { &mut tally.succeeded }) += job.jobs;
+                }
+            }
+        }
+        // The rate counts every attempt that's on record.
+        let just_now = of.logged.iter().take_while(|end| self.ago_s(time(end)) <= rate_span_s);
+        sum.just_now.failed =
+            sum.just_now.failed.max(just_now.filter(|end| end.has_failed()).map(End::jobs).sum());
+        for end in of.retried.iter().filter(|end| end.outcome == Outcome::WaitsForRetry) {
+            let ago_s = end.at.map_or(0.0, |at| self.ago_s(at));
+            sum.retrying += 1;
+            sum.retrying_again +=
+                u64::from(end.attempts >= 2 && sum.last_success_s.is_none_or(|s| ago_s < s));
+        }
+        sum.error.clone_from(&of.error);
+        self.add_streak(&mut sum, jobs.iter());
+        sum
+    }
+
+    fn add_streak<'a>(&self, sum: &mut Outcomes, jobs: impl Iterator<Item = &'a JobEnd>) {
+        let within_s = self.reach_s().unwrap_or(f64::INFINITY).min(Attempts::LATELY_S);
+        for job in jobs.filter(|job| job.has_failed()) {
+            if let Some(ago_s) = job.last_s
+                && ago_s <= within_s
+                && sum.last_success_s.is_none_or(|success_s| ago_s < success_s)
+            {
+                sum.streak += job.jobs;
+                sum.streak_s = Some(sum.streak_s.unwrap_or(0.0).max(ago_s));
+            }
+        }
+    }
+
+    /// Finds the longest time for which a job was due and none started.
+    fn add_starts(&self, attempts: &mut Attempts, mut ends: Vec<&End>) {
+        let due = |end: &End| end.due.unwrap_or(f64::NEG_INFINITY);
+        ends.sort_by(|a, b| start(a).total_cmp(&start(b)).then(due(a).total_cmp(&due(b))));
+        let (Some(first), Some(last)) = (ends.first(), ends.last()) else { return };
+        attempts.last_start_s = Some(self.ago_s(start(last)));
+        if ends.len() < STARTS {
+            return;
+        }
+        attempts.longest_pause_s = if start(last) - start(first) >= STARTS_SPAN_S {
+            let pauses = ends.windows(2).map(|pair| start(pair[1]) - start(pair[0]).max(due(pair[1])));
+            // An outage doesn't teach what's usual.
+            longest(pauses.filter(|seconds| *seconds <= STOPPED_AFTER_S))
+        } else {
+            // Jobs that all started at once, after they had waited, were taken by one poll.
+            longest(ends.iter().filter_map(|end| wait_s(end))).filter(|seconds| *seconds >= STARTS_SPAN_S)
+        };
+    }
+}
+
+/// The end stands in for a start that isn't recorded.
+pub(super) fn start(end: &End) -> f64 {
+    end.started.unwrap_or(time(end))
+}
+
+fn wait_s(end: &End) -> Option<f64> {
+    Some(start(end) - end.due?)
+}
+
+fn longest(seconds: impl Iterator<Item = f64>) -> Option<f64> {
+    seconds.max_by(f64::total_cmp).map(|seconds| (seconds.max(0.0) * 1e3).round() / 1e3)
+}
+
+/// Adds a type to the total. The total keeps the first error, which is that of the type with the most failures.
+fn add(all: &mut Outcomes, one: &Outcomes) {
+    let newest = |a: Option<f64>, b: Option<f64>| a.into_iter().chain(b).min_by(f64::total_cmp);
+    let plus =
+        |a: Tally, b: Tally| Tally { succeeded: a.succeeded + b.succeeded, failed: a.failed + b.failed };
+    all.just_now = plus(all.just_now, one.just_now);
+    all.last_minute = plus(all.last_minute, one.last_minute);
+    all.last_success_s = newest(all.last_success_s, one.last_success_s);
+    all.last_failure_s = newest(all.last_failure_s, one.last_failure_s);
+    all.retrying += one.retrying;
+    all.retrying_again += one.retrying_again;
+    all.error = all.error.take().or_else(|| one.error.clone());
+}

@@ -1,0 +1,150 @@
+//! Counts the failures among the last jobs of each type. A failed job has a share only if the successes of its time are known.
+
+use super::History;
+use super::jobs::{JobEnd, JobResult};
+use super::surge::Past;
+use crate::config::ignore::OF_FAILURES;
+use crate::model::constants::{
+    BROKEN_SHARE, FAILING_SHARE, FAILURES_ARE_OLD_S, FEW_FAILED, LAST_JOBS, MISSING_IDS, SHARE_MARGIN,
+    STOPPED_AFTER_S,
+};
+use crate::model::{FailedJobs, JobShare, LastJobs, Sample};
+
+const MINUTE_S: f64 = 60.0;
+
+impl History {
+    /// `each` has the jobs of each type. `None` if none has failed.
+    pub(super) fn last_jobs(&self, each: &[Vec<JobEnd>], sample: &Sample) -> Option<LastJobs> {
+        let failures: Vec<&JobEnd> = each.iter().flatten().filter(|job| job.has_failed()).collect();
+        if failures.is_empty() {
+            return None;
+        }
+        let past = Past::of(&failures);
+        let mut last =
+            LastJobs { has_failed_jobs: self.ends.record.has_failed_jobs, ..LastJobs::default() };
+        let mut all = Vec::new();
+        for (of, jobs) in self.ends.types.iter().zip(each) {
+            let mut failed = count(jobs, past);
+            if let Some(surge) = &mut failed.surge {
+                // If all types have their part of the failures, the queue's share says it all.
+                let of_all = failures
+                    .iter()
+                    .filter(|job| job.result == JobResult::Failed && job.ago_s <= surge.since_s);
+                surge.stands_out &= !of.job_type.is_empty() && surge.jobs * 3 >= of_all.count() as u64;
+            }
+            if failed.recent.failed >= FEW_FAILED || failed.surge.is_some() {
+                last.types.insert(of.job_type.clone(), failed);
+            }
+            let is_ignored = OF_FAILURES.iter().any(|name| sample.ways.ignores_type(name, &of.job_type));
+            let is_paused =
+                sample.pauses.value().into_iter().flatten().any(|pause| pause.covers(&of.job_type));
+            if !is_ignored && !is_paused {
+                all.extend(jobs);
+            }
+        }
+        all.sort_by(|a: &JobEnd, b| a.ago_s.total_cmp(&b.ago_s));
+        // Watching shows successes only for the whole queue.
+        last.all = count(&all, past.watched_for(self.ago_s(self.began)));
+        if let Some(surge) = &mut last.all.surge {
+            surge.stands_out = false;
+        }
+        // Failures grow old only beside a success. Missing ids may be successes that were deleted.
+        let is_whole_past =
+            self.ends.record.has_successes && self.whole_since.is_none() && !self.lacks_ids();
+        let has_none_succeeded = each.iter().flatten().all(JobEnd::has_failed);
+        if is_whole_past && has_none_succeeded && last.all.last_failure_s >= FAILURES_ARE_OLD_S {
+            last.all.in_a_row = share(&all);
+        }
+        Some(last)
+    }
+
+    fn lacks_ids(&self) -> bool {
+        self.ends.first_id > Some(MISSING_IDS) || self.ends.is_dense == Some(false)
+    }
+
+    /// Whether older attempts could show that a type or the queue is failing or broken.
+    pub(crate) fn may_show_more(&self) -> bool {
+        let mut each: Vec<Vec<JobEnd>> = self.ends.types.iter().map(|of| self.jobs_of(of)).collect();
+        let mut all = each.concat();
+        all.sort_by(|a, b| a.ago_s.total_cmp(&b.ago_s));
+        each.push(all);
+        for jobs in each {
+            let failed: Vec<&JobEnd> = jobs.iter().filter(|job| job.has_failed()).collect();
+            if (failed.len() as u64) < FEW_FAILED || failed[0].ago_s >= FAILURES_ARE_OLD_S {
+                continue;
+            }
+            let known = with_share(&jobs);
+            let limit = if (known.len() as u64) < LAST_JOBS { FAILING_SHARE } else { BROKEN_SHARE };
+            let has_more = self.ends.is_cut || failed.iter().any(|job| !job.has_share);
+            if has_more && share(&known).reaches(limit - SHARE_MARGIN, 0) && lasting(&known).is_none() {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Whether a success is known of a type that `is_wanted`.
+    pub(crate) fn has_success(&self, is_wanted: impl Fn(&str) -> bool) -> bool {
+        self.ends.types.iter().any(|of| is_wanted(&of.job_type) && super::oldest_success(of).is_some())
+    }
+}
+
+fn with_share(jobs: &[JobEnd]) -> Vec<JobEnd> {
+    jobs.iter().filter(|job| job.has_share).copied().collect()
+}
+
+fn share(jobs: &[JobEnd]) -> JobShare {
+    let mut share = JobShare::default();
+    for job in jobs {
+        share.jobs += job.jobs;
+        if job.has_failed() {
+            share.failed += job.jobs;
+            share.since_s = job.ago_s;
+        }
+    }
+    share
+}
+
+fn lasting(jobs: &[JobEnd]) -> Option<JobShare> {
+    let newest_s = jobs.iter().find(|job| job.has_failed())?.ago_s;
+    let (last, _) = jobs
+        .iter()
+        .enumerate()
+        .filter(|(_, job)| job.has_failed())
+        .skip(LAST_JOBS as usize - 1)
+        .find(|(_, job)| job.ago_s >= newest_s + STOPPED_AFTER_S)?;
+    // One bad batch and an everyday failure long before it aren't spread over the time between them.
+    let earlier =
+        share(&jobs[jobs.partition_point(|job| job.ago_s < newest_s + STOPPED_AFTER_S / 2.0)..=last]);
+    Some(if earlier.reaches(FAILING_SHARE, 2) { share(&jobs[..=last]) } else { earlier })
+}
+
+fn median_gap_s(jobs: &[JobEnd]) -> Option<f64> {
+    let last: Vec<&JobEnd> = jobs.iter().filter(|job| job.has_failed()).take(LAST_JOBS as usize).collect();
+    let mut gaps: Vec<f64> = last.windows(2).map(|pair| pair[1].ago_s - pair[0].ago_s).collect();
+    gaps.sort_by(f64::total_cmp);
+    gaps.get(gaps.len() / 2).copied()
+}
+
+/// `jobs` are newest first.
+fn count(jobs: &[JobEnd], past: Past) -> FailedJobs {
+    let failures = jobs.iter().filter(|job| job.has_failed());
+    let last_failure_s =
+        failures.map(|job| job.last_s.unwrap_or(job.ago_s)).fold(FAILURES_ARE_OLD_S, f64::min);
+    if last_failure_s >= FAILURES_ARE_OLD_S {
+        return FailedJobs { last_failure_s, ..FailedJobs::default() };
+    }
+    let known = with_share(jobs);
+    let recent =
+        known.partition_point(|job| job.ago_s <= MINUTE_S).max(LAST_JOBS as usize).min(known.len());
+    let lacks_share = jobs.iter().take_while(|job| job.has_failed()).any(|job| !job.has_share);
+    FailedJobs {
+        last_failure_s,
+        failure_gap_s: median_gap_s(jobs),
+        recent: share(&known[..recent]),
+        lasting: lasting(&known),
+        in_a_row: share(&known[..known.iter().take_while(|job| job.has_failed()).count()]),
+        has_success: known.iter().any(|job| !job.has_failed()),
+        surge: if lacks_share { past.surge(jobs) } else { None },
+    }
+}

@@ -1,0 +1,72 @@
+//! Keeps the history, and what the samples get from it between two reads.
+
+use chrono::{DateTime, Utc};
+
+use super::surge::weigh_surges;
+use super::{History, NEWEST};
+use crate::estimate::account::Vanished;
+use crate::estimate::pace::seconds_before;
+use crate::model::{Attempts, ByType, LastJobs, Reading, Sample, Trouble};
+use crate::queue::{Ends, timings};
+
+#[derive(Default)]
+pub(in crate::estimate) struct Sums {
+    history: Option<History>,
+    pub attempts: Reading<Attempts>,
+    /// The newest done jobs, with their times.
+    pub done: Reading<ByType>,
+    /// A job has succeeded after this time, although the table doesn't say when.
+    pub worked_after: Option<DateTime<Utc>>,
+    /// Several jobs have ended that became due after this time.
+    pub served_after: Option<DateTime<Utc>>,
+    last_jobs: Reading<LastJobs>,
+}
+
+impl Sums {
+    /// `Ok(None)`: the table says nothing about ends.
+    pub(in crate::estimate) fn add(&mut self, read: Result<Option<Ends>, Trouble>, sample: &Sample) {
+        let at = sample.taken_at;
+        match read {
+            Ok(Some(read)) => {
+                let history = match self.history.take() {
+                    Some(known) => known.with(read),
+                    None => History::new(read),
+                };
+                let jobs: Vec<_> = history.ends.types.iter().map(|of| history.jobs_of(of)).collect();
+                self.attempts = Reading::exact(history.attempts(&jobs), at);
+                self.last_jobs = history
+                    .last_jobs(&jobs, sample)
+                    .map(|last| Reading::exact(last, at))
+                    .unwrap_or_default();
+                self.done = Reading::exact(timings(&history.ends.types, history.ends.record, NEWEST), at);
+                self.worked_after =
+                    history.worked_within_s().and_then(|seconds| seconds_before(at, seconds));
+                self.served_after =
+                    history.served_within_s().and_then(|seconds| seconds_before(at, seconds));
+                self.history = Some(history);
+            }
+            Ok(None) => *self = Self { done: Reading::exact(ByType::default(), at), ..Self::default() },
+            Err(why) => {
+                if !self.last_jobs.is_unread() {
+                    self.last_jobs = Reading::unknown(why.clone());
+                }
+                self.done = Reading::unknown(why.clone()).or_last(&self.done);
+                self.attempts = Reading::unknown(why);
+            }
+        }
+    }
+
+    /// Its age at the last read.
+    pub(in crate::estimate) fn oldest_success_s(&self) -> Option<f64> {
+        self.history.as_ref()?.oldest_success_s()
+    }
+
+    /// `sample` has everything else.
+    pub(in crate::estimate) fn last_jobs(&self, sample: &Sample, vanished: &Vanished) -> Reading<LastJobs> {
+        let mut reading = self.last_jobs.clone();
+        if let Some(last) = reading.current_mut() {
+            weigh_surges(last, sample, vanished);
+        }
+        reading
+    }
+}

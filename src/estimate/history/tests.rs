@@ -1,0 +1,163 @@
+//! One type of jobs, read several times.
+
+use chrono::DateTime;
+
+use super::{History, last_hour};
+use crate::model::{Attempts, FailedJobs, Rebuilt, Sample};
+use crate::queue::{End, Ends, EndsOfType, OpenJob, OpenJobs, Outcome, Record, Span};
+
+const NOW: f64 = 1e9;
+const ROWS: usize = 1_000;
+
+fn end(job: i64, outcome: Outcome, at: f64) -> End {
+    End { job, outcome, at: Some(at), due: Some(at), started: Some(at), attempts: 1, others: 0 }
+}
+
+/// Ends that are `apart_s` apart. The newest was `ago_s` before [`NOW`].
+fn ends(jobs: i64, outcome: Outcome, ago_s: f64, apart_s: f64) -> Vec<End> {
+    let at = |n: i64| NOW - ago_s - n as f64 * apart_s;
+    (0..jobs)
+        .map(|n| end((at(n) * 1e3) as i64 * 2 + i64::from(outcome == Outcome::Failed), outcome, at(n)))
+        .collect()
+}
+
+/// What a read at this time gets from a table with these rows.
+fn read(table: &[End], now: f64, rows: usize, newer_than_s: Option<f64>) -> Ends {
+    let mut logged: Vec<End> = table.iter().filter(|end| end.at <= Some(now)).copied().collect();
+    logged.sort_by(|a, b| b.at.unwrap().total_cmp(&a.at.unwrap()));
+    logged.truncate(rows);
+    let (count, oldest_at) = (logged.len(), logged.last().and_then(|end| end.at));
+    logged.retain(|end| newer_than_s.is_none_or(|seconds| end.at >= Some(now - seconds)));
+    Ends {
+        now,
+        span: Span { rows: rows as i64, newer_than_s },
+        record: Record { has_successes: true, may_delete: true, is_whole: true, ..Record::default() },
+        gap: None,
+        rows: count as i64,
+        oldest_at,
+        is_cut: count >= rows,
+        first_id: None,
+        is_dense: None,
+        types: vec![EndsOfType { job_type: "mail".to_owned(), logged, ..EndsOfType::default() }],
+    }
+}
+
+fn attempts(history: &History) -> Attempts {
+    history.attempts(&[history.jobs_of(&history.ends.types[0])])
+}
+
+fn failed(history: &History) -> Option<FailedJobs> {
+    let sample = Sample::empty("jobs", DateTime::UNIX_EPOCH);
+    Some(history.last_jobs(&[history.jobs_of(&history.ends.types[0])], &sample)?.all)
+}
+
+fn hour(table: &[End], open: &OpenJobs) -> Rebuilt {
+    last_hour(Some(read(table, NOW, usize::MAX, None)), open)
+}
+
+#[test]
+fn reads_that_overlap_count_each_end_once() {
+    let table = ends(2_400, Outcome::Succeeded, 0.1, 0.25);
+    let mut history = History::new(read(&table, NOW - 300.0, ROWS, None));
+    for step in (0..100).rev() {
+        let newer_than_s = (step % 20 != 0).then_some(13.0);
+        history = history.with(read(&table, NOW - f64::from(step * 3), ROWS, newer_than_s));
+        let all = attempts(&history).all;
+        assert_eq!((all.just_now.succeeded, all.last_minute.succeeded), (40, 240), "{step}");
+    }
+}
+
+#[test]
+fn a_job_counts_once_and_as_failed_until_it_succeeds() {
+    let mut table: Vec<End> = (1..=14).map(|n| end(7, Outcome::Failed, NOW - f64::from(n * 4))).collect();
+    let minute = attempts(&History::new(read(&table, NOW, ROWS, None))).all.last_minute;
+    assert_eq!((minute.succeeded, minute.failed), (0, 1));
+    table.push(end(7, Outcome::Succeeded, NOW - 1.0));
+    let history = History::new(read(&table, NOW, ROWS, None));
+    let minute = attempts(&history).all.last_minute;
+    assert_eq!((minute.succeeded, minute.failed, failed(&history)), (1, 0, None));
+}
+
+#[test]
+fn a_watcher_knows_five_minutes_of_a_queue_that_outruns_each_read() {
+    let table =
+        [ends(200_000, Outcome::Failed, 0.0, 0.002), ends(20_000, Outcome::Succeeded, 400.0, 0.002)]
+            .concat();
+    let mut history = History::new(read(&table, NOW - 420.0, ROWS, None));
+    for step in (0..28).rev() {
+        history = history.with(read(&table, NOW - f64::from(step * 15), ROWS, Some(25.0)));
+    }
+    assert!(failed(&history).unwrap().lasting.is_some_and(|share| share.reaches(0.9, 20)));
+    assert!(history.ends.types[0].logged.len() < 5 * ROWS);
+}
+
+#[test]
+fn pruned_successes_are_remembered_and_retried_failures_are_not() {
+    let table = [ends(30, Outcome::Failed, 70.0, 1.0), ends(30, Outcome::Succeeded, 100.0, 1.0)].concat();
+    let history = History::new(read(&table, NOW - 60.0, ROWS, None));
+    let history = history.with(read(&table[..30], NOW - 30.0, ROWS, None));
+    assert_eq!(failed(&history).unwrap().in_a_row.failed, 30);
+    assert_eq!(attempts(&history).all.last_success_s, Some(70.0));
+    assert_eq!(failed(&history.with(read(&table[30..], NOW, ROWS, None))), None);
+}
+
+#[test]
+fn a_failure_without_a_time_gets_that_of_the_read_which_finds_it() {
+    let with_retries = |jobs: i64, now: f64| {
+        let mut read = read(&[], now, ROWS, None);
+        let waits = |job| End { job, outcome: Outcome::WaitsForRetry, attempts: 1, ..End::default() };
+        read.types[0].retried = (0..jobs).map(waits).collect();
+        read
+    };
+    let history = History::new(with_retries(5, NOW - 6.0));
+    assert_eq!(attempts(&history).all.just_now.failed, 0);
+    let history = history.with(with_retries(8, NOW - 3.0)).with(with_retries(8, NOW));
+    let all = attempts(&history).all;
+    assert_eq!((all.retrying, all.just_now.failed, all.last_failure_s), (8, 3, Some(3.0)));
+}
+
+#[test]
+fn ends_in_the_future_prove_no_work() {
+    let mut read = read(&ends(30, Outcome::Succeeded, 0.0, 200.0), NOW, ROWS, None);
+    read.now -= 3_600.0;
+    let found = attempts(&History::new(read));
+    assert_eq!((found.has_successes, found.all.last_success_s), (false, None));
+}
+
+#[test]
+fn occasional_failures_before_the_incident_do_not_move_its_start() {
+    let incident = [ends(600, Outcome::Failed, 0.5, 0.5), ends(50, Outcome::Succeeded, 1.2, 5.0)];
+    let before = [ends(70, Outcome::Failed, 350.0, 35.0), ends(6_000, Outcome::Succeeded, 300.2, 0.5)];
+    let failing = hour(&[incident, before].concat().concat(), &OpenJobs::default()).failing;
+    assert!(
+        failing.len() == 2 && failing.iter().all(|it| it.since_s == 300.0 && !it.or_earlier),
+        "{failing:?}"
+    );
+}
+
+#[test]
+fn retried_jobs_began_to_fail_after_their_creation_and_after_the_last_success() {
+    for (created_s, expected) in [(280.0, 280.0), (3_000.0, 305.0)] {
+        let mut read = read(&ends(600, Outcome::Succeeded, 305.0, 1.0), NOW, ROWS, None);
+        let waiting = ends(20, Outcome::WaitsForRetry, 0.0, 5.0).into_iter();
+        read.types[0].retried =
+            waiting.map(|end| End { due: Some(NOW - created_s), attempts: 4, ..end }).collect();
+        assert_eq!(last_hour(Some(read), &OpenJobs::default()).failing[0].since_s, expected);
+    }
+}
+
+#[test]
+fn the_time_before_the_oldest_finished_job_is_unknown_and_not_zero() {
+    let table = [ends(1, Outcome::Failed, 502.0, 1.0), ends(60, Outcome::Succeeded, 0.5, 1.0)].concat();
+    let stretches = hour(&table, &OpenJobs::default()).stretches;
+    assert_eq!((stretches[11].done, stretches[12].done), (Some(5), None));
+    assert_eq!((stretches[12].failed, stretches[12].arrived), (Some(0), None));
+}
+
+#[test]
+fn the_backlog_is_counted_back_from_the_jobs_that_wait_now() {
+    let jobs = (0..50).map(|job| OpenJob { job, due_s: job as f64 + 0.5, is_ready: true }).collect();
+    let rebuilt = hour(&ends(150, Outcome::Succeeded, 50.5, 1.0), &OpenJobs { jobs, is_cut: false });
+    assert_eq!([0, 5, 10, 30].map(|at| rebuilt.stretches[at].waiting.unwrap()), [50, 25, 0, 0]);
+    assert_eq!(rebuilt.backlog_since_s(), Some(50.0));
+}

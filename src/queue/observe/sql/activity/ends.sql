@@ -1,0 +1,34 @@
+-- Times are seconds before now. $1 limit of rows from the record, $2 limit of types, $3 limit of failed jobs, $4 the age
+-- from which recorded ends are already known.
+with logged as materialized (
+  select {number} as number, s.* from (
+  {logged}
+  ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
+), ends as materialized (
+  select * from logged where outcome in ('succeeded', 'failed')
+  union all
+  select {number}, s.* from (
+  {listed}
+  ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
+), bounds as (
+  select count(*) as logged, max(ago) as reach, min(number) as first_id, max(number) as last_id from logged
+), types as (
+  select kind, min(queue) as queue, bool_or(error is not null) as has_error,
+         coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success,
+         array_agg(coalesce(number, {hash})) filter (where is_new) as jobs,
+         array_agg(outcome) filter (where is_new) as outcomes, array_agg(ago) filter (where is_new) as agos,
+         array_agg(due) filter (where is_new) as dues, array_agg(started) filter (where is_new) as starts,
+         array_agg(attempts) filter (where is_new) as attempts
+  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
+  group by kind
+  order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind
+  limit $2
+)
+select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_id,
+       md5(t.kind) as key, {kind} as kind, {queue} as queue, t.jobs, t.outcomes, t.agos, t.dues, t.starts, t.attempts,
+       case when t.has_error then array(
+         select {error}
+         from (select e.error from ends e
+               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
+               order by e.ago limit 25) x) end as errors
+from bounds b left join types t on true

@@ -1,0 +1,132 @@
+//! Lists the jobs that have failed or are retried, also if the record of attempts doesn't reach back to them.
+
+use crate::model::JobState;
+use crate::queue::plans::MissingFigures;
+use crate::queue::profile::AttemptsCount;
+use crate::queue::sql::LibraryBuilder;
+
+/// Jobs that are read from each state, however far back the record of attempts is read.
+pub(crate) const LISTED_JOBS: usize = 1_000;
+/// Failed jobs that are searched for the newest, if the table has no order for them.
+const SORTED_JOBS: usize = 10_000;
+
+impl LibraryBuilder<'_> {
+    pub(super) fn lists_failed_jobs(&self, missing: &MissingFigures) -> bool {
+        !self.l.sources(JobState::Failed).is_empty() && !missing.lacks_state(JobState::Failed)
+    }
+
+    /// Rows for the statement on ends. In place of a due time, they have the job's creation.
+    pub(super) fn failing_jobs(&self, missing: &MissingFigures) -> Vec<String> {
+        [self.retried_jobs(missing), self.failed_jobs(missing)].concat()
+    }
+
+    /// The condition that a waiting job's last attempt failed. `None` if the table doesn't say.
+    pub(super) fn has_failed(&self) -> Option<String> {
+        let job = &self.l.job;
+        let condition = match (&job.has_failed, &job.attempts, &job.error) {
+            (Some(condition), ..) => condition.clone(),
+            (None, Some(attempts), Some(error)) => format!("({attempts}) > 0 and ({error}) is not null"),
+            (None, Some(attempts), None) => format!("({attempts}) > 0"),
+            (None, None, _) => return None,
+        };
+        Some(format!("({condition})"))
+    }
+
+    /// The condition that a running job has failed before. Without an error, a later attempt may as well follow a deploy.
+    pub(super) fn runs_a_retry(&self) -> Option<String> {
+        let (error, attempts) = (self.l.job.error.as_ref()?, self.l.job.attempts.as_ref()?);
+        let earlier = u8::from(self.p.attempts_count != AttemptsCount::Failures);
+        Some(format!("({attempts}) > {earlier} and ({error})::text <> ''"))
+    }
+
+    pub(super) fn failed_at(&self) -> Option<&String> {
+        self.l.job.failed_at.as_ref().or(self.l.job.started_at.as_ref())
+    }
+
+    pub(super) fn dates_failures(&self) -> bool {
+        self.l.job.finished_at.is_some() || self.failed_at().is_some()
+    }
+
+    /// Seconds since the first of these times that the row has.
+    fn ago_of_first(&self, times: &[Option<&String>]) -> String {
+        let mut known: Vec<String> = times.iter().flatten().map(|time| self.ago(time)).collect();
+        known.push("null::float8".to_owned());
+        format!("coalesce({})", known.join(", "))
+    }
+
+    fn retried_jobs(&self, missing: &MissingFigures) -> Vec<String> {
+        let Some(has_failed) = self.has_failed() else { return Vec::new() };
+        let select = |outcome: &str, rows: &str, condition: &str| {
+            format!(
+                "(select {id}, {kind}, null::text, '{outcome}', {ago}, {created}, null::float8, {attempts}, ({error})::text\n   \
+                 from {rows} where {condition})",
+                id = self.id(),
+                kind = self.kind(),
+                ago = self.ago_of_first(&[self.failed_at()]),
+                created = self.ago_of_first(&[self.l.job.created_at.as_ref()]),
+                attempts = Self::whole(self.l.job.attempts.as_ref()),
+                error = self.error(),
+            )
+        };
+        let limit = LISTED_JOBS.to_string();
+        let mut selects = Vec::new();
+        for rows in self.first_rows_up_to(&limit, &[JobState::Scheduled, JobState::Ready], missing) {
+            selects.push(select("waits", &rows, &has_failed));
+        }
+        if let Some(runs_a_retry) = self.runs_a_retry() {
+            for rows in self.first_rows_up_to(&limit, &[JobState::Running], missing) {
+                selects.push(select("runs", &rows, &runs_a_retry));
+            }
+        }
+        selects
+    }
+
+    fn failed_jobs(&self, missing: &MissingFigures) -> Vec<String> {
+        if !self.lists_failed_jobs(missing) {
+            return Vec::new();
+        }
+        let job = &self.l.job;
+        let mut selects = Vec::new();
+        for source in self.l.sources(JobState::Failed) {
+            selects.push(format!(
+                "(select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text\n   \
+                 from (select {id}, {kind}, {ago}, {created}, {given_up}\n         \
+                 from {rows}{order} limit $3) f(id, kind, ago, created, is_given_up)\n   \
+                 where f.is_given_up is not true)",
+                id = self.id(),
+                kind = self.kind(),
+                ago = self.ago_of_first(&[job.finished_at.as_ref(), self.failed_at()]),
+                created = self.ago_of_first(&[job.created_at.as_ref(), Some(&job.run_at)]),
+                given_up = job.given_up.as_deref().unwrap_or("false"),
+                rows = self.rows(source),
+                order = self.order_by(source, JobState::Failed, missing),
+            ));
+        }
+        selects
+    }
+
+    /// Counts the $1 jobs that were last marked as failed, and those of them that a person gave up. Empty if the
+    /// table doesn't tell them apart.
+    pub(super) fn newest_given_up(&self, missing: &MissingFigures) -> String {
+        let Some(given_up) = &self.l.job.given_up else { return String::new() };
+        if !self.lists_failed_jobs(missing) {
+            return String::new();
+        }
+        let mut selects = Vec::new();
+        for source in self.l.sources(JobState::Failed) {
+            let rows = self.rows(source);
+            let order = self.order_by(source, JobState::Failed, missing);
+            if order.is_empty() {
+                // The newest rows were written by the youngest transactions.
+                let some = format!("select {given_up}, age(t.xmin) from {rows} limit {SORTED_JOBS}");
+                selects.push(format!("(select g from ({some}) s(g, age) order by age limit $1)"));
+            } else {
+                selects.push(format!("(select {given_up} from {rows}{order} limit $1)"));
+            }
+        }
+        format!(
+            "select count(*) as jobs, count(*) filter (where is_given_up) as given_up\nfrom ({}) f(is_given_up)",
+            selects.join("\n  union all\n  ")
+        )
+    }
+}

@@ -1,0 +1,111 @@
+//! Decides how much of the ends is read: usually only the new ones, and further back while that leaves a question open.
+
+use std::time::Duration;
+
+use tokio::time::Instant;
+
+use crate::estimate::History;
+use crate::model::{Limits, Sample};
+use crate::postgres::{Error, Session};
+use crate::queue::{ActivityPlan, Ends, Queue, Span};
+
+/// Rows of the record of attempts. Each further read happens only if the one before leaves a question open.
+const DEPTHS: [i64; 3] = [1_000, 6_000, 30_000];
+/// The history remembers what such a read found.
+const FURTHER_EVERY: Duration = Duration::from_secs(300);
+/// An end may be committed this long after the time that it records. A later one waits for the next whole read.
+const COMMIT_S: f64 = 10.0;
+const WHOLE_EVERY: Duration = Duration::from_secs(60);
+/// The same while jobs fail, because only a whole read lists the failed jobs.
+const WHOLE_WHILE_FAILING_EVERY: Duration = Duration::from_secs(10);
+/// A record with fewer rows is always read whole.
+const FEW_ROWS: i64 = 100;
+
+#[derive(Default)]
+pub(super) struct EndsReader {
+    last: Option<LastRead>,
+    further_at: Option<Instant>,
+}
+
+#[derive(Clone, Copy)]
+struct LastRead {
+    at: Instant,
+    whole_at: Instant,
+    /// The failed jobs at that time.
+    failed: Option<u64>,
+    has_few_rows: bool,
+}
+
+impl LastRead {
+    /// `None` if the older ends are due, too. If failed jobs are fewer, some were retried or purged.
+    fn newer_than_s(self, failed: Option<u64>) -> Option<f64> {
+        let every = if failed == self.failed { WHOLE_EVERY } else { WHOLE_WHILE_FAILING_EVERY };
+        let is_due = self.has_few_rows || failed < self.failed || self.whole_at.elapsed() >= every;
+        (!is_due).then(|| self.at.elapsed().as_secs_f64() + COMMIT_S)
+    }
+}
+
+impl EndsReader {
+    /// The history starts anew, so the next read must be whole.
+    pub(super) fn restart(&mut self) {
+        self.last = None;
+    }
+
+    /// `None` if the table says nothing about how attempts end.
+    pub(super) async fn read(
+        &mut self,
+        session: &Session,
+        queue: &Queue,
+        plan: &ActivityPlan,
+        sample: &Sample,
+        limits: &[Limits],
+    ) -> Result<Option<Ends>, Error> {
+        let now = Instant::now();
+        let counts = &sample.counts;
+        let given_up = counts.given_up.as_ref().and_then(|jobs| jobs.exact_value()).unwrap_or(&0);
+        let failed = counts.failed.exact_value().map(|jobs| jobs.saturating_sub(*given_up));
+        let last = self.last.take();
+        let newer_than_s = last.and_then(|last| last.newer_than_s(failed));
+        let Some(mut read) = queue.ends(session, plan, Span { rows: DEPTHS[0], newer_than_s }).await?
+        else {
+            return Ok(None);
+        };
+        let has_few_rows = read.rows < FEW_ROWS;
+        if let Some(last) = last.filter(|_| newer_than_s.is_some()) {
+            self.last = Some(LastRead { at: now, has_few_rows, ..last });
+            return Ok(Some(read));
+        }
+        if read.record.has_successes && self.further_at.is_none_or(|at| at.elapsed() >= FURTHER_EVERY) {
+            for rows in DEPTHS[1..].iter().copied() {
+                if !leaves_question(&read, sample, limits) {
+                    break;
+                }
+                // Reading further back costs little if there's nothing more, and may then be repeated.
+                if read.is_cut {
+                    self.further_at = Some(now);
+                }
+                match queue.ends(session, plan, Span::all_of(rows)).await {
+                    Ok(further) => read = further.unwrap_or(read),
+                    Err(e) if e.is_session_lost() => return Err(e),
+                    Err(_) => {
+                        self.further_at = Some(now);
+                        break;
+                    }
+                }
+            }
+        }
+        self.last = Some(LastRead { at: now, whole_at: now, failed, has_few_rows });
+        Ok(Some(read))
+    }
+}
+
+fn leaves_question(read: &Ends, sample: &Sample, limits: &[Limits]) -> bool {
+    let history = History::new(read.clone());
+    let reach_s = read.oldest_at.map(|at| read.now - at);
+    let lacks_success = |own: &Limits| {
+        own.is_for_queue(&sample.queue)
+            && reach_s < own.expect_every_s
+            && !history.has_success(|job_type| own.covers(Some(job_type)))
+    };
+    history.may_show_more() || limits.iter().any(lacks_success)
+}
