@@ -259,7 +259,10 @@ fn may_hide_failures(sample: &Sample) -> bool {
 fn may_all_fail(facts: Facts<'_>, attempts: Option<&Attempts>, seen: SeenEnds) -> bool {
     let succeeded = seen.last_minute.succeeded;
     let are_many_held = facts.sample.counts.running.current().is_some_and(|jobs| *jobs >= MANY_HELD);
-    if facts.sample.ways.on_failure() == OnFailure::Waits && are_many_held && succeeded <= 1 {
+    let last_gone = facts.sample.activity.successes.untyped;
+    let has_none_gone = succeeded <= 1
+        || last_gone.is_some_and(|at| (facts.sample.taken_at - at).as_seconds_f64() > JUST_NOW_S);
+    if facts.sample.ways.on_failure() == OnFailure::Waits && are_many_held && has_none_gone {
         return true;
     }
     let is_on_record = attempts

@@ -96,7 +96,8 @@ impl History {
     }
 
     fn listed_job(&self, end: &End) -> JobEnd {
-        let first = if end.attempts > LASTING_ATTEMPTS { end.due.or(end.at) } else { end.at.or(end.due) };
+        let seen = end.first_failed.or(end.at);
+        let first = if end.attempts > LASTING_ATTEMPTS { end.due.or(seen) } else { seen.or(end.due) };
         let is_lasting = end.outcome == Outcome::Failed || end.attempts >= LASTING_ATTEMPTS;
         let is_in_reach = if self.ends.record.is_whole {
             let oldest_s = self.ends.oldest_at.map_or(0.0, |at| self.ago_s(at));

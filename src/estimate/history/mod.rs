@@ -90,23 +90,20 @@ impl History {
         next
     }
 
-    /// Gives the failures without a time that of the read that first had them.
+    /// A row has only the time of its last failure, or none. The earlier reads add the first, and date a new one.
     fn date_failures(&self, read: &mut Ends) {
-        let mut undated = Vec::new();
-        for of in &mut read.types {
-            undated.extend(of.retried.iter_mut().chain(&mut of.failed).filter(|end| end.at.is_none()));
-        }
-        if undated.is_empty() {
-            return;
-        }
         let mut known = HashMap::new();
         for of in &self.ends.types {
             known.extend(of.retried.iter().chain(&of.failed).map(|end| (end.job, end)));
         }
         // Jobs enter a list that's cut for other reasons, too.
         let is_watched = known.len() < LISTED_JOBS && read.now - self.ends.now <= WATCHED_WITHIN_S;
-        for end in undated {
+        for end in read.types.iter_mut().flat_map(|of| of.retried.iter_mut().chain(&mut of.failed)) {
             let was = known.get(&end.job);
+            end.first_failed = was.and_then(|was| was.first_failed.or(was.at));
+            if end.at.is_some() {
+                continue;
+            }
             let is_known =
                 was.is_some_and(|was| was.outcome == end.outcome && was.attempts == end.attempts);
             if is_watched && !is_known && end.outcome != Outcome::RunsAgain {

@@ -122,14 +122,34 @@ impl History {
             return;
         }
         attempts.longest_pause_s = if start(last) - start(first) >= STARTS_SPAN_S {
-            let pauses = ends.windows(2).map(|pair| start(pair[1]) - start(pair[0]).max(due(pair[1])));
-            // An outage doesn't teach what's usual.
-            longest(pauses.filter(|seconds| *seconds <= STOPPED_AFTER_S))
+            longest(usual_pauses(&ends).into_iter())
         } else {
             // Jobs that all started at once, after they had waited, were taken by one poll.
             longest(ends.iter().filter_map(|end| wait_s(end))).filter(|seconds| *seconds >= STARTS_SPAN_S)
         };
     }
+}
+
+/// The times for which a job was due and none started, without outages: they don't teach what's usual.
+///
+/// Producers that replace their jobs move the due time, which shortens an outage on record. So the wait after a long
+/// time without starts is usual only if another one was as long.
+fn usual_pauses(by_start: &[&End]) -> Vec<f64> {
+    let mut pauses = Vec::new();
+    let mut after_long_gaps = Vec::new();
+    for pair in by_start.windows(2) {
+        let gap_s = start(pair[1]) - start(pair[0]);
+        let pause_s = wait_s(pair[1]).map_or(gap_s, |wait_s| wait_s.min(gap_s));
+        if gap_s <= STOPPED_AFTER_S {
+            pauses.push(pause_s);
+        } else if pause_s <= STOPPED_AFTER_S {
+            after_long_gaps.push(pause_s);
+        }
+    }
+    after_long_gaps.sort_by(f64::total_cmp);
+    after_long_gaps.pop();
+    pauses.extend(after_long_gaps);
+    pauses
 }
 
 /// The end stands in for a start that isn't recorded.

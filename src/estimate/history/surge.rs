@@ -184,7 +184,7 @@ fn part_of(job_type: &str, surge: &Surge, sample: &Sample) -> f64 {
     match surge.stands_out {
         true if runs < FEW_FAILED => 0.0,
         true => UNKNOWN_PART * runs as f64 / all as f64,
-        false if runs > 0 && runs == all => 1.0,
+        false if runs >= MANY_FAILED && runs == all => 1.0,
         false => UNKNOWN_PART,
     }
 }

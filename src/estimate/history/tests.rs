@@ -10,7 +10,7 @@ const NOW: f64 = 1e9;
 const ROWS: usize = 1_000;
 
 fn end(job: i64, outcome: Outcome, at: f64) -> End {
-    End { job, outcome, at: Some(at), due: Some(at), started: Some(at), attempts: 1, others: 0 }
+    End { job, outcome, at: Some(at), due: Some(at), started: Some(at), attempts: 1, ..End::default() }
 }
 
 /// Ends that are `apart_s` apart. The newest was `ago_s` before [`NOW`].
@@ -114,6 +114,19 @@ fn a_failure_without_a_time_gets_that_of_the_read_which_finds_it() {
     let history = history.with(with_retries(8, NOW - 3.0)).with(with_retries(8, NOW));
     let all = attempts(&history).all;
     assert_eq!((all.retrying, all.just_now.failed, all.last_failure_s), (8, 3, Some(3.0)));
+}
+
+#[test]
+fn a_job_that_is_retried_has_failed_since_its_first_failure() {
+    let with_retry = |attempts: i64, now: f64| {
+        let mut read = read(&ends(30, Outcome::Succeeded, 60.0, 1.0), now, ROWS, None);
+        read.types[0].retried = vec![End { attempts, ..end(7, Outcome::WaitsForRetry, now - 1.0) }];
+        read
+    };
+    let history =
+        History::new(with_retry(1, NOW - 6.0)).with(with_retry(2, NOW - 3.0)).with(with_retry(3, NOW));
+    let failed = failed(&history).unwrap();
+    assert_eq!((failed.in_a_row.since_s, failed.last_failure_s), (7.0, 1.0));
 }
 
 #[test]

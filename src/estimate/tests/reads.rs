@@ -163,6 +163,6 @@ fn read_end(job: &Job, outcome: Outcome, at: i64) -> queue::End {
         due: Some(epoch(job.due)),
         started: job.started.map(epoch),
         attempts: job.attempts,
-        others: 0,
+        ..queue::End::default()
     }
 }

@@ -75,6 +75,8 @@ pub(crate) struct End {
     pub due: Option<f64>,
     pub started: Option<f64>,
     pub attempts: i64,
+    /// For a job that's retried: the first of its failures that an earlier read had.
+    pub first_failed: Option<f64>,
     /// It stands for this many more ends of about the same time.
     pub others: u64,
 }
@@ -224,6 +226,7 @@ fn of_type(row: &Row, now: f64) -> Result<Option<EndsOfType>, Error> {
             due: before(now, dues[place]),
             started: before(now, starts[place]),
             attempts: attempts[place].unwrap_or(0),
+            first_failed: None,
             others: 0,
         });
     }
