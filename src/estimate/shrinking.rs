@@ -73,14 +73,25 @@ impl Shrinking {
             }
         }
         if span_s < MINUTE_S {
-            rate = rate.max(by_record(sample, front).unwrap_or(0.0));
+            // A few arrivals more or fewer decide what the count shows in so short a time.
+            let has_seen_them_go = span_s >= FIRST_SAMPLES_S && self.last_departure > Some(first.at);
+            if let Some(done) = done_in_turn(sample, front, has_seen_them_go)
+                && let Some(became_due) = sample.activity.became_due.current()
+            {
+                rate = rate.max(done - became_due);
+            }
         }
         (rate > 0.0).then_some(rate)
     }
 }
 
-fn by_record(sample: &Sample, front: &Front<'_>) -> Option<f64> {
-    let attempts = sample.activity.attempts.current()?;
+/// Jobs per second that get done, without those that flow past the first in line.
+fn done_in_turn(sample: &Sample, front: &Front<'_>, has_seen_them_go: bool) -> Option<f64> {
+    let Some(attempts) = sample.activity.attempts.current().filter(|attempts| attempts.has_successes)
+    else {
+        let are_in_turn = has_seen_them_go && !front.is_overtaken;
+        return if are_in_turn { sample.flow.done.current().copied() } else { None };
+    };
     let mut succeeded = attempts.all.last_minute.succeeded;
     if front.is_overtaken {
         // Later jobs flow past, so only the types count whose first jobs run, too.
@@ -91,5 +102,39 @@ fn by_record(sample: &Sample, front: &Front<'_>) -> Option<f64> {
         succeeded = served.map(|of| of.outcomes.last_minute.succeeded).sum();
     }
     let span_s = attempts.reach_s.unwrap_or(MINUTE_S).clamp(1.0, MINUTE_S);
-    Some(succeeded as f64 / span_s - sample.activity.became_due.current()?)
+    Some(succeeded as f64 / span_s)
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::TimeDelta;
+
+    use super::*;
+    use crate::model::Reading;
+
+    /// A look of 6 s at a table that deletes its jobs. Two a second get done, and as many happen to arrive, though one is usual.
+    fn rate_after_a_look(is_overtaken: bool) -> Option<f64> {
+        let mut shrinking = Shrinking::default();
+        let mut rate = None;
+        for second in 0..=6 {
+            let now = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+            let mut sample = Sample { taken_at: now, ..Sample::default() };
+            sample.counts.ready = Reading::exact(2_000, now);
+            sample.flow.done = Reading::estimate(2.0, now);
+            sample.activity.became_due = Reading::exact(1.0, now);
+            let front = Front { has_any_left: second > 0, is_overtaken, runs: Vec::new() };
+            rate = shrinking.update(&sample, &front);
+        }
+        rate
+    }
+
+    #[test]
+    fn a_burst_of_arrivals_during_a_short_look_hides_no_progress() {
+        assert_eq!(rate_after_a_look(false), Some(1.0));
+    }
+
+    #[test]
+    fn jobs_that_flow_past_the_backlog_do_not_shrink_it() {
+        assert_eq!(rate_after_a_look(true), None);
+    }
 }
