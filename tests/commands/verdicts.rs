@@ -265,6 +265,16 @@ async fn blocked_jobs_name_the_job_in_the_way() {
 }
 
 #[tokio::test]
+async fn an_overdue_job_is_pending_until_it_is_late() {
+    let scene = Scene::new(&[ALIVE, "insert into rows (state, due) values ('later', '40 s');"]).await;
+    let queue = scene.status();
+    assert_eq!(queue["diagnosis"]["level"], "ok", "{queue}");
+    assert_eq!(queue["pending"][0]["name"], "scheduled-overdue");
+    sql(&scene.db.connect().await, "update rows set due = '70 s'").await;
+    assert_eq!(scene.status()["diagnosis"]["level"], "warning");
+}
+
+#[tokio::test]
 async fn overdue_unclaimable_and_returning_jobs_are_named() {
     let scene =
         Scene::new(&[ALIVE, "insert into rows (state, due) values ('later', '3 hours 30 s');"]).await;

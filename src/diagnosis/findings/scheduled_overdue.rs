@@ -33,7 +33,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     let late = age(overdue.longest_s);
     let judged = Judged::bad(format!("{jobs}, {late}"))
         .blaming(facts.mover().map(|w| Culprit::Worker(w.name.to_owned())))
-        .because(format!("{jobs} up to {late} late · {}", facts.about_mover()));
+        .because(format!("{jobs} up to {late} late · {}", facts.about_mover()))
+        .pending_until(overdue.longest_s > facts.wait_limit(None));
     super::as_cause_if(!facts.is_any_late() && facts.work().has(Harm::Stopped), judged)
 }
 
