@@ -14,7 +14,8 @@ pub(crate) const WORKED_OFF_WITHIN_S: f64 = 3600.0;
 pub(crate) const MANY_STUCK: usize = 20;
 /// Up to this many overtaken jobs are leftovers. More of them are a type that starves.
 pub(crate) const MOST_LEFTOVERS: usize = 10;
-/// This many later jobs that have ended, or missing ids for each late job, show that they were overtaken. If rollbacks took them, the next job still pages.
+/// This many later jobs that have ended, or missing ids for each late job, show that they were overtaken.
+/// If rollbacks took them, the next job still pages.
 pub(crate) const OVERTAKING_IDS: i64 = 5;
 /// Nobody waits for a job or a lease of this age any more.
 pub(crate) const FORGOTTEN_AFTER: TimeDelta = TimeDelta::days(7);

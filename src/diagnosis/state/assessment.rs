@@ -11,7 +11,7 @@ use crate::model::{Backlog, Sample};
 /// What has been worked out about the newest sample of one queue: its records, each finding's verdict, the problems and the
 /// headline. Each part is made once, when it's first asked for. The queue's limits must stay the same.
 #[derive(Debug, Default)]
-pub struct Assessment(Mutex<Parts>);
+pub struct Memo(Mutex<Parts>);
 
 #[derive(Debug, Default)]
 struct Parts {
@@ -22,16 +22,17 @@ struct Parts {
 }
 
 /// A copy starts empty, because the many copies for going back in time are rarely shown.
-impl Clone for Assessment {
+impl Clone for Memo {
     fn clone(&self) -> Self {
         Self::default()
     }
 }
 
-impl Assessment {
+impl Memo {
     /// Starts anew, unless it's about this data.
     pub(crate) fn about(&self, sample: &Arc<Sample>, backlog: Option<&Arc<Backlog>>) -> &Self {
-        let (sample, backlog) = (Arc::downgrade(sample), backlog.map(Arc::downgrade).unwrap_or_default());
+        let sample = Arc::downgrade(sample);
+        let backlog = backlog.map(Arc::downgrade).unwrap_or_default();
         let mut parts = self.0.lock();
         if !parts.sample.ptr_eq(&sample) || !parts.backlog.ptr_eq(&backlog) {
             *parts = Parts { sample, backlog, ..Parts::default() };

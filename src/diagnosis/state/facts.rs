@@ -1,6 +1,6 @@
 //! The facts by which findings are judged.
 
-use super::assessment::Assessment;
+use super::assessment::Memo;
 use super::series::{Heard, Trend};
 use crate::config::Thresholds;
 use crate::model::{
@@ -25,7 +25,7 @@ pub struct Facts<'a> {
     pub trend: Trend,
     /// What's already known about this sample and backlog.
     #[doc(hidden)]
-    pub memo: Option<&'a Assessment>,
+    pub memo: Option<&'a Memo>,
 }
 
 impl<'a> Facts<'a> {

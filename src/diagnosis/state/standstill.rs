@@ -47,7 +47,8 @@ impl<'a> Facts<'a> {
 
     /// A standstill while a job has been due for `waited` seconds.
     pub(in crate::diagnosis) fn standstill_of(&self, waited: f64) -> Option<Standstill> {
-        self.unusual_pause(waited).filter(|_| !self.is_blocked())
+        let pause = self.unusual_pause(waited)?;
+        if self.is_blocked() { None } else { Some(pause) }
     }
 
     /// The same, even if a lock explains it.

@@ -12,7 +12,7 @@ use crate::config::Thresholds;
 use crate::diagnosis::assessment::alerts::{Change, QueueAlerts};
 use crate::diagnosis::assessment::headline::{Inputs, with_onsets};
 use crate::diagnosis::assessment::problem_log::ProblemLog;
-use crate::diagnosis::state::assessment::Assessment;
+use crate::diagnosis::state::assessment::Memo;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::series::{Heard, Series, Trend};
 use crate::model::{Backlog, Holder, LinkState, Reading, Rebuilt, Sample};
@@ -51,7 +51,7 @@ pub struct QueueWatch<V = ()> {
     pub(crate) reconnects: Reconnects,
     /// All wake-ups on its channels until the newest sample.
     wakeups: u64,
-    assessment: Assessment,
+    assessment: Memo,
     view: V,
 }
 
@@ -166,7 +166,7 @@ impl<V: Default> QueueWatch<V> {
     /// The rebuilt past arrives between two samples, and moves the starts of problems.
     pub(super) fn set_past(&mut self, past: Reading<Rebuilt>, mono: Duration) {
         self.series.set_past(past, mono);
-        self.assessment = Assessment::default();
+        self.assessment = Memo::default();
     }
 
     /// Everything that findings judge. Alerts and all outputs get their facts here. Until the newest sample is stale, they

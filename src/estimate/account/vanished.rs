@@ -76,7 +76,8 @@ impl Vanished {
         if self.steps.is_empty() && !(is_first && sample.counts.ready.exact_value().is_some()) {
             return None;
         }
-        let (minute, all) = (self.sum(MINUTE_S), self.sum(f64::INFINITY));
+        let minute = self.sum(MINUTE_S);
+        let all = self.sum(f64::INFINITY);
         Some(SeenEnds {
             watched_s: all.seconds.floor(),
             last_minute: minute.tally(),

@@ -53,7 +53,8 @@ impl History {
         }
         let has_future_ends = future >= FUTURE_ENDS;
         ends.record.lacks_end_times |= has_future_ends;
-        Self { whole_since: ends.oldest_at.filter(|_| ends.is_cut), began: ends.now, has_future_ends, ends }
+        let whole_since = if ends.is_cut { ends.oldest_at } else { None };
+        Self { whole_since, began: ends.now, has_future_ends, ends }
     }
 
     /// Adds a later read.
@@ -168,13 +169,16 @@ impl History {
         let newest = self.ends.types.iter().flat_map(|of| of.logged.iter().take(OF_EACH_TYPE));
         let mut dues: Vec<f64> = newest.filter_map(|end| Some(end.due?.min(time(end)))).collect();
         dues.sort_by(|a, b| b.total_cmp(a));
-        dues.get(OVERTAKING_IDS as usize - 1).filter(|_| !self.has_future_ends).map(|at| self.ago_s(*at))
+        if self.has_future_ends {
+            return None;
+        }
+        dues.get(OVERTAKING_IDS as usize - 1).map(|at| self.ago_s(*at))
     }
 
     /// The age of the oldest success. Those before it may have been deleted.
     fn oldest_success_s(&self) -> Option<f64> {
         let oldest = self.ends.types.iter().filter_map(oldest_success).min_by(f64::total_cmp);
-        oldest.filter(|_| !self.ends.record.lacks_end_times).map(|at| self.ago_s(at))
+        if self.ends.record.lacks_end_times { None } else { oldest.map(|at| self.ago_s(at)) }
     }
 }
 
