@@ -4,7 +4,7 @@
 //! moment, to finish a login or a statement. Whoever ends a runtime calls [`let_sessions_end`] first.
 
 use std::pin::Pin;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use tokio_postgres::{AsyncMessage, Client};
 
 use super::error::error_details;
+use super::resting::Rests;
 use super::wakeup_counts::Inbox;
 use crate::model::ErrorDetails;
 
@@ -43,6 +44,7 @@ pub(super) struct Connection {
     pub ended: watch::Receiver<Option<ErrorDetails>>,
     /// Whether its only session has a transaction open.
     pub is_reserved: AtomicBool,
+    pub rests: Arc<Rests>,
     inbox: Arc<OnceLock<Arc<Inbox>>>,
     on_drop: Mutex<Option<oneshot::Sender<()>>>,
 }
@@ -50,6 +52,7 @@ pub(super) struct Connection {
 impl Connection {
     /// Starts the task. The receiver gets the outcome of `login`.
     pub(super) fn start<E: Send + 'static>(
+        rests: Arc<Rests>,
         login: impl Future<Output = Result<(Client, Messages), E>> + Send + 'static,
     ) -> (Self, oneshot::Receiver<Result<Client, E>>) {
         let (set_ended, ended) = watch::channel(None);
@@ -59,6 +62,7 @@ impl Connection {
         let connection = Self {
             ended,
             is_reserved: AtomicBool::new(false),
+            rests: rests.clone(),
             inbox: inbox.clone(),
             on_drop: Mutex::new(Some(on_drop)),
         };
@@ -71,7 +75,7 @@ impl Connection {
                 match login.await {
                     Ok((client, messages)) => {
                         let _ = report_login.send(Ok(client));
-                        let loss = read_messages(messages, &inbox).await;
+                        let loss = read_messages(messages, &inbox, &rests).await;
                         *LAST_CLOSED.lock() = Some(Instant::now());
                         loss
                     }
@@ -157,12 +161,17 @@ impl Drop for CountedTask {
     }
 }
 
-async fn read_messages(mut messages: Messages, inbox: &OnceLock<Arc<Inbox>>) -> Option<ErrorDetails> {
+async fn read_messages(
+    mut messages: Messages,
+    inbox: &OnceLock<Arc<Inbox>>,
+    rests: &Rests,
+) -> Option<ErrorDetails> {
     while let Some(message) = messages.next().await {
         match message {
             Ok(AsyncMessage::Notification(n)) => {
                 if let Some(inbox) = inbox.get() {
                     inbox.add(n.channel(), n.payload());
+                    rests.wake_ups.fetch_add(1, Ordering::Relaxed);
                 }
             }
             Ok(AsyncMessage::Notice(n)) => {

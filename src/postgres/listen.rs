@@ -7,6 +7,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -21,7 +22,6 @@ use super::probe::{describe_difference, share_a_backend};
 use super::session::{Purpose, Session};
 use super::session_settings::DISABLE_IDLE_TIMEOUT;
 use super::slots::Slots;
-use super::wakeup_counts::Inbox;
 use crate::model::{ErrorDetails, Event, Listen, Phases, Sink, Wake};
 use crate::text::{channel_problem, clean, quote_ident};
 
@@ -76,7 +76,7 @@ pub enum ListenState {
 /// Handle of the task that keeps the listen session open. Dropping it closes the session.
 pub struct Listener {
     state: watch::Receiver<ListenState>,
-    wakes: broadcast::Sender<Wake>,
+    wakes: Wakes,
     paused: watch::Sender<bool>,
     outages: Arc<Mutex<Outages>>,
     task: tokio::task::JoinHandle<()>,
@@ -112,7 +112,7 @@ impl Listener {
         sink: Arc<dyn Sink>,
     ) -> Self {
         let (set_state, state) = watch::channel(ListenState::Starting);
-        let (wakes, _) = broadcast::channel(WAKE_BUFFER);
+        let wakes = Wakes { subscribers: broadcast::Sender::new(WAKE_BUFFER), may_gather: Arc::default() };
         let (paused, is_paused) = watch::channel(false);
         let outages = Arc::default();
         let inputs = Inputs { channels, is_paused, slots };
@@ -143,7 +143,12 @@ impl Listener {
 
     /// Wake-ups from now on. A receiver that falls behind gets an error, which it should treat as a wake-up.
     pub fn wakes(&self) -> broadcast::Receiver<Wake> {
-        self.wakes.subscribe()
+        self.wakes.subscribers.subscribe()
+    }
+
+    /// Lets wake-ups that closely follow another reach the sink together, unless somebody has subscribed. That saves processor time.
+    pub(crate) fn gather_wakeups(&self, may_gather: bool) {
+        self.wakes.may_gather.store(may_gather, Ordering::Relaxed);
     }
 }
 
@@ -151,6 +156,13 @@ impl Drop for Listener {
     fn drop(&mut self) {
         self.task.abort();
     }
+}
+
+/// Who gets the wake-ups besides the sink, and how soon.
+#[derive(Clone)]
+struct Wakes {
+    subscribers: broadcast::Sender<Wake>,
+    may_gather: Arc<AtomicBool>,
 }
 
 /// What steers the task from outside.
@@ -171,7 +183,7 @@ async fn run(
     inputs: Inputs,
     sink: Arc<dyn Sink>,
     state: watch::Sender<ListenState>,
-    wakes: broadcast::Sender<Wake>,
+    wakes: Wakes,
     outages: Arc<Mutex<Outages>>,
 ) {
     let Inputs { mut channels, mut is_paused, slots } = inputs;
@@ -393,7 +405,7 @@ async fn listen_until_lost(
     session: &Session,
     mut is_read_only: Option<bool>,
     sink: &dyn Sink,
-    wakes: &broadcast::Sender<Wake>,
+    wakes: &Wakes,
 ) -> (ErrorDetails, bool) {
     let heartbeat = async {
         loop {
@@ -414,17 +426,19 @@ async fn listen_until_lost(
         tokio::select! {
             biased;
             loss = session.wait_ended() => return (loss, false),
-            () = session.inbox.arrived.notified() => forward_wake_ups(&session.inbox, sink, wakes),
+            () = session.inbox.arrived.notified() => forward_wake_ups(session, sink, wakes),
             lost = &mut heartbeat => return lost,
         }
     }
 }
 
-fn forward_wake_ups(inbox: &Inbox, sink: &dyn Sink, wakes: &broadcast::Sender<Wake>) {
-    for wake in inbox.take() {
+fn forward_wake_ups(session: &Session, sink: &dyn Sink, wakes: &Wakes) {
+    let may_wait = wakes.may_gather.load(Ordering::Relaxed) && wakes.subscribers.receiver_count() == 0;
+    session.allow_rests(may_wait);
+    for wake in session.inbox.take() {
         let shown = Wake { channel: clean(&wake.channel), ..wake.clone() };
         // fails without subscribers, for example in a dashboard without a worker
-        let _ = wakes.send(wake);
+        let _ = wakes.subscribers.send(wake);
         sink.emit(Event::Wake(shown));
     }
 }

@@ -14,6 +14,7 @@ mod owner_check;
 mod prepared;
 mod probe;
 mod query;
+mod resting;
 mod session;
 mod session_settings;
 mod slots;

@@ -116,6 +116,11 @@ impl Session {
         self.settings.is_guest
     }
 
+    /// Whether wake-ups may wait in the socket for a moment, to be read together.
+    pub(super) fn allow_rests(&self, are_allowed: bool) {
+        self.connection.rests.are_allowed.store(are_allowed, Ordering::Relaxed);
+    }
+
     /// Ends all sessions on this connection.
     pub(crate) async fn hang_up(&self) {
         self.connection.hang_up().await;

@@ -4,7 +4,6 @@
 //! one channel are merged. If the reader is too slow, the oldest events are dropped and counted, state changes last.
 
 use std::collections::VecDeque;
-use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use tokio::sync::Notify;
@@ -13,8 +12,6 @@ use crate::model::{Event, Sink, WorkerEvent};
 
 /// Samples and backlogs don't count, because there's at most one of each per queue.
 const CAPACITY: usize = 1024;
-/// About one cell of the timeline of wake-ups.
-const GATHER_FOR: Duration = Duration::from_millis(200);
 
 #[derive(Default)]
 pub struct EventBuffer {
@@ -26,19 +23,6 @@ pub struct EventBuffer {
 struct Queue {
     events: VecDeque<Event>,
     dropped: u64,
-    gathers_wakeups: bool,
-    /// When a wake-up last woke the reader.
-    announced: Option<Instant>,
-}
-
-impl Queue {
-    fn announces_wakeup(&mut self) -> bool {
-        if self.gathers_wakeups && self.announced.is_some_and(|at| at.elapsed() < GATHER_FOR) {
-            return false;
-        }
-        self.announced = Some(Instant::now());
-        true
-    }
 }
 
 impl EventBuffer {
@@ -54,11 +38,6 @@ impl EventBuffer {
 
     pub fn try_next(&self) -> Option<Event> {
         self.queue.lock().events.pop_front()
-    }
-
-    /// Lets a wake-up that closely follows another wait for the next event, so that a busy queue wakes the reader less often.
-    pub(crate) fn gather_wakeups(&self, gathers: bool) {
-        self.queue.lock().gathers_wakeups = gathers;
     }
 
     /// Events dropped because the reader was too slow.
@@ -90,10 +69,8 @@ fn is_figures(event: &Event) -> bool {
 
 impl Sink for EventBuffer {
     fn emit(&self, event: Event) {
-        let wakes_reader;
         {
             let mut q = self.queue.lock();
-            wakes_reader = !matches!(event, Event::Wake(_)) || q.announces_wakeup();
             match &event {
                 Event::Sample(new) => {
                     q.events.retain(|e| !matches!(e, Event::Sample(old) if old.queue == new.queue));
@@ -122,9 +99,7 @@ impl Sink for EventBuffer {
                 q.dropped += 1;
             }
         }
-        if wakes_reader {
-            self.ready.notify_one();
-        }
+        self.ready.notify_one();
     }
 }
 

@@ -123,6 +123,8 @@ impl IntentRunner {
         let stop_current = stopper.clone();
         let refusals = worker.sink.clone();
         let reports = worker.parts.reports.clone();
+        let listener = worker.listener.clone();
+        listener.gather_wakeups(!always_watch);
         let dispatch = async move {
             while let Some(intent) = intents.recv().await {
                 let channel = match intent {
@@ -146,6 +148,7 @@ impl IntentRunner {
                     Intent::Watch { on } => {
                         watching.send_replace(on || always_watch);
                         reports.set_watched(on || always_watch);
+                        listener.gather_wakeups(!on && !always_watch);
                         continue;
                     }
                     Intent::Table(intent) => {

@@ -22,7 +22,7 @@ use crate::config::Keymap;
 use crate::diagnosis::FleetView;
 use crate::model::{ActionEvent, Event, Intent, LinkState, Now};
 use crate::sampler::EventBuffer;
-use crate::tui::state::{self, App, Msg, Screen};
+use crate::tui::state::{self, App, Msg};
 use crate::tui::terminal::{self, Colours, Guard, Pace, TerminalError};
 use crate::tui::{self, Theme, ThemeError, Themes};
 
@@ -228,9 +228,6 @@ impl EventLoop<'_> {
         // The set polls its stream only after a key. A poll without one spins on the lock of crossterm's thread.
         let mut keys = select_all([EventStream::new()]);
         loop {
-            if let Source::Live(live) = &self.source {
-                live.events.gather_wakeups(live.recorder.is_none() && !self.app.shows(Screen::WakeUps));
-            }
             let now = self.now();
             let wait = self.pace.wait(self.start.elapsed(), self.app.is_moving(now));
             if wait.is_zero() {

@@ -2,9 +2,10 @@
 
 use std::error::Error as _;
 use std::io;
+use std::sync::Arc;
 
 use futures_util::stream::poll_fn;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_postgres::config::SslMode;
 use tokio_postgres::tls::TlsConnect;
@@ -15,6 +16,7 @@ use super::{Failure, FailureKind};
 use crate::postgres::connection::{Connection, Messages, connection_closed};
 use crate::postgres::conninfo::{self, Conninfo, Endpoint, Host};
 use crate::postgres::error::error_details;
+use crate::postgres::resting::{Resting, Rests, Socket};
 use crate::postgres::tls;
 
 /// First message of a connection that wants TLS. Manual: "SSL Session Encryption".
@@ -79,13 +81,15 @@ pub(super) async fn log_in<S, T>(
     rules: Rules,
 ) -> Result<Started, Failure>
 where
-    S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    T: TlsConnect<Guarded<S>, Stream: Send + 'static, Future: Send> + Send + 'static,
+    S: Socket,
+    T: TlsConnect<Guarded<Resting<S>>, Stream: Send + 'static, Future: Send> + Send + 'static,
 {
     let is_encrypted = config.get_ssl_mode() != SslMode::Disable;
-    let socket = Guarded::new(socket, Some(rules.clone()).filter(|_| !is_encrypted));
+    let rests = Arc::<Rests>::default();
+    let socket =
+        Guarded::new(Resting::new(socket, rests.clone()), Some(rules.clone()).filter(|_| !is_encrypted));
     let config = config.clone();
-    let (connection, logged_in) = Connection::start(async move {
+    let (connection, logged_in) = Connection::start(rests, async move {
         let started = config.connect_raw(socket, Guarded::new(tls, Some(rules))).await;
         let (client, mut driver) = started.map_err(|e| login_failure(&e, is_encrypted))?;
         let messages: Messages = Box::pin(poll_fn(move |cx| driver.poll_message(cx)));

@@ -1,0 +1,171 @@
+//! A socket that rests after a wake-up, so that the next ones are read together.
+//!
+//! Waking a thread for each wake-up costs a dashboard more than its samples do. It isn't enough to put off the read, because a
+//! socket that's registered with the runtime wakes the thread anyway.
+
+use std::io;
+use std::pin::Pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::net::{TcpStream, UnixStream};
+use tokio::time::{Sleep, sleep};
+
+/// It's short enough for each sample of a second to get its wake-ups.
+const REST: Duration = Duration::from_millis(400);
+/// After this many at once, the socket doesn't rest. If it filled up, the server would have to keep them.
+const MOST_AT_ONCE: u32 = 200;
+
+/// Tells a socket when to rest.
+#[derive(Default)]
+pub(super) struct Rests {
+    pub are_allowed: AtomicBool,
+    /// Since the socket last had nothing to read.
+    pub wake_ups: AtomicU32,
+}
+
+impl Rests {
+    fn is_one_due(&self) -> bool {
+        let wake_ups = self.wake_ups.swap(0, Ordering::Relaxed);
+        (1..MOST_AT_ONCE).contains(&wake_ups) && self.are_allowed.load(Ordering::Relaxed)
+    }
+}
+
+/// A socket that can leave the runtime for a while.
+pub(super) trait Socket: AsyncRead + AsyncWrite + Unpin + Send + Sized + 'static {
+    type Unregistered: Unpin + Send;
+
+    fn unregister(self) -> io::Result<Self::Unregistered>;
+    fn register(socket: Self::Unregistered) -> io::Result<Self>;
+}
+
+impl Socket for TcpStream {
+    type Unregistered = std::net::TcpStream;
+
+    fn unregister(self) -> io::Result<Self::Unregistered> {
+        self.into_std()
+    }
+
+    fn register(socket: Self::Unregistered) -> io::Result<Self> {
+        Self::from_std(socket)
+    }
+}
+
+impl Socket for UnixStream {
+    type Unregistered = std::os::unix::net::UnixStream;
+
+    fn unregister(self) -> io::Result<Self::Unregistered> {
+        self.into_std()
+    }
+
+    fn register(socket: Self::Unregistered) -> io::Result<Self> {
+        Self::from_std(socket)
+    }
+}
+
+/// It has at most one of its two sockets. A write ends a rest.
+pub(super) struct Resting<S: Socket> {
+    awake: Option<S>,
+    asleep: Option<Asleep<S>>,
+    rests: Arc<Rests>,
+}
+
+struct Asleep<S: Socket> {
+    socket: S::Unregistered,
+    until: Pin<Box<Sleep>>,
+}
+
+impl<S: Socket> Resting<S> {
+    pub(super) fn new(socket: S, rests: Arc<Rests>) -> Self {
+        Self { awake: Some(socket), asleep: None, rests }
+    }
+
+    fn wake(&mut self) -> io::Result<Pin<&mut S>> {
+        if let Some(asleep) = self.asleep.take() {
+            self.awake = Some(S::register(asleep.socket)?);
+        }
+        self.awake.as_mut().map(Pin::new).ok_or_else(|| io::ErrorKind::NotConnected.into())
+    }
+}
+
+impl<S: Socket> AsyncRead for Resting<S> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buf: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        loop {
+            if let Some(asleep) = &mut self.asleep {
+                ready!(asleep.until.as_mut().poll(cx));
+            }
+            let read = self.wake()?.poll_read(cx, buf);
+            if read.is_ready() || !self.rests.is_one_due() {
+                return read;
+            }
+            if let Some(socket) = self.awake.take() {
+                self.asleep = Some(Asleep { socket: socket.unregister()?, until: Box::pin(sleep(REST)) });
+            }
+        }
+    }
+}
+
+impl<S: Socket> AsyncWrite for Resting<S> {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
+        if self.asleep.is_some() {
+            // The same task reads, and has waited for the end of the rest.
+            cx.waker().wake_by_ref();
+        }
+        self.wake()?.poll_write(cx, buf)
+    }
+
+    /// A socket has no buffer of its own.
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.wake()?.poll_shutdown(cx)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_util::FutureExt;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    use super::*;
+
+    /// Whether the socket rests once it has read this many wake-ups. It must read on either way.
+    async fn rests_after(wake_ups: u32, are_allowed: bool) -> bool {
+        let (ours, mut server) = UnixStream::pair().unwrap();
+        let rests = Rests { are_allowed: are_allowed.into(), wake_ups: wake_ups.into() };
+        let mut socket = Resting::new(ours, Arc::new(rests));
+        assert!(socket.read_u8().now_or_never().is_none());
+        let is_asleep = socket.asleep.is_some();
+        server.write_u8(7).await.unwrap();
+        assert_eq!(socket.read_u8().await.unwrap(), 7);
+        is_asleep
+    }
+
+    #[tokio::test]
+    async fn it_rests_only_after_a_few_wake_ups_that_nobody_waits_for() {
+        assert!(rests_after(1, true).await);
+        assert!(!rests_after(1, false).await);
+        assert!(!rests_after(0, true).await);
+        assert!(!rests_after(10_000, true).await);
+    }
+
+    #[tokio::test]
+    async fn a_statement_ends_the_rest() {
+        let (ours, mut server) = UnixStream::pair().unwrap();
+        let mut socket =
+            Resting::new(ours, Arc::new(Rests { are_allowed: true.into(), wake_ups: 1.into() }));
+        assert!(socket.read_u8().now_or_never().is_none());
+        socket.write_u8(3).await.unwrap();
+        assert!(socket.asleep.is_none());
+        assert_eq!(server.read_u8().await.unwrap(), 3);
+    }
+}
