@@ -2,10 +2,12 @@
 
 use std::mem::take;
 
+use chrono::{DateTime, Utc};
+
 use super::account::{Balance, JobCounts, Vanished, best_rates};
 use super::history::Sums;
 use super::idle_waits::IdleWaits;
-use super::leases::{MissingWorkers, group_by_holder};
+use super::leases::{LastRows, MissingWorkers, group_by_holder};
 use super::observation::{Counted, Followed};
 use super::other_states::{doubt_counts, forget_jobs};
 use super::pace::{PaceWatch, Tallies};
@@ -14,12 +16,13 @@ use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
 use super::successes::SuccessWatch;
 use crate::config::Thresholds;
-use crate::model::{Activity, Counters, JobState, Reading, Sample, Trouble, Vitals, WorkerRow};
+use crate::model::{Activity, Counters, JobState, Lease, Reading, Sample, Trouble, Vitals, WorkerRow};
 
 #[derive(Default)]
 pub(crate) struct Estimator {
     workers: WorkerHistory,
     missing: MissingWorkers,
+    last_rows: LastRows,
     balance: Balance,
     idle_waits: IdleWaits,
     pace: PaceWatch,
@@ -49,6 +52,15 @@ impl Estimator {
 
     pub(crate) fn is_first_job_overtaken(&self) -> bool {
         self.pace.is_first_job_overtaken()
+    }
+
+    /// Whether leases that are read between this sample and the next might give a running job its usual time.
+    pub(crate) fn wants_glimpses(&self, sample: &Sample) -> bool {
+        self.runs.wants_glimpses(sample)
+    }
+
+    pub(crate) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
+        self.runs.add_glimpse(leases, at);
     }
 
     /// By the last read of the ends.
@@ -111,6 +123,7 @@ impl Estimator {
     pub(crate) fn follow(&mut self, sample: &mut Sample, mut read: Followed, limits: &Thresholds) {
         sample.ways = take(&mut read.ways);
         sample.library_workers = take(&mut read.library_workers);
+        self.last_rows.update(sample);
         let mut turnover = sample.activity.turnover;
         if let Some(failed) = turnover.as_mut().and_then(|it| it.failed.as_mut()) {
             *failed -= read.given_up.just_now;

@@ -24,3 +24,4 @@ mod tests;
 pub(crate) use estimator::Estimator;
 pub(crate) use history::{History, last_hour};
 pub(crate) use observation::{Counted, FirstJobs, Followed, GivenUp};
+pub(crate) use runs::MOST_GLIMPSED;

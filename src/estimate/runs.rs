@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::model::constants::{BESIDE_OTHERS_S, FAR_LONGER, MISSING_IDS};
+use crate::model::constants::{BESIDE_OTHERS_S, FAR_LONGER, MISSING_IDS, SEEN_RUNS, WAITS_S};
 use crate::model::{Lease, OnFailure, Rescuer, Sample, SeenRuns};
 
 /// A type's runs are forgotten once none has ended for this time.
@@ -19,6 +19,8 @@ const MAX_LONGER_RUNS: usize = 200;
 const OLD_AT_ARRIVAL: TimeDelta = TimeDelta::minutes(5);
 /// A library hands a job out again within this time after its lease has ended. Later, a person probably did.
 const RESCUED_WITHIN: TimeDelta = TimeDelta::seconds(150);
+/// With this many leases, the samples catch enough runs.
+pub(crate) const MOST_GLIMPSED: usize = 50;
 const MAX_LAPSED: usize = 1_000;
 /// A lease that would have ended this soon after it was last seen has probably expired.
 const MOMENT: TimeDelta = TimeDelta::seconds(2);
@@ -117,6 +119,8 @@ pub(super) struct RunWatch {
     running: HashMap<String, Run>,
     /// Runs whose leases expired lately, and whose jobs haven't been claimed again.
     lapsed: HashMap<String, Run>,
+    /// Runs that began after the last sample, by the job's id.
+    glimpsed: HashMap<String, Run>,
     types: BTreeMap<String, TypeRuns>,
 }
 
@@ -133,6 +137,7 @@ impl RunWatch {
             self.arrived_at.get_or_insert(now);
         }
         self.was_whole = is_whole;
+        self.glimpsed.clear();
         self.lapsed.retain(|_, run| now - run.seen_at < RESCUED_WITHIN);
         self.types.retain(|_, runs| now - runs.last < MEMORY);
         if let Some(pace) = &mut sample.activity.pace {
@@ -141,10 +146,47 @@ impl RunWatch {
         self.remember(sample);
     }
 
+    /// Whether a job lasts while others come and go, and nothing says how long its type takes.
+    pub(super) fn wants_glimpses(&self, sample: &Sample) -> bool {
+        let activity = &sample.activity;
+        let is_on_record =
+            activity.attempts.value().is_some_and(|all| all.types.iter().any(|of| of.runs > 0));
+        let is_costly = self.running.len() >= MOST_GLIMPSED
+            || sample.survey.is_some()
+            || sample.evidence.old_snapshot.current().is_some_and(Option::is_some);
+        let has_moved =
+            activity.pace.as_ref().is_some_and(|pace| pace.last_progress >= Some(sample.taken_at));
+        let is_busy = has_moved || sample.flow.arrived.current() > Some(&0.0);
+        if !sample.ways.is_foreign || !self.was_whole || is_on_record || is_costly || !is_busy {
+            return false;
+        }
+        self.running.values().any(|run| {
+            let job_type = run.lease.job_type.as_str();
+            let seen = self.types.get(job_type).and_then(|runs| runs.summary(job_type));
+            let has_limit =
+                run.lease.run.timeout_s.is_some() || seen.is_some_and(|seen| seen.runs >= SEEN_RUNS);
+            run.seconds() >= WAITS_S && !has_limit && !run.lease.is_expired(sample.taken_at)
+        })
+    }
+
+    /// Takes leases that were read between two samples. The next sample shows which of them have ended.
+    pub(super) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
+        for mut lease in leases {
+            if self.running.contains_key(&lease.id) || self.lapsed.contains_key(&lease.id) {
+                continue;
+            }
+            lease.run.first_seen = Some(at);
+            lease.run.is_start_seen = true;
+            let entry = self.glimpsed.entry(lease.id.clone());
+            entry.or_insert(Run { lease, is_orphaned: false, seen_at: at }).seen_at = at;
+        }
+    }
+
     fn follow(&mut self, leases: &[Lease], sample: &Sample, is_whole: bool) -> Vec<Lease> {
         let mut before = std::mem::take(&mut self.running);
         let mut leases = leases.to_vec();
         for lease in &mut leases {
+            self.glimpsed.remove(&lease.id);
             match before.remove(&lease.id).or_else(|| self.lapsed.remove(&lease.id)) {
                 Some(Run { lease: same, .. }) if is_same_run(&same, lease) => {
                     lease.run.first_seen = same.run.first_seen;
@@ -156,6 +198,7 @@ impl RunWatch {
             }
         }
         if is_whole && self.was_whole {
+            before.extend(self.glimpsed.drain());
             // Younger runs that end together with a stuck one were probably released with it.
             let is_release = before.values().any(|run| self.seems_stuck(run, sample));
             for run in before.into_values() {

@@ -11,6 +11,7 @@ use tokio::join;
 
 use super::ask_server::{ServerAnswers, ServerQuestions, SharedFigures, ask_server};
 use super::clients::ClientWatch;
+use super::glimpses::Glimpses;
 use super::reading::{only_if, reading};
 use super::readings::{Answers, Audience, Budget, Context, JobFigures, Readings, Surveys};
 use super::server_figures;
@@ -31,6 +32,7 @@ pub(super) struct History {
     pub(super) estimator: Estimator,
     pub(super) last: Option<Sample>,
     pub(super) readings: Readings,
+    pub(super) glimpses: Glimpses,
     /// Findings need each lease of a dead worker.
     has_dead_holder: bool,
     usage: VecDeque<(DateTime<Utc>, f64)>,

@@ -12,6 +12,7 @@ mod fast;
 mod first_jobs;
 mod fleet;
 mod given_up;
+mod glimpses;
 mod known;
 mod locks;
 mod looking_back;

@@ -103,11 +103,9 @@ impl Passes {
         let queues: Vec<Queue> = queues.iter().map(|queue| self.surveys.queue(queue)).collect();
         let followed = Box::pin(self.activity.read(context, &queues, &samples)).await;
         for (sample, followed) in samples.iter_mut().zip(followed) {
-            self.histories
-                .entry(sample.queue.clone())
-                .or_default()
-                .estimator
-                .follow(sample, followed, thresholds);
+            let history = self.histories.entry(sample.queue.clone()).or_default();
+            history.estimator.follow(sample, followed, thresholds);
+            history.glimpses.plan(history.estimator.wants_glimpses(sample), sample.taken_at);
         }
         note_dead_holders(&mut self.histories, &samples, thresholds);
         for sample in &mut samples {

@@ -441,6 +441,7 @@ impl Sampler {
         let mut next = began + pause;
         loop {
             self.ensure_same_tables().await?;
+            let glimpse_at = self.passes.histories.values().filter_map(|it| it.glimpses.next_at()).min();
             let has_room = before.is_some() && next + pause / 2 <= due;
             tokio::select! {
                 biased;
@@ -460,6 +461,10 @@ impl Sampler {
                 () = sleep_until(due.into()) => return Ok(()),
                 () = sleep_until(next.into()), if has_room => {}
                 () = sleep_until(self.open.list_again_at.into()) => continue,
+                () = sleep_until(glimpse_at.unwrap_or(due).into()), if glimpse_at.is_some() => {
+                    Box::pin(self.glimpse()).await?;
+                    continue;
+                }
                 Ok(()) = shown.changed() => {}
             }
             let (name, started) = (shown.borrow_and_update().queue.clone(), Instant::now());
@@ -482,6 +487,21 @@ impl Sampler {
                 sink.emit(Event::Sample(Box::new(sample)));
             }
         }
+    }
+
+    /// Reads the leases of the queues for which that's due between two passes.
+    async fn glimpse(&mut self) -> Result<(), Error> {
+        let deadline = pass_deadline(1, self.setup.sampling.probe_timeout);
+        for queue in &self.open.known.queues {
+            if let Some(history) = self.passes.histories.get_mut(queue.name())
+                && history.glimpses.next_at().is_some_and(|at| at <= Instant::now())
+            {
+                let queue = self.passes.surveys.queue(queue);
+                let read = history.glimpses.read(&self.open.session, &queue, &mut history.estimator);
+                timeout(deadline, read).await.map_err(|_| Error::Deadline(deadline))?;
+            }
+        }
+        Ok(())
     }
 
     /// The shortest time between two samples of the queue on the screen.

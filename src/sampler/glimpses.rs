@@ -1,0 +1,61 @@
+//! Reads the leases between two samples. Where finished jobs are deleted, samples rarely catch a short run, so a job that
+//! hangs would have nothing to be compared with.
+
+use std::time::{Duration, Instant};
+
+use chrono::{DateTime, Utc};
+
+use crate::estimate::{Estimator, MOST_GLIMPSED};
+use crate::postgres::Session;
+use crate::queue::Queue;
+
+/// It doesn't divide a second, so that the reads don't keep missing jobs that a timer adds.
+const PAUSE: Duration = Duration::from_millis(70);
+/// After a slow read, the pause is this many times as long as the read.
+const PAUSE_PER_READ: u32 = 5;
+/// A queue gets this many reads in a period.
+const READS: u32 = 150;
+const PERIOD: Duration = Duration::from_secs(300);
+
+#[derive(Default)]
+pub(super) struct Glimpses {
+    reads_left: u32,
+    period_began: Option<Instant>,
+    next: Option<Next>,
+}
+
+#[derive(Clone, Copy)]
+struct Next {
+    at: Instant,
+    /// The last sample, by the server's clock and by ours.
+    taken_at: DateTime<Utc>,
+    arrived_at: Instant,
+}
+
+impl Glimpses {
+    /// Follows each sample.
+    pub(super) fn plan(&mut self, is_wanted: bool, taken_at: DateTime<Utc>) {
+        let now = Instant::now();
+        if is_wanted && self.period_began.is_none_or(|began| now - began >= PERIOD) {
+            self.period_began = Some(now);
+            self.reads_left = READS;
+        }
+        self.next = is_wanted.then_some(Next { at: now + PAUSE, taken_at, arrived_at: now });
+    }
+
+    pub(super) fn next_at(&self) -> Option<Instant> {
+        if self.reads_left > 0 { self.next.map(|next| next.at) } else { None }
+    }
+
+    /// A read that fails is the last of its period. The next pass reports the error.
+    pub(super) async fn read(&mut self, session: &Session, queue: &Queue, estimator: &mut Estimator) {
+        let Some(next) = &mut self.next else { return };
+        let began = Instant::now();
+        let reads_left = std::mem::take(&mut self.reads_left);
+        if let Ok(leases) = queue.leases(session, MOST_GLIMPSED as i64).await {
+            estimator.add_glimpse(leases, next.taken_at + next.arrived_at.elapsed());
+            self.reads_left = reads_left.saturating_sub(1);
+            next.at = Instant::now() + PAUSE.max(began.elapsed() * PAUSE_PER_READ);
+        }
+    }
+}
