@@ -6,7 +6,6 @@ use chrono::{DateTime, Utc};
 
 use super::account::{Balance, JobCounts, Vanished, best_rates};
 use super::history::Sums;
-use super::idle_waits::IdleWaits;
 use super::leases::{LastRows, MissingWorkers, group_by_holder};
 use super::observation::{Counted, Followed};
 use super::other_states::{doubt_counts, forget_jobs};
@@ -16,7 +15,9 @@ use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
 use super::successes::SuccessWatch;
 use crate::config::Thresholds;
-use crate::model::{Activity, Counters, JobState, Lease, Reading, Sample, Trouble, Vitals, WorkerRow};
+use crate::model::{
+    Activity, Counters, JobState, Lease, Reading, Sample, Trouble, Turnover, Vitals, WorkerRow,
+};
 
 #[derive(Default)]
 pub(crate) struct Estimator {
@@ -24,10 +25,10 @@ pub(crate) struct Estimator {
     missing: MissingWorkers,
     last_rows: LastRows,
     balance: Balance,
-    idle_waits: IdleWaits,
     pace: PaceWatch,
-    /// From the first round, for the second.
+    /// These two are from the first round, for the second.
     tallies: Tallies,
+    turnover: Option<Turnover>,
     ends: Sums,
     vanished: Vanished,
     successes: SuccessWatch,
@@ -50,10 +51,6 @@ impl Estimator {
         self.pace.followed_ids()
     }
 
-    pub(crate) fn is_first_job_overtaken(&self) -> bool {
-        self.pace.is_first_job_overtaken()
-    }
-
     /// Whether leases that are read between this sample and the next might give a running job its usual time.
     pub(crate) fn wants_glimpses(&self, sample: &Sample) -> bool {
         self.runs.wants_glimpses(sample)
@@ -61,11 +58,6 @@ impl Estimator {
 
     pub(crate) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
         self.runs.add_glimpse(leases, at);
-    }
-
-    /// By the last read of the ends.
-    pub(crate) fn failures_just_now(&self) -> u64 {
-        self.ends.attempts.current().map_or(0, |attempts| attempts.all.just_now.failed)
     }
 
     /// Makes a sample of the first round. A figure that wasn't read keeps its value of the `last` one.
@@ -88,11 +80,15 @@ impl Estimator {
         sample.holders = holders.or_last(&last.holders);
         sample.leases = sample.leases.or_last(&last.leases);
         sample.workers = sample.workers.or_last(&last.workers);
-        sample.evidence.idle_waits = self.idle_waits.update(&sample);
         let ever_added = read.arrived.clone().ok().flatten();
         let last_id = if read.arrivals_lag { None } else { ever_added };
-        self.tallies =
-            Tallies { ever_added, last_id, worked_after: reported.worked_after, ..Tallies::default() };
+        self.tallies = Tallies {
+            ever_added,
+            last_id,
+            worked_after: reported.worked_after,
+            newly_given_up: given_up(&sample).zip(given_up(last)).map_or(0, |(is, was)| (is - was).max(0)),
+            ..Tallies::default()
+        };
         if let Some(last_id) = last_id {
             mark_overtaken(&mut sample, last_id);
         }
@@ -115,7 +111,7 @@ impl Estimator {
         {
             sample.flow.done = done;
         }
-        sample.activity.turnover = entry.turnover;
+        self.turnover = entry.turnover;
         sample
     }
 
@@ -124,9 +120,9 @@ impl Estimator {
         sample.ways = take(&mut read.ways);
         sample.library_workers = take(&mut read.library_workers);
         self.last_rows.update(sample);
-        let mut turnover = sample.activity.turnover;
+        let mut turnover = self.turnover.take();
         if let Some(failed) = turnover.as_mut().and_then(|it| it.failed.as_mut()) {
-            *failed -= read.given_up.just_now;
+            *failed -= self.tallies.newly_given_up;
         }
         if let Some(ends) = read.ends.take() {
             self.ends.add(ends, sample);
@@ -173,6 +169,10 @@ impl Estimator {
             sample.ways.doubt = None;
         }
     }
+}
+
+fn given_up(sample: &Sample) -> Option<i64> {
+    Some(*sample.counts.given_up.as_ref()?.exact_value()? as i64)
 }
 
 /// Adds the figures that pgwake's own workers report.

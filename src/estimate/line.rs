@@ -39,7 +39,6 @@ pub(super) struct LineWatch {
     /// The longest wait comes first.
     waiting: Vec<Waiting>,
     skips_forgotten: bool,
-    knows_of_give_up: bool,
 }
 
 impl LineWatch {
@@ -147,23 +146,18 @@ impl LineWatch {
         served_after: Option<DateTime<Utc>>,
         read: &Followed,
     ) {
-        let has_given_up = read.given_up.are_newest_failed || read.given_up.explain_gaps;
-        if has_given_up && !self.knows_of_give_up {
-            // Their ids may have been taken for a gap.
-            self.waiting.iter_mut().for_each(|known| known.is_overtaken = false);
-        }
-        self.knows_of_give_up = has_given_up;
         let newest_run =
             sample.leases.current().into_iter().flatten().filter_map(|lease| lease.id.parse::<i64>().ok());
         let newest = self.numbers().chain(last_id).chain(newest_run).max();
         let gap = (OVERTAKING_IDS * self.waiting.len() as i64).min(MISSING_IDS);
-        let mut not_run = sample.counts.open();
-        if read.given_up.explain_gaps {
-            not_run = None;
-        } else if has_given_up {
-            not_run =
-                not_run.zip(sample.counts.failed.exact_value()).map(|(open, failed)| open + *failed as i64);
+        // The ids of jobs that were given up are no gap, so they have to be counted.
+        let mut given_up = sample.counts.given_up.as_ref().and_then(|jobs| jobs.current().copied());
+        if given_up.is_none()
+            && read.last_give_up_s.is_none_or(|ago_s| Some(ago_s) > self.first_wait_s(sample.taken_at))
+        {
+            given_up = Some(0);
         }
+        let not_run = sample.counts.open().zip(given_up).map(|(open, given_up)| open + given_up as i64);
         let before_gap = newest.zip(not_run).map(|(id, jobs)| id.saturating_sub(jobs + gap));
         for known in &mut self.waiting {
             let due = known.job.due;

@@ -6,7 +6,6 @@
 mod account;
 mod estimator;
 mod history;
-mod idle_waits;
 mod leases;
 mod line;
 mod observation;
@@ -23,5 +22,5 @@ mod tests;
 
 pub(crate) use estimator::Estimator;
 pub(crate) use history::{History, last_hour};
-pub(crate) use observation::{Counted, FirstJobs, Followed, GivenUp};
+pub(crate) use observation::{Counted, FirstJobs, Followed};
 pub(crate) use runs::MOST_GLIMPSED;

@@ -34,7 +34,8 @@ pub(crate) struct Followed {
     pub first_jobs: Option<FirstJobs>,
     /// If they were asked for in this pass. `Ok(None)`: the table says nothing about them.
     pub ends: Option<Result<Option<Ends>, Trouble>>,
-    pub given_up: GivenUp,
+    /// Seconds since a person last gave up a job. It's read only while jobs wait, and where no count shows that.
+    pub last_give_up_s: Option<f64>,
     /// Whether other queues take their ids from the same sequence.
     pub shares_ids: bool,
     /// The states that rows with an unknown word may belong to.
@@ -43,19 +44,6 @@ pub(crate) struct Followed {
     pub elsewhere: Option<Trouble>,
     /// Whether the table is in doubt until a row is known to have been deleted.
     pub may_keep_rows: bool,
-}
-
-/// The jobs that a person gave up. They're neither failures nor work.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct GivenUp {
-    /// Their part in the growth of the failed jobs since the last pass.
-    pub just_now: i64,
-    /// Whether they're among the newest failed jobs.
-    pub are_newest_failed: bool,
-    /// Whether they explain the jobs that have left the line since the last pass.
-    pub explain_departures: bool,
-    /// Whether some are in no count, and may be behind the first waiting job.
-    pub explain_gaps: bool,
 }
 
 pub(crate) struct FirstJobs {

@@ -18,6 +18,8 @@ const MEMORY: TimeDelta = TimeDelta::minutes(30);
 const MOVES: u64 = 5;
 /// Samples that are this many seconds apart count twice for that.
 const FAR_APART_S: f64 = 4.0;
+/// A give-up may be committed this long after the time that it records.
+const COMMIT_S: f64 = 5.0;
 
 /// What the counters of the server and of pgwake's workers say.
 #[derive(Clone, Copy, Default)]
@@ -30,6 +32,8 @@ pub(super) struct Tallies {
     pub served_after: Option<DateTime<Utc>>,
     /// Whether more ids were used since the last sample than there are new jobs.
     pub are_ids_gone: bool,
+    /// The jobs that a person has given up since the last sample. They're neither failures nor work.
+    pub newly_given_up: i64,
 }
 
 #[derive(Default)]
@@ -49,9 +53,6 @@ pub(super) struct PaceWatch {
     are_runs_compared: bool,
     moves: u64,
     pauses: Longest,
-    /// Since when the oldest ready job has been the same.
-    head_since: Option<DateTime<Utc>>,
-    overtaken: Longest,
 }
 
 /// Times in seconds that no later one has exceeded, so the first is the longest within [`MEMORY`].
@@ -80,10 +81,6 @@ impl PaceWatch {
         self.before = None;
     }
 
-    pub(super) fn is_first_job_overtaken(&self) -> bool {
-        self.line.is_first_overtaken()
-    }
-
     /// Adds the pace and the line to the sample.
     pub(super) fn update(
         &mut self,
@@ -92,10 +89,6 @@ impl PaceWatch {
         tallies: Tallies,
         limits: &Thresholds,
     ) {
-        // A job that was given up has left the line, or has more attempts, as if it had run.
-        if read.given_up.explain_departures {
-            self.line = LineWatch::default();
-        }
         let worked_before = self.last_work;
         let limit_s = sample.ways.limit(None, |own| own.oldest_ready_s).unwrap_or(limits.oldest_ready_s);
         let left = self.watch(sample, read, tallies, limit_s);
@@ -152,6 +145,13 @@ impl PaceWatch {
         let leases = sample.leases.current().into_iter().flatten();
         let new_runs: Vec<&Lease> =
             before.as_ref().map_or_else(Vec::new, |before| before.new_among(leases));
+        let gap_s = before.as_ref().map_or(0.0, |before| (now.at - before.at).as_seconds_f64());
+        let is_give_up = tallies.newly_given_up > 0
+            || read.last_give_up_s.is_some_and(|ago_s| ago_s <= gap_s + COMMIT_S);
+        if is_give_up {
+            // Such a job has left the line, or has more attempts, as if it had run.
+            self.line = LineWatch::default();
+        }
         let by_id = read.first_jobs.as_ref().map(|first_jobs| self.line.update(first_jobs, &new_runs));
         let Some(before) = before else {
             // Anything may have happened while the table couldn't be read.
@@ -162,8 +162,7 @@ impl PaceWatch {
             return Departures::default();
         };
         let left = by_id.unwrap_or_else(|| before.departures_by_age(&now, sample));
-        let progress = self.progress.between(&before, &now, sample, left, &new_runs, read.given_up);
-        self.follow_head(&before, left.first_left);
+        let progress = self.progress.between(&before, &now, sample, left, &new_runs, is_give_up);
         if progress >= Progress::Restart {
             // Jobs that pass the first one by may only have been seen rarely.
             let has_started = left.first_left || !new_runs.is_empty() && !self.line.is_first_overtaken();
@@ -177,7 +176,7 @@ impl PaceWatch {
         let is_plausible = self.last_progress.is_some() || now.oldest_s.is_none();
         if progress > Progress::None || tallies.are_ids_gone && is_plausible {
             self.pauses.add(0.0, now.at);
-            self.moves += if (now.at - before.at).as_seconds_f64() >= FAR_APART_S { 2 } else { 1 };
+            self.moves += if gap_s >= FAR_APART_S { 2 } else { 1 };
         }
         let has_unread_change =
             now.undone.is_none() && sample.survey.as_ref().is_some_and(|it| it.last_change == Some(now.at));
@@ -199,22 +198,6 @@ impl PaceWatch {
         // A pause that began before pgwake looked may be as long as the oldest job's wait.
         let began_earlier = last_move.is_none() && quiet >= WAITS_S;
         before.oldest_s.map_or(0.0, |oldest| if began_earlier { oldest } else { oldest.min(quiet) })
-    }
-
-    /// Notes the wait of the oldest job when it starts, if other jobs got done while it was first in line.
-    fn follow_head(&mut self, before: &Moment, has_moved: bool) {
-        let Some(waited) = before.oldest_s else {
-            self.head_since = None;
-            return;
-        };
-        let since = *self.head_since.get_or_insert(before.at);
-        if !has_moved {
-            return;
-        }
-        self.head_since = None;
-        if self.last_progress.is_some_and(|last| (last - since).as_seconds_f64() >= WAITS_S) {
-            self.overtaken.add(waited.ceil(), before.at);
-        }
     }
 
     fn has_trace_of_worker(&self, sample: &Sample, tallies: Tallies) -> bool {
@@ -273,7 +256,6 @@ impl PaceWatch {
             only_restarts_since: (last_progress > Some(restarts_since)).then_some(restarts_since),
             may_move: self.last_unproven.is_some_and(|at| (now - at).as_seconds_f64() < JUST_NOW_S),
             longest_pause_s: pauses.max_by(f64::total_cmp),
-            longest_overtaken_s: self.overtaken.at(now),
             ..Pace::default()
         }
     }

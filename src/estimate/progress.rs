@@ -5,7 +5,6 @@ use std::collections::{HashSet, VecDeque};
 use chrono::{DateTime, Utc};
 
 use super::line::Departures;
-use super::observation::GivenUp;
 use crate::model::constants::{FRESH_ATTEMPTS, SAME_RHYTHM, VANISH_WITHIN_S};
 use crate::model::{Lease, Reading, Sample};
 
@@ -109,7 +108,7 @@ impl ProgressWatch {
         sample: &Sample,
         left: Departures,
         new_runs: &[&Lease],
-        given_up: GivenUp,
+        is_give_up: bool,
     ) -> Progress {
         // Otherwise, the missing jobs may have joined the failed ones, as those do that are given up.
         let are_failed_counted = sample.counts.failed.exact_value() == sample.counts.failed.current();
@@ -118,7 +117,7 @@ impl ProgressWatch {
             before.leases.as_ref().zip(now.leases.as_ref()).is_some_and(|(was, is)| !was.is_subset(is));
         let is_surveyed = sample.survey.as_ref().is_some_and(|survey| survey.last_finish == Some(now.at));
         let are_ends_recorded = sample.table_rates().is_some_and(|rates| rates.is_whole);
-        let is_explained = are_ends_recorded || given_up.explain_departures;
+        let is_explained = are_ends_recorded || is_give_up;
         let have_vanished = (left.vanished || are_fewer || is_surveyed) && !is_explained;
         let keep_vanishing = have_vanished && self.goes_on(now.at);
         let is_fresh = new_runs.iter().any(|lease| self.is_fresh(lease));
@@ -198,14 +197,7 @@ mod tests {
         {
             let sample = running(ids);
             let now = Moment::of(&sample);
-            let found = watch.between(
-                &before,
-                &now,
-                &sample,
-                Departures::default(),
-                &[&run(new)],
-                GivenUp::default(),
-            );
+            let found = watch.between(&before, &now, &sample, Departures::default(), &[&run(new)], false);
             assert_eq!(found, expected, "job {new}");
             before = now;
         }

@@ -49,7 +49,7 @@ pub struct Activity {
     /// Only in somebody else's table, and only while its counts are exact.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seen_ends: Option<SeenEnds>,
-    /// Passed between the steps of the sampler. A finished sample has none.
+    /// No sample has one. The field stays for programs that name it.
     #[doc(hidden)]
     #[serde(skip)]
     pub turnover: Option<Turnover>,
@@ -388,7 +388,7 @@ pub struct Pace {
     pub shrinks_by: Option<f64>,
     /// The longest time for which a job was due and none started, if work moved often enough to say.
     pub longest_pause_s: Option<f64>,
-    /// The longest wait of a job that others overtook, and that then started. A timer may start its workers.
+    /// Only in older recordings: the longest wait of a job that others overtook, and that then started.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub longest_overtaken_s: Option<f64>,
     /// Leases that pgwake saw come and go, by type.

@@ -130,7 +130,7 @@ pub(crate) const FAR_QUICKER: f64 = 10.0;
 pub(crate) const FAILS_FOR_S: f64 = 5.0;
 /// Seconds of watching that show whether anything moves at all.
 pub(crate) const MOVES_SHOW_S: f64 = 1.0;
-/// Where a job that failed keeps its lease, this many running jobs need evidence that others succeed.
+/// This many running jobs need evidence that others succeed. In some libraries, a job that failed keeps its lease.
 pub(crate) const MANY_HELD: u64 = 10;
 
 // Alerts

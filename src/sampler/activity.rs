@@ -11,10 +11,10 @@ use tokio::join;
 use super::ends::EndsReader;
 use super::fast::Histories;
 use super::first_jobs::FirstJobsReader;
-use super::given_up::{self, GivenUpReader};
 use super::{server_figures, standby};
 use crate::config::Sampling;
 use crate::estimate::Followed;
+use crate::model::constants::WAITS_S;
 use crate::model::{Activity, Attempts, Limits, Reading, Sample, Trouble, WorkerSessions};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, Connected, Ends, Queue};
@@ -46,7 +46,6 @@ struct Watch {
     still: Option<(StillCounts, Instant)>,
     first_jobs: FirstJobsReader,
     ends_reader: EndsReader,
-    given_up: GivenUpReader,
     /// These two are for the next sample.
     ends: Option<Result<Option<Ends>, Trouble>>,
     connected: Option<Connected>,
@@ -149,10 +148,15 @@ impl Watch {
             let ids = history?.estimator.followed_ids();
             reader.read(context.session, queue, sample, &ids).await
         };
-        let mut given_up_reader = std::mem::take(&mut self.given_up);
-        let before = given_up::Before {
-            failures: history.map_or(0, |history| history.estimator.failures_just_now()),
-            has_leftovers: history.is_some_and(|history| history.estimator.is_first_job_overtaken()),
+        let last_give_up_s = async {
+            let is_counted =
+                sample.counts.given_up.as_ref().is_some_and(|jobs| jobs.exact_value().is_some());
+            let waits = sample.vitals.oldest_ready.current().copied().flatten() >= Some(WAITS_S);
+            if is_counted && !sample.counts.has_earlier(sample.taken_at) || !waits {
+                return None;
+            }
+            // Without an answer, the jobs count as work.
+            queue.last_give_up_s(context.session).await.ok()?
         };
         let read = async {
             if is_due {
@@ -165,19 +169,18 @@ impl Watch {
                 self.ends_reader.restart();
             }
         };
-        let (first_jobs, (), given_up, workers, elsewhere) = join!(
+        let (first_jobs, (), last_give_up_s, workers, elsewhere) = join!(
             Box::pin(first_jobs),
             read,
-            Box::pin(given_up_reader.read(context.session, queue, sample, before)),
+            Box::pin(last_give_up_s),
             queue.library_workers(context.session),
             Box::pin(queue.why_elsewhere(context.session))
         );
         self.first_jobs = reader;
-        self.given_up = given_up_reader;
         Followed {
             ways,
             first_jobs,
-            given_up,
+            last_give_up_s,
             shares_ids: queue.profile().only_queue.is_some(),
             activity: Activity {
                 are_leases_cut: are_leases_cut(sample, context.sampling),

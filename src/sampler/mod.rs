@@ -11,7 +11,6 @@ mod event_buffer;
 mod fast;
 mod first_jobs;
 mod fleet;
-mod given_up;
 mod glimpses;
 mod known;
 mod locks;

@@ -75,15 +75,6 @@ fn a_queue_stops_being_healthy_after_its_usual_pause_whatever_the_rate_still_say
 }
 
 #[test]
-fn a_type_may_wait_as_long_as_before_unless_that_was_an_incident() {
-    for (before, name) in [(None, "type-waits"), (Some(28.0), "healthy"), (Some(600.0), "type-waits")] {
-        let mut sample = waiting(END, 3, 30.0, 1);
-        sample.activity.pace.as_mut().unwrap().longest_overtaken_s = before;
-        assert_eq!(verdict(&sample).name, name, "{before:?}");
-    }
-}
-
-#[test]
 fn one_burst_is_not_falling_behind() {
     let after = |ready: fn(u64) -> u64| {
         let mut tracker = Tracker::new(Thresholds::default(), 30.0);

@@ -1,18 +1,21 @@
-//! Workers hold jobs but finish none, while more jobs wait.
+//! Workers hold jobs but finish none, while more jobs wait or they keep taking new ones.
 
-use super::{Culprit, Facts, Judged, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::rows;
+use crate::diagnosis::state::standstill::Standstill;
+use crate::model::Lease;
+use crate::model::constants::MANY_HELD;
 use crate::text::{age, counted};
 
 finding! {
     name: "nothing-finishes",
     title: "running, but nothing finishes",
     fires_when: "some jobs are running and others are ready, but none has started or finished for \
-        unusually long",
+        unusually long; or ten have started since the last one finished",
     gauge: Gauge::None,
     level: Level::Warn,
     lasts: Lasts::Fact,
-    began: Began::By(|clues| clues.quiet_for(None).or_else(|| clues.standstill_start())),
+    began: Began::By(began),
     scope: Scope::Queue,
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::Symptom,
@@ -28,9 +31,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     let figure = counted(running, "job");
     let leases = facts.leases();
     let is_done_seen = s.flow.done.current().is_some_and(|done| *done > 0.0);
-    let Some(still) =
-        facts.unusual_pause(facts.oldest_free()).filter(|still| still.seconds >= facts.shortest_long_run())
-    else {
+    let still = piles_up(facts).or_else(|| facts.unusual_pause(facts.oldest_free()));
+    let Some(still) = still.filter(|still| still.seconds >= facts.shortest_long_run()) else {
         return Judged::good(figure);
     };
     if running == 0 || is_done_seen || leases.iter().any(|lease| facts.is_expected_run(lease)) {
@@ -48,4 +50,20 @@ fn judge(facts: Facts<'_>) -> Judged {
             age(still.seconds),
             facts.waiting()
         ))
+}
+
+fn began(clues: Clues<'_>) -> Option<Since> {
+    match piles_up(clues.facts) {
+        Some(pile) => clues.ago(pile.seconds),
+        None => clues.quiet_for(None).or_else(|| clues.standstill_start()),
+    }
+}
+
+/// Jobs that have only started since the last one finished. No job waits then, as in a library where a failed job keeps its lease.
+fn piles_up(facts: Facts<'_>) -> Option<Standstill> {
+    let since = facts.sample.activity.pace.as_ref()?.only_restarts_since?;
+    let mut starts: Vec<_> = facts.leases().iter().filter_map(Lease::known_start).collect();
+    starts.retain(|start| *start > since);
+    let seconds = (facts.sample.taken_at - *starts.iter().min()?).as_seconds_f64();
+    (starts.len() as u64 >= MANY_HELD).then_some(Standstill { seconds, is_proven: true })
 }

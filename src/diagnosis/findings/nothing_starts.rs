@@ -30,9 +30,6 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::good("no");
     }
     let Some(still) = facts.standstill().filter(|still| still.is_proven) else {
-        if facts.is_short_look() {
-            return Judged::not_applicable("a short look can't tell");
-        }
         return Judged::good("no");
     };
     let has_beaten = facts.has_heartbeat_within(still.seconds / 2.0);

@@ -121,13 +121,10 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
     {
         return None;
     }
-    if may_await_timer(facts, job_type, waited) {
-        return None;
-    }
     // A timer may start the workers of this type. Its jobs have then waited as long before.
-    let is_unusual = waited > facts.patience(Some(job_type), facts.usual_wait(job_type).or(Some(0.0)));
-    if is_unusual
-        && facts.flow_of(job_type).ran_ago_s.is_none_or(|ago| ago > JUST_NOW_S)
+    let flow = facts.flow_of(job_type);
+    if waited > facts.patience(Some(job_type), flow.longest_wait_s.or(Some(0.0)))
+        && flow.ran_ago_s.is_none_or(|ago| ago > JUST_NOW_S)
         && let Some(why) = facts.why_unserved(job_type)
     {
         return Some(why);
@@ -136,7 +133,7 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
         return None;
     }
     let patience = patience(facts, job_type).max(facts.poll_patience(Some(job_type)));
-    let has_run = facts.flow_of(job_type).ran_ago_s.is_some_and(|ago| ago < patience.min(waited));
+    let has_run = flow.ran_ago_s.is_some_and(|ago| ago < patience.min(waited));
     // In a backlog, the types that get done wait, too.
     let gets_done = |other: &&&TypeCount| {
         other.job_type != job_type
@@ -156,14 +153,6 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
     facts.probably_moves().then(|| "other types probably get done".to_owned())
 }
 
-/// Whether other work goes on, and this type was served just before, too rarely to know its usual wait.
-fn may_await_timer(facts: Facts<'_>, job_type: &str, waited: f64) -> bool {
-    facts.flow_of(job_type).has_few_runs
-        && facts.flow_of(job_type).ran_ago_s.is_some_and(|ago| ago <= facts.wait_limit(Some(job_type)))
-        && waited <= facts.patience(Some(job_type), None)
-        && are_others_done(facts, waited)
-}
-
 /// Whether any job ran lately, and long after those of the waiting type became due.
 fn are_others_done(facts: Facts<'_>, waited: f64) -> bool {
     // Once these jobs are late, it stays the better cause through the pauses of the others.
@@ -181,7 +170,7 @@ fn patience(facts: Facts<'_>, job_type: &str) -> f64 {
         return facts.wait_limit(Some(job_type));
     }
     let usual = facts.usual_pause();
-    match facts.usual_wait(job_type) {
+    match facts.flow_of(job_type).longest_wait_s {
         Some(longest) => facts.patience(Some(job_type), Some(longest.max(usual.unwrap_or(0.0)))),
         // A type without a past may have slower workers than the others.
         None => facts.patience(Some(job_type), usual).max(facts.shortest_patience(Some(job_type)) * 2.0),

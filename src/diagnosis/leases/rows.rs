@@ -18,27 +18,31 @@ pub(in crate::diagnosis) fn abandoned_jobs(facts: Facts<'_>) -> Option<StuckJobs
             leases.push(lease);
         }
     }
-    (!leases.is_empty()).then(|| collect(&leases, true))
+    if leases.is_empty() {
+        return None;
+    }
+    let mut stuck = collect(&leases, true);
+    // A list that's cut gives no count.
+    if let Some(&expired) = facts.sample.counts.expired.current()
+        && expired > stuck.jobs
+        && quality(facts) != Quality::Exact
+    {
+        let mut holders: Vec<&Holder> = facts.sample.holders.current().into_iter().flatten().collect();
+        holders.retain(|holder| holder.expired > 0);
+        holders.sort_by_key(|holder| Reverse(holder.expired));
+        stuck.jobs = expired;
+        stuck.holders = holders.into_iter().map(|holder| holder.name.clone()).collect();
+    }
+    Some(stuck)
 }
 
 /// One row for all [`abandoned_jobs`].
 pub(in crate::diagnosis) fn abandoned(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
-    let Some(mut stuck) = abandoned_jobs(facts) else { return vec![row] };
-    row.jobs = stuck.ids.len() as u64;
-    row.damage = quality(facts).counted(row.jobs, "job");
-    // A list that's cut gives no count.
-    let expired = &facts.sample.counts.expired;
-    if let Some(jobs) =
-        expired.current().filter(|jobs| **jobs > row.jobs && quality(facts) != Quality::Exact)
-    {
-        stuck.jobs = *jobs;
-        row.jobs = *jobs;
-        row.damage = expired.quality().counted(*jobs, "job");
-        let mut holders: Vec<&Holder> = facts.sample.holders.current().into_iter().flatten().collect();
-        holders.retain(|holder| holder.expired > 0);
-        holders.sort_by_key(|holder| Reverse(holder.expired));
-        stuck.holders = holders.into_iter().map(|holder| holder.name.clone()).collect();
-    }
+    let Some(stuck) = abandoned_jobs(facts) else { return vec![row] };
+    let is_counted = stuck.jobs > stuck.ids.len() as u64;
+    let quality = if is_counted { facts.sample.counts.expired.quality() } else { quality(facts) };
+    row.jobs = stuck.jobs;
+    row.damage = quality.counted(row.jobs, "job");
     if let Some(holders) = describe_holders(&stuck) {
         row.damage += &format!(" of {holders}");
     }
@@ -123,4 +127,26 @@ fn describe_holders(stuck: &StuckJobs) -> Option<String> {
         0 => first.clone(),
         others => format!("{first} and {}", counted(others as u64, "other")),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::{DateTime, TimeDelta};
+
+    use super::*;
+    use crate::config::Thresholds;
+    use crate::model::{Reading, Sample};
+
+    #[test]
+    fn a_release_takes_all_expired_leases_although_few_are_listed() {
+        let at = DateTime::UNIX_EPOCH;
+        let mut sample = Sample::empty("jobs", at);
+        let lease = Lease { expires: Some(at - TimeDelta::minutes(9)), ..Lease::default() };
+        sample.leases = Reading::exact(vec![lease], at);
+        sample.counts.running = Reading::exact(400, at);
+        sample.holders = Reading::exact(vec![Holder { held: 400, expired: 400, ..Holder::default() }], at);
+        sample.counts.expired = Reading::exact(400, at);
+        let stuck = abandoned_jobs(Facts::new(&sample, None, &Thresholds::default(), 30.0)).unwrap();
+        assert_eq!((stuck.jobs, stuck.to_match().ids), (400, None));
+    }
 }

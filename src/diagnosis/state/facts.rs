@@ -174,13 +174,13 @@ impl<'a> Facts<'a> {
             || self.sample.notify_lock.current().is_some_and(NotifyLock::is_stuck)
     }
 
-    /// Whether no job is running and none finished recently. If there are too many jobs to count, the completion rate
-    /// is unknown, and it's enough that nothing has run for a while.
+    /// Whether no job is running and none finished recently. Where the rate is unknown, work must stand still.
     pub(in crate::diagnosis) fn is_idle(&self) -> bool {
-        let waits = &self.sample.evidence.idle_waits;
-        let is_done = self.sample.flow.done.current().map(|done| *done <= 0.0);
-        let is_quiet = is_done.or_else(|| waits.current().map(|share| *share >= 1.0));
-        self.at_work() == Some(0) && is_quiet == Some(true)
+        let is_quiet = match self.sample.flow.done.current() {
+            Some(done) => *done <= 0.0,
+            None => self.standstill().is_some(),
+        };
+        self.at_work() == Some(0) && is_quiet
     }
 }
 

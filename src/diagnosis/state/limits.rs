@@ -132,12 +132,7 @@ impl<'a> Facts<'a> {
             if read_ago_s > held_s || of.edge.is_some_and(|waited_s| waited_s + read_ago_s + 1.0 < held_s) {
                 continue;
             }
-            // Without a start time, the recorded wait includes the run.
-            let by_past = self.too_long_after(&of.job_type, self.flow_of(&of.job_type).longest_wait_s);
-            let of_waits = self.wait_limit(Some(&of.job_type));
-            limits.push(
-                self.run_limit(&of.job_type).unwrap_or(by_past.map_or(of_waits, |it| it.min(of_waits))),
-            );
+            limits.push(self.run_limit(&of.job_type).unwrap_or(self.wait_limit(Some(&of.job_type))));
         }
         limits.into_iter().max_by(f64::total_cmp).unwrap_or(self.wait_limit(None))
     }

@@ -64,15 +64,6 @@ impl<'a> Facts<'a> {
         (seconds >= patience).then_some(Standstill { seconds, is_proven })
     }
 
-    /// Whether a job waits, and pgwake hasn't watched long enough to know whether others get done meanwhile.
-    pub(in crate::diagnosis) fn is_short_look(&self) -> bool {
-        let known_since = self.sample.activity.pace.as_ref().and_then(|pace| pace.known_since);
-        let watched_s = known_since.map(|since| (self.sample.taken_at - since).as_seconds_f64());
-        let patience = self.shortest_patience(None);
-        let is_unseen = self.quiet_s().is_none_or(|quiet| quiet > patience);
-        self.oldest_free() > patience && is_unseen && watched_s.is_some_and(|watched| watched < patience)
-    }
-
     /// Names the jobs that wait and points to `on_demand`, if work stands still and workers may only come now and then.
     pub(in crate::diagnosis) fn about_on_demand(&self) -> String {
         let is_unseen = self.sample.ways.may_disconnect

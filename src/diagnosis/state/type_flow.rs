@@ -14,12 +14,6 @@ pub(in crate::diagnosis) struct TypeFlow {
     pub usual_run_s: Option<f64>,
     /// From due to start, or to the end where the table has no start.
     pub longest_wait_s: Option<f64>,
-    /// Whether it has run, but too rarely to know its usual wait.
-    pub has_few_runs: bool,
-}
-
-fn longer(a: Option<f64>, b: Option<f64>) -> Option<f64> {
-    a.into_iter().chain(b).max_by(f64::total_cmp)
 }
 
 impl<'a> Facts<'a> {
@@ -35,7 +29,11 @@ impl<'a> Facts<'a> {
         let nothing = TypeOutcomes::default();
         let recorded = self.recorded_types().iter().find(|of| of.job_type == job_type).unwrap_or(&nothing);
         let seen = self.seen_types().iter().find(|of| of.job_type == job_type);
-        let longest_run_s = longer(recorded.longest_run_s, seen.map(|seen| seen.longest_s));
+        let longest_run_s = recorded
+            .longest_run_s
+            .into_iter()
+            .chain(seen.map(|seen| seen.longest_s))
+            .max_by(f64::total_cmp);
         let mut usual_run_s = None;
         if recorded.runs >= RECORDED_RUNS || seen.is_some_and(|seen| seen.runs >= SEEN_RUNS) {
             usual_run_s = longest_run_s;
@@ -49,16 +47,7 @@ impl<'a> Facts<'a> {
             longest_run_s,
             usual_run_s,
             longest_wait_s: recorded.longest_wait_s,
-            has_few_runs: (1..RECORDED_RUNS).contains(&recorded.runs),
         }
-    }
-
-    /// How long jobs of this type may have been passed over before they started.
-    pub(in crate::diagnosis) fn usual_wait(&self, job_type: &str) -> Option<f64> {
-        // What pgwake saw may be of any type. A wait beyond the limit was an incident, and teaches nothing.
-        let usual = self.shortest_patience(Some(job_type))..=self.wait_limit(Some(job_type));
-        let seen = self.sample.activity.pace.as_ref().and_then(|pace| pace.longest_overtaken_s);
-        longer(self.flow_of(job_type).longest_wait_s, seen.filter(|wait| usual.contains(wait)))
     }
 
     /// Types are counted less often. The wait has grown since, if this type's oldest job is still the first in line.

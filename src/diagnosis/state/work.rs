@@ -110,12 +110,15 @@ impl<'a> Facts<'a> {
     /// Since when many jobs have been stuck, or a job that workers should take over. Jobs that began before the last
     /// success don't count, or they would page in each idle hour.
     fn owed_by_leases_s(&self) -> Option<f64> {
-        // Where successes leave no trace, quick jobs may come and go unseen beside these.
-        if self.sample.activity.pace.as_ref()?.known_since.is_some() {
+        // Where successes leave no trace, only the ids can rule out that quick jobs come and go beside these. One missing
+        // id may be an insert that isn't committed yet.
+        let activity = &self.sample.activity;
+        let known_since = activity.pace.as_ref()?.known_since;
+        if known_since.is_some() && activity.seen_ends.is_none_or(|seen| seen.lately.succeeded > 1) {
             return None;
         }
         let is_due = self.rescuer() == Some(Rescuer::Claim) && self.sample.ways.lease_assumption.is_none();
-        let last_work = self.last_work();
+        let last_work = self.last_work().max(known_since);
         let mut judge = LeaseJudge::new(*self);
         let mut due_s = None;
         let mut stuck_s = Vec::new();

@@ -144,8 +144,11 @@ impl Day {
             Workers::Skip(_) => {
                 last.is_some_and(|last| last.name == "nothing-starts") || self.model.ready().len() <= 10
             }
-            // Stuck jobs are owed work only where successes are recorded.
-            Workers::CrashLoop => !self.model.setting.records_ends() && self.model.oldest_s() <= MINUTE,
+            // Without a record or a sequence, quick jobs may succeed unseen beside the stuck ones.
+            Workers::CrashLoop => {
+                let setting = self.model.setting;
+                !setting.records_ends() && !setting.reads_sequence && self.model.oldest_s() <= MINUTE
+            }
             _ => false,
         }
     }

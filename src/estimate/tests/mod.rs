@@ -126,3 +126,16 @@ fn an_old_backlog_pages_only_if_it_lasts_for_over_an_hour() {
         assert_eq!(run(&mut model, 300, &[level]).name, "oldest-ready");
     }
 }
+
+#[test]
+fn jobs_that_start_and_never_end_are_named_and_page_although_none_waits() {
+    let mut model = Model::new(Setting { reads_sequence: true, ..Setting::default() }, 1);
+    model.traffic.workers = 10_000;
+    run(&mut model, 120, &[Level::Ok]);
+    model.workers = Workers::Hang;
+    let verdict = run(&mut model, 90, &[Level::Ok]);
+    assert_eq!((verdict.name, verdict.is_pending), ("nothing-finishes", true));
+    // No run was ever seen to end, so twenty are far too long only after an hour.
+    run(&mut model, 4_000, ANY);
+    run(&mut model, 60, &[Level::Critical]);
+}

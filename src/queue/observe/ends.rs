@@ -177,18 +177,6 @@ impl Queue {
         open.is_cut |= ready >= limit;
         Ok(open)
     }
-
-    /// About how many of the `jobs` that were last marked as failed a person gave up.
-    pub(crate) async fn newest_given_up(&self, session: &Session, jobs: i64) -> Result<i64, Error> {
-        const MOST_READ: i64 = 100;
-        let sql = &self.inner.sql.activity.newest_given_up;
-        if sql.is_empty() {
-            return Ok(0);
-        }
-        let rows = self.query(session, sql, &[(&jobs.min(MOST_READ), Type::INT8)]).await?;
-        let Some(row) = rows.first() else { return Ok(0) };
-        Ok(jobs * column::<i64>(row, "given_up")? / column::<i64>(row, "jobs")?.max(1))
-    }
 }
 
 /// `None` for an infinite time.

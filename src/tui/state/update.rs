@@ -115,6 +115,7 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
         return Vec::new();
     }
     let is_sample = matches!(event, Event::Sample(_));
+    let is_unlogged = matches!(&event, Event::Wake(wake) if wake.too_long.is_none());
     let mut ask = None;
     // no need to check for missing samples when a sample has just arrived
     let mut intents = if is_sample { Vec::new() } else { on_silence(app, now) };
@@ -177,7 +178,7 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
         Event::Audited(entries) => on_audited(app, &entries, now),
         Event::Note(_) | Event::Plan(_) => {}
     }
-    if app.frozen.is_none() {
+    if app.frozen.is_none() && !is_unlogged {
         arrange(app, List::Events);
         if is_sample {
             arrange_lists(app);

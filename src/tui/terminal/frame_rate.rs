@@ -5,8 +5,9 @@ use std::time::Duration;
 
 const FRAME: Duration = Duration::from_millis(50);
 
-/// Ages on the screen must keep counting up even if nothing else changes.
-const TICK: Duration = Duration::from_secs(1);
+/// Ages on the screen must keep counting up even if nothing else changes. It's a little over a second, so that a sample that
+/// comes a moment late doesn't cost a second frame.
+const TICK: Duration = Duration::from_millis(1_030);
 
 const MOVING: Duration = Duration::from_millis(100);
 
@@ -72,7 +73,7 @@ mod tests {
     fn without_a_change_there_is_one_frame_a_second() {
         let mut pace = Pace::default();
         pace.drawn(ms(100));
-        assert_eq!(pace.wait(ms(100), false), ms(1000));
+        assert_eq!(pace.wait(ms(100), false), TICK);
         assert_eq!(pace.wait(ms(100), true), ms(100));
     }
 }

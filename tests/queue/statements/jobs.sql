@@ -1479,10 +1479,6 @@ from (
 ) s
 where fits or n >= $1;
 
--- newest_given_up
-select count(*) as jobs, count(*) filter (where is_given_up) as given_up
-from ((select starts_with(t."last_error"::text, 'given up by ') from "pgwake"."jobs" t where (t."status" = 'failed') order by t."id" desc limit $1)) f(is_given_up);
-
 -- next_scheduled
 select (select extract(epoch from due - now())::float8 from ((select (t."run_at") as due from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) and isfinite((t."run_at")) order by (t."run_at") limit 1)) firsts order by due limit 1),
        extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took;

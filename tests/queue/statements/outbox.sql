@@ -1503,10 +1503,6 @@ from (
 ) s
 where fits or n >= $1;
 
--- newest_given_up
-select count(*) as jobs, count(*) filter (where is_given_up) as given_up
-from ((select starts_with(t."last_error"::text, 'given up by ') from "pgwake"."outbox" t where (t."status" = 'FAILED') order by t."id" desc limit $1)) f(is_given_up);
-
 -- next_scheduled
 select (select extract(epoch from due - now())::float8 from ((select (coalesce(t."next_attempt_at", t."created_at")) as due from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) and isfinite((coalesce(t."next_attempt_at", t."created_at"))) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1)) firsts order by due limit 1),
        extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took;

@@ -25,7 +25,6 @@ pub(in crate::queue) struct ActivityStatements {
     pub held_back: Vec<HeldBackSource>,
     /// Alternatives, the best first.
     pub other_states: Vec<OtherStatesSource>,
-    pub newest_given_up: String,
     pub first_jobs: String,
     pub followed_jobs: String,
     pub repeats: String,
@@ -54,7 +53,6 @@ impl ActivityStatements {
         let others = [
             ("first_jobs", &self.first_jobs),
             ("followed_jobs", &self.followed_jobs),
-            ("newest_given_up", &self.newest_given_up),
             ("repeats", &self.repeats),
             ("overdue", &self.overdue),
             ("became_due", &self.became_due),
@@ -81,7 +79,6 @@ impl LibraryBuilder<'_> {
                 .filter_map(|blocked| lists.held_back(blocked, missing))
                 .collect(),
             other_states: if self.l.shows_other_states() { self.other_states() } else { Vec::new() },
-            newest_given_up: lists.newest_given_up(missing),
             first_jobs: self.first_in_line(missing),
             followed_jobs: self.followed_jobs(),
             repeats: lists.repeats(missing),

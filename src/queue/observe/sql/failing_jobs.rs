@@ -7,8 +7,6 @@ use crate::queue::sql::LibraryBuilder;
 
 /// Jobs that are read from each state, however far back the record of attempts is read.
 pub(crate) const LISTED_JOBS: usize = 1_000;
-/// Failed jobs that are searched for the newest, if the table has no order for them.
-const SORTED_JOBS: usize = 10_000;
 
 impl LibraryBuilder<'_> {
     pub(super) fn lists_failed_jobs(&self, missing: &MissingFigures) -> bool {
@@ -103,30 +101,5 @@ impl LibraryBuilder<'_> {
             ));
         }
         selects
-    }
-
-    /// Counts the $1 jobs that were last marked as failed, and those of them that a person gave up. Empty if the
-    /// table doesn't tell them apart.
-    pub(super) fn newest_given_up(&self, missing: &MissingFigures) -> String {
-        let Some(given_up) = &self.l.job.given_up else { return String::new() };
-        if !self.lists_failed_jobs(missing) {
-            return String::new();
-        }
-        let mut selects = Vec::new();
-        for source in self.l.sources(JobState::Failed) {
-            let rows = self.rows(source);
-            let order = self.order_by(source, JobState::Failed, missing);
-            if order.is_empty() {
-                // The newest rows were written by the youngest transactions.
-                let some = format!("select {given_up}, age(t.xmin) from {rows} limit {SORTED_JOBS}");
-                selects.push(format!("(select g from ({some}) s(g, age) order by age limit $1)"));
-            } else {
-                selects.push(format!("(select {given_up} from {rows}{order} limit $1)"));
-            }
-        }
-        format!(
-            "select count(*) as jobs, count(*) filter (where is_given_up) as given_up\nfrom ({}) f(is_given_up)",
-            selects.join("\n  union all\n  ")
-        )
     }
 }
