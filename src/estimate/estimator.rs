@@ -135,10 +135,10 @@ impl Estimator {
             self.settle_doubt(sample);
         }
         let gone = turnover.map(|turnover| turnover.gone as f64);
-        self.tallies.are_ids_gone = gone > Some(0.0);
+        self.tallies.are_ids_gone = gone.map(|jobs| jobs > 0.0);
         self.tallies.worked_after = self.tallies.worked_after.max(self.ends.worked_after);
         self.tallies.served_after = self.ends.served_after;
-        self.pace.update(sample, &read, self.tallies, limits);
+        self.pace.update(sample, &read, self.tallies, &self.ends, limits);
         if let Some(connected) = &read.connected {
             self.sessions.add(connected, sample.taken_at);
         }

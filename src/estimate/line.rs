@@ -112,10 +112,14 @@ impl LineWatch {
         lowest.is_some_and(|id| id - 1 > other_jobs)
     }
 
+    pub(super) fn first_due(&self) -> Option<DateTime<Utc>> {
+        self.waiting.first().map(|first| first.job.due)
+    }
+
     /// Whether the job of this run was as far in front as the first waiting one. Many jobs may have the same due time, and
     /// workers take other ones of those first than pgwake follows.
-    pub(super) fn is_from_front(&self, run: &Lease) -> bool {
-        let first = self.waiting.first().map(|first| first.job.due);
+    fn is_from_front(&self, run: &Lease) -> bool {
+        let first = self.first_due();
         run.attempts <= Some(FRESH_ATTEMPTS)
             && run
                 .run

@@ -4,12 +4,13 @@ use std::collections::VecDeque;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
+use super::history::Sums;
 use super::line::{Departures, LineWatch};
 use super::observation::Followed;
-use super::progress::{Moment, Progress, ProgressWatch};
+use super::progress::{Doubts, Moment, Progress, ProgressWatch};
 use super::shrinking::{Front, Shrinking};
 use crate::config::Thresholds;
-use crate::model::constants::{HINTED_RATE, JUST_NOW_S, MISSING_IDS, STOPPED_AFTER_S, WAITS_S};
+use crate::model::constants::{FEW_FAILED, HINTED_RATE, JUST_NOW_S, MISSING_IDS, STOPPED_AFTER_S, WAITS_S};
 use crate::model::{Lease, Pace, Reading, Sample, Trouble};
 
 /// Pauses are forgotten after this time.
@@ -30,8 +31,8 @@ pub(super) struct Tallies {
     pub worked_after: Option<DateTime<Utc>>,
     /// Several jobs have ended that became due after this time.
     pub served_after: Option<DateTime<Utc>>,
-    /// Whether more ids were used since the last sample than there are new jobs.
-    pub are_ids_gone: bool,
+    /// Whether more ids were used since the last sample than there are new jobs. `None` if that's unknown.
+    pub are_ids_gone: Option<bool>,
     /// The jobs that a person has given up since the last sample. They're neither failures nor work.
     pub newly_given_up: i64,
 }
@@ -47,6 +48,8 @@ pub(super) struct PaceWatch {
     /// The last progress that was more than a restart.
     last_work: Option<DateTime<Utc>>,
     last_unproven: Option<DateTime<Utc>>,
+    /// The last sample before which a job may have succeeded, by the ids.
+    may_have_succeeded_at: Option<DateTime<Utc>>,
     late_since: Option<DateTime<Utc>>,
     had_worker: bool,
     /// Whether the runs of this sample were compared with those of the one before.
@@ -87,8 +90,12 @@ impl PaceWatch {
         sample: &mut Sample,
         read: &Followed,
         tallies: Tallies,
+        ends: &Sums,
         limits: &Thresholds,
     ) {
+        if tallies.are_ids_gone != Some(false) {
+            self.may_have_succeeded_at = Some(sample.taken_at);
+        }
         let worked_before = self.last_work;
         let limit_s = sample.ways.limit(None, |own| own.oldest_ready_s).unwrap_or(limits.oldest_ready_s);
         let left = self.watch(sample, read, tallies, limit_s);
@@ -107,16 +114,19 @@ impl PaceWatch {
             self.line.mark_overtaken(sample, &pace, tallies.last_id, tallies.served_after, read);
             sample.activity.line = self.line.describe(sample.taken_at);
         }
-        let leases = sample.leases.current().into_iter().flatten();
+        let oldest_s = sample.vitals.oldest_ready.current().copied().flatten();
+        let oldest_s = sample.activity.line.as_ref().map_or(oldest_s, |line| line.others_s);
         let front = Front {
             has_any_left: left.worked || left.vanished || left.front_moved,
             is_overtaken: self.line.is_first_overtaken(),
-            runs: leases.filter(|run| self.line.is_from_front(run)).collect(),
+            // An age may have been measured late, so the job's own due time is better.
+            due: oldest_s
+                .and_then(|seconds| seconds_before(sample.taken_at, seconds))
+                .max(self.line.first_due()),
         };
-        pace.shrinks_by = self.shrinking.update(sample, &front);
-        let oldest_s = sample.vitals.oldest_ready.current().copied().flatten();
-        let late_s =
-            sample.activity.line.as_ref().map_or(oldest_s, |line| line.others_s).filter(|s| *s > limit_s);
+        // Jobs that fail leave the line, too.
+        pace.shrinks_by = self.shrinking.update(sample, &front, ends).filter(|_| !self.do_all_fail(sample));
+        let late_s = oldest_s.filter(|seconds| *seconds > limit_s);
         let due = late_s.and_then(|seconds| seconds_before(sample.taken_at, seconds));
         self.late_since = due.map(|due| self.late_since.unwrap_or(due));
         pace.late_since = self.late_since;
@@ -162,7 +172,8 @@ impl PaceWatch {
             return Departures::default();
         };
         let left = by_id.unwrap_or_else(|| before.departures_by_age(&now, sample));
-        let progress = self.progress.between(&before, &now, sample, left, &new_runs, is_give_up);
+        let doubts = Doubts { is_give_up, do_all_fail: self.do_all_fail(sample) };
+        let progress = self.progress.between(&before, &now, sample, left, &new_runs, doubts);
         if progress >= Progress::Restart {
             // Jobs that pass the first one by may only have been seen rarely.
             let has_started = left.first_left || !new_runs.is_empty() && !self.line.is_first_overtaken();
@@ -174,7 +185,7 @@ impl PaceWatch {
         }
         // A hint ends no outage, and makes no wait usual. It only lets a suspicion come sooner.
         let is_plausible = self.last_progress.is_some() || now.oldest_s.is_none();
-        if progress > Progress::None || tallies.are_ids_gone && is_plausible {
+        if progress > Progress::None || tallies.are_ids_gone == Some(true) && is_plausible {
             self.pauses.add(0.0, now.at);
             self.moves += if gap_s >= FAR_APART_S { 2 } else { 1 };
         }
@@ -189,6 +200,11 @@ impl PaceWatch {
         }
         self.before = Some(now);
         left
+    }
+
+    fn do_all_fail(&self, sample: &Sample) -> bool {
+        let failed = sample.activity.attempts.current().map_or(0, |attempts| attempts.all.streak);
+        failed >= FEW_FAILED && self.may_have_succeeded_at < self.last_work
     }
 
     /// For how long a job had been due while none started.
@@ -225,7 +241,9 @@ impl PaceWatch {
         if let Some(all) = attempts.map(|attempts| &attempts.all) {
             last_progress = last_progress.max(ago(all.last_end_s()));
             // Where no success can be read, the failure of a new job is the next best proof.
-            let is_end_proof = last_success.is_none() && all.retrying_again < all.streak.max(1);
+            let is_end_proof = last_success.is_none()
+                && all.retrying_again < all.streak.max(1)
+                && !self.do_all_fail(sample);
             let proof_s = if is_end_proof { all.last_end_s() } else { all.last_success_s };
             self.last_work = self.last_work.max(ago(proof_s));
         }

@@ -90,6 +90,14 @@ pub(super) enum Progress {
     Work,
 }
 
+/// Reasons why jobs may leave the line although none succeeds.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Doubts {
+    pub is_give_up: bool,
+    /// Whether several jobs have just failed, and the ids show that none has gone since the last proof of work.
+    pub do_all_fail: bool,
+}
+
 #[derive(Default)]
 pub(super) struct ProgressWatch {
     /// The last two samples in which jobs had vanished, the older one first.
@@ -108,7 +116,7 @@ impl ProgressWatch {
         sample: &Sample,
         left: Departures,
         new_runs: &[&Lease],
-        is_give_up: bool,
+        doubts: Doubts,
     ) -> Progress {
         // Otherwise, the missing jobs may have joined the failed ones, as those do that are given up.
         let are_failed_counted = sample.counts.failed.exact_value() == sample.counts.failed.current();
@@ -116,8 +124,9 @@ impl ProgressWatch {
         let has_run_ended =
             before.leases.as_ref().zip(now.leases.as_ref()).is_some_and(|(was, is)| !was.is_subset(is));
         let is_surveyed = sample.survey.as_ref().is_some_and(|survey| survey.last_finish == Some(now.at));
-        let are_ends_recorded = sample.table_rates().is_some_and(|rates| rates.is_whole);
-        let is_explained = are_ends_recorded || is_give_up;
+        let are_ends_recorded =
+            sample.table_rates().is_some_and(|rates| rates.is_whole || sample.survey.is_none());
+        let is_explained = are_ends_recorded || doubts.is_give_up;
         let have_vanished = (left.vanished || are_fewer || is_surveyed) && !is_explained;
         let keep_vanishing = have_vanished && self.goes_on(now.at);
         let is_fresh = new_runs.iter().any(|lease| self.is_fresh(lease));
@@ -130,9 +139,9 @@ impl ProgressWatch {
         let is_done_seen = is_surveyed
             && sample.activity.attempts.value().is_some_and(|all| all.all.last_success_s.is_some());
         let has_ended = left.succeeded || is_done_seen || keep_vanishing || has_run_ended && are_fewer;
-        if has_ended || has_started && !piles_up {
+        if has_ended || has_started && !piles_up && !doubts.do_all_fail {
             Progress::Work
-        } else if left.restarted || !new_runs.is_empty() {
+        } else if left.restarted || left.worked || !new_runs.is_empty() {
             Progress::Restart
         } else if have_vanished {
             Progress::Unproven
@@ -197,7 +206,14 @@ mod tests {
         {
             let sample = running(ids);
             let now = Moment::of(&sample);
-            let found = watch.between(&before, &now, &sample, Departures::default(), &[&run(new)], false);
+            let found = watch.between(
+                &before,
+                &now,
+                &sample,
+                Departures::default(),
+                &[&run(new)],
+                Doubts::default(),
+            );
             assert_eq!(found, expected, "job {new}");
             before = now;
         }

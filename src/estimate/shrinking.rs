@@ -2,10 +2,11 @@
 
 use std::collections::VecDeque;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::model::constants::{JUST_NOW_S, STOPPED_AFTER_S};
-use crate::model::{Lease, Sample};
+use super::history::Sums;
+use crate::model::constants::{FRESH_ATTEMPTS, JUST_NOW_S, STOPPED_AFTER_S};
+use crate::model::{Attempts, Sample};
 
 const MINUTE_S: f64 = 60.0;
 /// A look that doubts a trend goes on for longer than this.
@@ -18,12 +19,11 @@ struct Count {
 }
 
 /// What happens to the jobs that are first in line.
-pub(super) struct Front<'a> {
+pub(super) struct Front {
     /// Since the last sample.
     pub has_any_left: bool,
     pub is_overtaken: bool,
-    /// The runs of jobs that became due together with them.
-    pub runs: Vec<&'a Lease>,
+    pub due: Option<DateTime<Utc>>,
 }
 
 #[derive(Default)]
@@ -35,7 +35,7 @@ pub(super) struct Shrinking {
 
 impl Shrinking {
     /// Jobs per second by which the backlog shrinks, by its size or by its age. `None` unless the first of them take part.
-    pub(super) fn update(&mut self, sample: &Sample, front: &Front<'_>) -> Option<f64> {
+    pub(super) fn update(&mut self, sample: &Sample, front: &Front, ends: &Sums) -> Option<f64> {
         let now = sample.taken_at;
         if front.has_any_left {
             self.last_departure = Some(now);
@@ -72,43 +72,48 @@ impl Shrinking {
                 }
             }
         }
-        if span_s < MINUTE_S {
-            // A few arrivals more or fewer decide what the count shows in so short a time.
-            let has_seen_them_go = span_s >= FIRST_SAMPLES_S && self.last_departure > Some(first.at);
-            if let Some(done) = done_in_turn(sample, front, has_seen_them_go)
-                && let Some(became_due) = sample.activity.became_due.current()
-            {
-                rate = rate.max(done - became_due);
-            }
+        // A few arrivals more or fewer decide what the count shows in a short time, or among slow jobs.
+        let has_any_left = self.last_departure > Some(first.at);
+        if (span_s < MINUTE_S || !has_any_left && ready <= first.ready)
+            && let Some(became_due) = sample.activity.became_due.current()
+        {
+            // One of those may be about to start.
+            let inflow = (became_due - 1.0 / Attempts::RATE_SPAN_S).max(0.0);
+            let has_seen_them_go = has_any_left && span_s >= FIRST_SAMPLES_S;
+            rate = rate.max(done_in_turn(sample, front, ends, has_seen_them_go) - inflow);
         }
         (rate > 0.0).then_some(rate)
     }
 }
 
 /// Jobs per second that get done, without those that flow past the first in line.
-fn done_in_turn(sample: &Sample, front: &Front<'_>, has_seen_them_go: bool) -> Option<f64> {
-    let Some(attempts) = sample.activity.attempts.current().filter(|attempts| attempts.has_successes)
-    else {
-        let are_in_turn = has_seen_them_go && !front.is_overtaken;
-        return if are_in_turn { sample.flow.done.current().copied() } else { None };
-    };
-    let mut succeeded = attempts.all.last_minute.succeeded;
-    if front.is_overtaken {
-        // Later jobs flow past, so only the types count whose first jobs run, too.
-        let is_young =
-            |run: &&&Lease| run.since.is_some_and(|at| (sample.taken_at - at).as_seconds_f64() <= MINUTE_S);
-        let is_served = |name: &str| front.runs.iter().filter(is_young).any(|run| run.job_type == name);
-        let served = attempts.types.iter().filter(|of| is_served(&of.job_type));
-        succeeded = served.map(|of| of.outcomes.last_minute.succeeded).sum();
+fn done_in_turn(sample: &Sample, front: &Front, ends: &Sums, has_seen_them_go: bool) -> f64 {
+    let Some(due_by) = front.due.map(|due| due + TimeDelta::seconds(1)) else { return 0.0 };
+    let mut rate: f64 = 0.0;
+    if let Some(attempts) = sample.activity.attempts.current().filter(|attempts| attempts.has_successes) {
+        let due_by = if front.is_overtaken { due_by } else { sample.taken_at };
+        for seconds in [MINUTE_S, STOPPED_AFTER_S] {
+            let seconds = attempts.reach_s.unwrap_or(seconds).clamp(1.0, seconds);
+            rate = rate.max(ends.succeeded_of_due(seconds, due_by) as f64 / seconds);
+        }
+        return rate;
     }
-    let span_s = attempts.reach_s.unwrap_or(MINUTE_S).clamp(1.0, MINUTE_S);
-    Some(succeeded as f64 / span_s)
+    // On average, a look finds a run halfway through.
+    for lease in sample.leases.current().into_iter().flatten() {
+        if let Some(since) = lease.since
+            && lease.run.due.is_some_and(|due| due <= due_by)
+            && lease.attempts <= Some(FRESH_ATTEMPTS)
+            && !lease.is_expired(sample.taken_at)
+        {
+            rate += 0.5 / (sample.taken_at - since).as_seconds_f64().max(FIRST_SAMPLES_S);
+        }
+    }
+    let are_in_turn = has_seen_them_go && !front.is_overtaken;
+    if are_in_turn { rate.max(sample.flow.done.current().copied().unwrap_or(0.0)) } else { rate }
 }
 
 #[cfg(test)]
 mod tests {
-    use chrono::TimeDelta;
-
     use super::*;
     use crate::model::Reading;
 
@@ -122,15 +127,16 @@ mod tests {
             sample.counts.ready = Reading::exact(2_000, now);
             sample.flow.done = Reading::estimate(2.0, now);
             sample.activity.became_due = Reading::exact(1.0, now);
-            let front = Front { has_any_left: second > 0, is_overtaken, runs: Vec::new() };
-            rate = shrinking.update(&sample, &front);
+            let front = Front { has_any_left: second > 0, is_overtaken, due: Some(now) };
+            rate = shrinking.update(&sample, &front, &Sums::default());
         }
         rate
     }
 
     #[test]
     fn a_burst_of_arrivals_during_a_short_look_hides_no_progress() {
-        assert_eq!(rate_after_a_look(false), Some(1.0));
+        let rate = rate_after_a_look(false).unwrap();
+        assert!((1.0..1.2).contains(&rate), "{rate}");
     }
 
     #[test]

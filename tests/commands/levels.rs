@@ -158,11 +158,11 @@ async fn starts_are_no_work_if_nothing_ends() {
 #[tokio::test]
 async fn twenty_stuck_jobs_page_although_none_waits_until_another_job_succeeds() {
     let own = table(&[done("2 hours", "1 s"), lost(19, "2 min")]).await;
-    expect(&own, "job-runs-long", &[]);
+    expect(&own, "nothing-finishes", &[]);
     add(&own, &lost(40, "2 min")).await;
-    expect(&own, "job-runs-long", &["stopped"]);
+    expect(&own, "nothing-finishes", &["stopped"]);
     add(&own, &done("10 min", "1 s")).await;
-    expect(&own, "job-runs-long", &[]);
+    expect(&own, "nothing-finishes", &[]);
 }
 
 #[tokio::test]

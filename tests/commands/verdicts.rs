@@ -275,6 +275,17 @@ async fn an_overdue_job_is_pending_until_it_is_late() {
 }
 
 #[tokio::test]
+async fn many_jobs_that_nothing_makes_ready_page_once_they_are_very_late() {
+    let many = "insert into rows (state, due) select 'later', '3 min' from generate_series(1, 40);";
+    let scene = Scene::new(&[ALIVE, many]).await;
+    assert_eq!(scene.status()["diagnosis"]["level"], "warning");
+    sql(&scene.db.connect().await, "update rows set due = '20 min'").await;
+    let queue = scene.status();
+    assert_eq!(queue["diagnosis"]["level"], "critical", "{queue}");
+    assert_eq!(queue["diagnosis"]["name"], "scheduled-overdue");
+}
+
+#[tokio::test]
 async fn overdue_unclaimable_and_returning_jobs_are_named() {
     let scene =
         Scene::new(&[ALIVE, "insert into rows (state, due) values ('later', '3 hours 30 s');"]).await;

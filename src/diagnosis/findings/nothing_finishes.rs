@@ -4,7 +4,7 @@ use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::rows;
 use crate::diagnosis::state::standstill::Standstill;
 use crate::model::Lease;
-use crate::model::constants::MANY_HELD;
+use crate::model::constants::{MANY_HELD, STOPPED_AFTER_S};
 use crate::text::{age, counted};
 
 finding! {
@@ -31,11 +31,13 @@ fn judge(facts: Facts<'_>) -> Judged {
     let figure = counted(running, "job");
     let leases = facts.leases();
     let is_done_seen = s.flow.done.current().is_some_and(|done| *done > 0.0);
-    let still = piles_up(facts).or_else(|| facts.unusual_pause(facts.oldest_free()));
+    let pile = piles_up(facts);
+    let is_expected = pile.is_none() && leases.iter().any(|lease| facts.is_expected_run(lease));
+    let still = pile.or_else(|| facts.unusual_pause(facts.oldest_free()));
     let Some(still) = still.filter(|still| still.seconds >= facts.shortest_long_run()) else {
         return Judged::good(figure);
     };
-    if running == 0 || is_done_seen || leases.iter().any(|lease| facts.is_expected_run(lease)) {
+    if running == 0 || is_done_seen || is_expected {
         return Judged::good(figure);
     }
     if !still.is_proven && leases.iter().all(|lease| lease.since.is_none()) {
@@ -43,7 +45,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let longest = leases.iter().min_by_key(|lease| (lease.known_start().is_none(), lease.known_start()));
     Judged::bad(figure.clone())
-        .pending_until(facts.is_any_late())
+        .pending_until(facts.is_any_late() || still.seconds > STOPPED_AFTER_S)
         .blaming(longest.into_iter().flat_map(Culprit::of_lease))
         .because(format!(
             "{figure} running, none finished for {} · {}",
@@ -62,7 +64,12 @@ fn began(clues: Clues<'_>) -> Option<Since> {
 /// Jobs that have only started since the last one finished. No job waits then, as in a library where a failed job keeps its lease.
 fn piles_up(facts: Facts<'_>) -> Option<Standstill> {
     let since = facts.sample.activity.pace.as_ref()?.only_restarts_since?;
-    let mut starts: Vec<_> = facts.leases().iter().filter_map(Lease::known_start).collect();
+    let mut starts: Vec<_> = facts
+        .leases()
+        .iter()
+        .filter(|lease| !facts.is_expected_run(lease))
+        .filter_map(Lease::known_start)
+        .collect();
     starts.retain(|start| *start > since);
     let seconds = (facts.sample.taken_at - *starts.iter().min()?).as_seconds_f64();
     (starts.len() as u64 >= MANY_HELD).then_some(Standstill { seconds, is_proven: true })

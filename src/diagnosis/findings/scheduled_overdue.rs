@@ -35,7 +35,8 @@ fn judge(facts: Facts<'_>) -> Judged {
         .blaming(facts.mover().map(|w| Culprit::Worker(w.name.to_owned())))
         .because(format!("{jobs} up to {late} late · {}", facts.about_mover()))
         .pending_until(overdue.longest_s > facts.wait_limit(None));
-    super::as_cause_if(!facts.is_any_late() && facts.work().has(Harm::Stopped), judged)
+    let does_harm = facts.work().has(Harm::Stopped) || facts.very_overdue_s().is_some();
+    super::as_cause_if(!facts.is_any_late() && does_harm, judged)
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

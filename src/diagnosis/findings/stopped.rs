@@ -32,7 +32,10 @@ fn judge(facts: Facts<'_>) -> Judged {
         // If the alert ended with the first success, `very-late` might page again for the same backlog.
         let may_get_very_late = work.queue.stays_later_than(STOPPED_AFTER_S.max(work.queue.wait_limit_s))
             && !work.has(Harm::VeryLate);
-        let verdict = if may_get_very_late { Verdict::Near } else { Verdict::Good };
+        // Nor does it end because the waiting jobs have all been taken, and lost.
+        let are_lost = work.queue.last_success_s.is_none_or(|seconds| seconds > STOPPED_AFTER_S)
+            && super::nothing_finishes::FINDING.judge(facts).verdict == Verdict::Bad;
+        let verdict = if may_get_very_late || are_lost { Verdict::Near } else { Verdict::Good };
         return Judged { verdict, ..Judged::good("no") };
     }
     if let Some(why) = facts.why_work_may_go_on() {

@@ -116,9 +116,7 @@ fn waiting_types(facts: Facts<'_>) -> Vec<&TypeCount> {
 fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<String> {
     let job_type = of.job_type.as_str();
     let waited = facts.wait_of(of);
-    if waited <= facts.shortest_patience(Some(job_type))
-        || facts.leases().iter().any(|l| l.job_type == job_type)
-    {
+    if waited <= facts.shortest_patience(Some(job_type)) || is_running(facts, job_type) {
         return None;
     }
     // A timer may start the workers of this type. Its jobs have then waited as long before.
@@ -138,6 +136,7 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
     let gets_done = |other: &&&TypeCount| {
         other.job_type != job_type
             && (facts.flow_of(&other.job_type).ran_ago_s.is_some_and(|ago| ago < patience)
+                || is_running(facts, &other.job_type)
                 || oldest(other) < waited / 2.0)
     };
     let next = all.iter().filter(gets_done).map(|other| oldest(other)).fold(0.0, f64::max);
@@ -151,6 +150,10 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
         });
     }
     facts.probably_moves().then(|| "other types probably get done".to_owned())
+}
+
+fn is_running(facts: Facts<'_>, job_type: &str) -> bool {
+    facts.leases().iter().any(|lease| lease.job_type == job_type)
 }
 
 /// Whether any job ran lately, and long after those of the waiting type became due.

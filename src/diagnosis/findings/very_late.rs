@@ -12,7 +12,7 @@ finding! {
     gauge: Gauge::Harm(figures::OLDEST),
     level: Level::Critical,
     lasts: Lasts::ValueFor(|facts| facts.limits.broken_for_s),
-    began: Began::By(|clues| clues.backlog_start()),
+    began: Began::By(|clues| clues.facts.very_overdue_s().map_or_else(|| clues.backlog_start(), |seconds| clues.ago(seconds))),
     scope: Scope::Queue,
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::No,
@@ -31,6 +31,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     let late = facts.lateness();
     if !facts.work().has(Harm::VeryLate) {
         return Judged::good("no");
+    }
+    if let Some(seconds) = facts.very_overdue_s().filter(|seconds| *seconds > late.seconds) {
+        return Judged::bad(age(seconds))
+            .because(format!("scheduled jobs are up to {} overdue", age(seconds)));
     }
     Judged::bad(age(late.seconds)).blaming(facts.latest_type()).because(format!(
         "{}, limit {}",

@@ -9,7 +9,9 @@ use super::facts::Facts;
 use crate::diagnosis::harm::{Harm, Work, WorkState};
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::culprit::Culprit;
-use crate::model::constants::{JUST_NOW_S, LAST_JOBS, MANY_STUCK, STOPPED_AFTER_S};
+use crate::model::constants::{
+    FORGOTTEN_AFTER, JUST_NOW_S, LAST_JOBS, MANY_STUCK, MOST_LEFTOVERS, STOPPED_AFTER_S, VERY_LATE,
+};
 use crate::model::{JobShare, Lease, Rescuer};
 
 impl<'a> Facts<'a> {
@@ -43,11 +45,22 @@ impl<'a> Facts<'a> {
             has_usual_long_run,
             ..self.failing_work(None)
         };
-        // The rates may be from before the stop.
-        if work.without_success_s() <= STOPPED_AFTER_S {
+        if let Some(seconds) = self.very_overdue_s() {
+            work.oldest_due_s = Some(seconds.max(late.seconds));
+        } else if work.without_success_s() <= STOPPED_AFTER_S {
+            // Otherwise, the rates may be from before the stop.
             work.worked_off_in_s = self.worked_off_in_s();
         }
         work
+    }
+
+    /// For how long scheduled jobs have been past their time, if that's very late for any type, and they can't be leftovers.
+    pub(in crate::diagnosis) fn very_overdue_s(&self) -> Option<f64> {
+        let overdue = self.sample.activity.overdue.current()?;
+        let are_awaited =
+            overdue.jobs > MOST_LEFTOVERS as u64 && overdue.longest_s < FORGOTTEN_AFTER.as_seconds_f64();
+        let are_very_late = self.wait_limits().all(|limit_s| overdue.longest_s > limit_s * VERY_LATE);
+        (are_awaited && are_very_late).then_some(overdue.longest_s)
     }
 
     fn work_by_type(&self, long_runs: &BTreeSet<&'a str>) -> Vec<WorkState> {

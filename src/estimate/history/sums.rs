@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use super::surge::weigh_surges;
-use super::{History, NEWEST};
+use super::{History, NEWEST, time};
 use crate::estimate::account::Vanished;
 use crate::estimate::pace::seconds_before;
 use crate::model::{Attempts, ByType, LastJobs, Reading, Sample, Trouble};
@@ -59,6 +59,21 @@ impl Sums {
     /// Its age at the last read.
     pub(in crate::estimate) fn oldest_success_s(&self) -> Option<f64> {
         self.history.as_ref()?.oldest_success_s()
+    }
+
+    /// The jobs that have succeeded within this time of the last read, and that had become due by then.
+    pub(in crate::estimate) fn succeeded_of_due(&self, within_s: f64, due_by: DateTime<Utc>) -> u64 {
+        let Some(history) = &self.history else { return 0 };
+        let due_by = due_by.timestamp_millis() as f64 / 1e3;
+        let mut jobs = 0;
+        for of in &history.ends.types {
+            for end in of.logged.iter().take_while(|end| history.ago_s(time(end)) <= within_s) {
+                if !end.has_failed() && end.due.is_some_and(|due| due <= due_by) {
+                    jobs += end.jobs();
+                }
+            }
+        }
+        jobs
     }
 
     /// `sample` has everything else.

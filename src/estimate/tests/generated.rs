@@ -13,6 +13,8 @@ const BY_HAND_S: i64 = 5 * MINUTE;
 const PAGES_WITHIN_S: i64 = 6 * MINUTE;
 /// This many failed or stuck jobs aren't chance.
 const MANY: usize = 20;
+/// A usual run of this length excuses the jobs behind it.
+const LONG_RUN_S: i64 = 7 * MINUTE;
 
 struct Day {
     model: Model,
@@ -37,6 +39,7 @@ impl Day {
         }
         let gap_s = random.choice([2, 5, 12, 30]).unwrap();
         let (rare_one_in, rare_extra_s) = (random.i64(2..=5), random.choice([0, 10, 45]).unwrap());
+        let rare_extra_s = if gap_s > 10 && random.u8(..4) == 0 { LONG_RUN_S } else { rare_extra_s };
         // Enough workers for twice the load.
         let workers = ((setting.run_s + 1 + rare_extra_s / rare_one_in) * 2) as usize / gap_s as usize + 1;
         let mut model = Model::new(setting, seed);
@@ -47,6 +50,7 @@ impl Day {
             Workers::Gone,
             Workers::Hang,
             Workers::CrashLoop,
+            Workers::Crash,
             Workers::FailAll,
             Workers::Fail("rare"),
             Workers::Skip("rare"),
@@ -125,7 +129,9 @@ impl Day {
                 let stuck =
                     lost.nth(MANY - 1).map(|at| at + longest_s).filter(|_| world.setting.records_ends());
                 let owed = due.into_iter().chain(stuck).min()?;
-                Some(owed.max(world.last_success.unwrap_or(0)))
+                let long_runs = world.jobs.iter().filter(|job| world.run_s(job) >= LONG_RUN_S);
+                let excused_until = long_runs.filter_map(|job| Some(job.started? + world.run_s(job))).max();
+                Some(owed.max(world.last_success.max(excused_until).unwrap_or(0)))
             }
         }
     }
@@ -143,11 +149,6 @@ impl Day {
             // The other type may pause or go unseen for minutes, and up to ten jobs may turn out to be leftovers.
             Workers::Skip(_) => {
                 last.is_some_and(|last| last.name == "nothing-starts") || self.model.ready().len() <= 10
-            }
-            // Without a record or a sequence, quick jobs may succeed unseen beside the stuck ones.
-            Workers::CrashLoop => {
-                let setting = self.model.setting;
-                !setting.records_ends() && !setting.reads_sequence && self.model.oldest_s() <= MINUTE
             }
             _ => false,
         }

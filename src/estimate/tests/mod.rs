@@ -139,3 +139,39 @@ fn jobs_that_start_and_never_end_are_named_and_page_although_none_waits() {
     run(&mut model, 4_000, ANY);
     run(&mut model, 60, &[Level::Critical]);
 }
+
+#[test]
+fn late_jobs_that_all_fail_page_where_successes_are_deleted() {
+    let mut model = Model::new(Setting { reads_sequence: true, run_s: 4, ..Setting::default() }, 1);
+    model.traffic.tries = 25;
+    (0..100).for_each(|_| model.add(200));
+    model.workers = Workers::FailAll;
+    run(&mut model, 360, ANY);
+    run(&mut model, 300, &[Level::Critical]);
+}
+
+#[test]
+fn a_sweeper_of_old_jobs_is_no_worker_where_successes_are_kept() {
+    let mut model =
+        Model::new(Setting { keeps_done: true, lacks_end_index: true, ..Setting::default() }, 1);
+    run(&mut model, 120, &[Level::Ok]);
+    model.workers = Workers::Gone;
+    run(&mut model, 420, ANY);
+    for _ in 0..6 {
+        model.purge(5);
+        run(&mut model, 30, &[Level::Critical]);
+    }
+}
+
+#[test]
+fn slow_jobs_that_will_be_done_within_the_hour_page_for_no_newcomer() {
+    for keeps_done in [false, true] {
+        for (jobs, level) in [(15, Level::Warn), (2_000, Level::Critical)] {
+            let mut model = Model::new(Setting { keeps_done, run_s: 100, ..Setting::default() }, 1);
+            model.traffic.gap_s = u32::MAX;
+            (0..jobs).for_each(|_| model.add(0));
+            model.pass(710);
+            run(&mut model, 240, &[level]);
+        }
+    }
+}

@@ -8,7 +8,7 @@ use crate::config::Thresholds;
 use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::{Level, Watch};
 use crate::estimate::{Counted, Estimator, Followed};
-use crate::model::{Sample, Trouble};
+use crate::model::{Reading, Sample, Trouble};
 
 /// One running pgwake.
 pub(super) struct Watcher {
@@ -52,9 +52,13 @@ impl Watcher {
         let mut sample = self.estimator.count(counted, &self.sample);
         let first_jobs = Some(world.first_jobs(self.estimator.followed_ids()));
         let mut followed = Followed { first_jobs, ..Followed::default() };
+        let is_new = |job: &&&super::world::Job| job.due > world.now - 10;
+        let became_due = world.ready().iter().filter(is_new).count() as f64 / 10.0;
+        followed.activity.became_due = Reading::exact(became_due, at(world.now));
         followed.ways.is_foreign = true;
         followed.ways.may_disconnect = true;
-        let is_whole = self.ends_read_at.is_none_or(|then| then / 60 < world.now / 60);
+        let is_whole = self.ends_read_at.is_none_or(|then| then / 60 < world.now / 60)
+            || self.sample.counts.failed.value() != Some(&world.failed);
         let known_until = self.ends_read_at.replace(world.now).filter(|_| !is_whole).map(|then| then - 10);
         followed.ends = Some(Ok(Some(world.ends(known_until))));
         self.estimator.follow(&mut sample, followed, &Thresholds::default());

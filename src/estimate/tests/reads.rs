@@ -6,7 +6,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::world::{End, Job, World};
 use crate::estimate::FirstJobs;
-use crate::model::{ByType, JobState, Lease, Reading, Sample, TypeCount};
+use crate::model::{ByType, JobState, Lease, Reading, RunClues, Sample, TypeCount};
 use crate::queue::{self, Ends, EndsOfType, FirstJob, FoundJob, Outcome, Record, Span};
 
 const TYPES: [&str; 2] = ["common", "rare"];
@@ -41,6 +41,7 @@ impl World {
                 job_type: job.job_type.to_owned(),
                 attempts: Some(job.attempts),
                 since: job.started.map(at),
+                run: RunClues { due: Some(at(job.due)), ..RunClues::default() },
                 ..Lease::default()
             });
         }
@@ -137,7 +138,7 @@ impl World {
                 has_successes: keeps_done,
                 may_delete: true,
                 lacks_end_times: self.setting.lacks_end_times,
-                is_whole: true,
+                is_whole: !self.setting.lacks_end_index,
                 ..Record::default()
             },
             gap: None,

@@ -31,6 +31,8 @@ pub(super) struct Setting {
     /// The library deletes successes after this time, and keeps the failed jobs.
     pub(super) prunes_after_s: Option<i64>,
     pub(super) lacks_end_times: bool,
+    /// Whether only the newest rows by id can be read.
+    pub(super) lacks_end_index: bool,
     pub(super) reads_sequence: bool,
     /// Whether an insert replaces the due time of a waiting job, once 15 wait.
     pub(super) upserts: bool,
@@ -197,7 +199,7 @@ impl World {
         }
     }
 
-    fn run_s(&self, job: &Job) -> i64 {
+    pub(super) fn run_s(&self, job: &Job) -> i64 {
         self.setting.run_s + if job.job_type == "rare" { self.traffic.rare_extra_s } else { 0 }
     }
 
