@@ -156,6 +156,22 @@ async fn scheduled_jobs_that_nobody_moves_are_overdue() {
 }
 
 #[tokio::test]
+async fn overdue_retries_behind_a_batch_that_is_worked_off_do_not_page() {
+    let batch = "truncate oban_jobs;
+         insert into oban_jobs (id, state, worker, attempt, scheduled_at, attempted_at, completed_at)
+         select n, 'completed', 'Mail', 1, now() - interval '15 min', t - interval '1 s', t
+         from generate_series(1, 890) n, lateral (select now() - (890 - n) * interval '1 s') e(t);
+         insert into oban_jobs (id, state, worker, scheduled_at)
+         select n, 'available', 'Mail', now() - interval '15 min' from generate_series(891, 1000) n;
+         insert into oban_jobs (id, state, worker, attempt, scheduled_at, attempted_at)
+         select n, 'retryable', 'Mail', 1, now() - interval '13 min', now() - interval '14 min'
+         from generate_series(1001, 1020) n;
+         update oban_jobs set inserted_at = now() - interval '15 min'";
+    let status = scene("oban", batch).await.status();
+    assert_eq!(status["diagnosis"]["level"], "warning", "{:#}", status["work"]);
+}
+
+#[tokio::test]
 async fn a_job_that_keeps_coming_back_is_named() {
     let river = r#"delete from river_job where id <> 10;
          update river_job set attempted_at = now(), metadata = '{"river:rescue_count": 3}'"#;

@@ -32,7 +32,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     if !facts.work().has(Harm::VeryLate) {
         return Judged::good("no");
     }
-    if let Some(seconds) = facts.very_overdue_s().filter(|seconds| *seconds > late.seconds) {
+    if let Some(seconds) = facts.very_overdue_s() {
         return Judged::bad(age(seconds))
             .because(format!("scheduled jobs are up to {} overdue", age(seconds)));
     }

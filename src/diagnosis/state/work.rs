@@ -46,7 +46,7 @@ impl<'a> Facts<'a> {
             ..self.failing_work(None)
         };
         if let Some(seconds) = self.very_overdue_s() {
-            work.oldest_due_s = Some(seconds.max(late.seconds));
+            work.oldest_due_s = Some(seconds);
         } else if work.without_success_s() <= STOPPED_AFTER_S {
             // Otherwise, the rates may be from before the stop.
             work.worked_off_in_s = self.worked_off_in_s();
@@ -60,7 +60,9 @@ impl<'a> Facts<'a> {
         let are_awaited =
             overdue.jobs > MOST_LEFTOVERS as u64 && overdue.longest_s < FORGOTTEN_AFTER.as_seconds_f64();
         let are_very_late = self.wait_limits().all(|limit_s| overdue.longest_s > limit_s * VERY_LATE);
-        (are_awaited && are_very_late).then_some(overdue.longest_s)
+        // Behind an older backlog, they couldn't have started anyway.
+        let are_first = overdue.longest_s > self.lateness().seconds;
+        (are_awaited && are_very_late && are_first).then_some(overdue.longest_s)
     }
 
     fn work_by_type(&self, long_runs: &BTreeSet<&'a str>) -> Vec<WorkState> {
