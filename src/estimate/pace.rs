@@ -124,8 +124,9 @@ impl PaceWatch {
                 .and_then(|seconds| seconds_before(sample.taken_at, seconds))
                 .max(self.line.first_due()),
         };
+        let shrinks_by = self.shrinking.update(sample, &front, ends);
         // Jobs that fail leave the line, too.
-        pace.shrinks_by = self.shrinking.update(sample, &front, ends).filter(|_| !self.do_all_fail(sample));
+        pace.shrinks_by = if self.do_all_fail(sample) { None } else { shrinks_by };
         let late_s = oldest_s.filter(|seconds| *seconds > limit_s);
         let due = late_s.and_then(|seconds| seconds_before(sample.taken_at, seconds));
         self.late_since = due.map(|due| self.late_since.unwrap_or(due));

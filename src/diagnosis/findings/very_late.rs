@@ -8,7 +8,8 @@ use crate::text::age;
 finding! {
     name: "very-late",
     title: "jobs are very late",
-    fires_when: "a job has waited ten times `oldest_ready`, and the backlog won't be gone within an hour",
+    fires_when: "a job has waited ten times `oldest_ready`, and the backlog won't be gone within an hour; \
+        or over ten scheduled jobs are that overdue",
     gauge: Gauge::Harm(figures::OLDEST),
     level: Level::Critical,
     lasts: Lasts::ValueFor(|facts| facts.limits.broken_for_s),
