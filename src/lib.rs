@@ -47,3 +47,9 @@ pub use {postgres as pg, queue as ledger, queue::profile};
 struct Embedding;
 
 mod estimate;
+
+#[cfg(test)]
+extern crate self as pgwake;
+#[cfg(test)]
+#[path = "../tests/screens/mod.rs"]
+mod screens;

@@ -10,7 +10,7 @@ use pgwake::tui::{Theme, draw};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
-use crate::fixtures::*;
+use super::fixtures::*;
 
 /// The screen at second `t`, as one string.
 pub fn text(app: &App, t: f64, width: u16, height: u16) -> String {
@@ -280,7 +280,7 @@ fn a_runbook_describes_its_problem_only_while_the_problem_exists() {
         Event::Sample(sample)
     };
     send(&mut app, 1.0, sample(1, false));
-    crate::view::keys(&mut app, ":runbook read only\n");
+    super::view::keys(&mut app, ":runbook read only\n");
     let problem = "│ default_transaction_read_only is on";
     let shown = text(&app, 1.0, 120, 50);
     assert!(shown.contains("ok: writable") && !shown.contains(problem), "{shown}");

@@ -11,8 +11,8 @@ use pgwake::model::{
 };
 use pgwake::tui::state::{App, FleetPart, Msg, Setup, update};
 
-use crate::fixtures::{END, end, now_at, press, quiet, send, server, setup};
-use crate::view::{assert_shows, keys, rows, text};
+use super::fixtures::{END, end, now_at, press, quiet, send, server, setup};
+use super::view::{assert_shows, keys, rows, text};
 
 const SMALL: (u16, u16) = (80, 24);
 

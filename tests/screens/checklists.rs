@@ -3,7 +3,7 @@
 use pgwake::model::*;
 use pgwake::tui::state::App;
 
-use crate::fixtures::*;
+use super::fixtures::*;
 
 fn outcomes(app: &App) -> Vec<Option<bool>> {
     let (guide, _) = app.world().guide.as_ref().unwrap();

@@ -6,8 +6,8 @@ use pgwake::tui::state::App;
 use pgwake::tui::state::dialog::Dialog;
 use pgwake::tui::state::lists::List;
 
-use crate::fixtures::*;
-use crate::view::{assert_shows, keys, text};
+use super::fixtures::*;
+use super::view::{assert_shows, keys, text};
 
 const SIZE: (u16, u16) = (120, 36);
 

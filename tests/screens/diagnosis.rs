@@ -5,8 +5,8 @@ use pgwake::diagnosis::headline::Diagnosis;
 use pgwake::model::*;
 use pgwake::tui::state::{App, Setup, WorkerSetup};
 
-use crate::fixtures::*;
-use crate::view::assert_shows;
+use super::fixtures::*;
+use super::view::assert_shows;
 
 /// With nothing else wrong, 1,204 ready jobs at three a second are still a pending row.
 const ONLY_BACKLOG: &str = "falling-behind";
@@ -142,8 +142,9 @@ fn without_a_worker_it_says_so_at_the_first_sample() {
 #[test]
 fn only_a_real_completion_rate_counts_as_a_sign_of_a_worker() {
     let with = |done: f64| {
-        after(move |_, s| {
+        after(move |t, s| {
             abandoned_queue(s);
+            s.vitals.oldest_ready = Reading::exact(Some((t + 35 - END) as f64), s.taken_at);
             s.flow.arrived = Reading::exact(100.0, s.taken_at);
             s.flow.done = Reading::exact(done, s.taken_at);
         })
@@ -162,7 +163,7 @@ fn leases_of_a_disconnected_worker_do_not_count_as_work() {
             hold(s, vec![lease(t, 1, "w-1", 10, 110)], &[("w-1", Some(4), None)]);
         })
     };
-    expect(&with(Some(false)), "no-worker", Level::Critical, "w-1 was last seen 4s ago");
+    expect(&with(Some(false)), "no-worker", Level::Warn, "w-1 was last seen 4s ago");
     assert_ne!(diagnose(&with(None)).name, "no-worker");
 }
 
@@ -348,13 +349,14 @@ fn a_read_only_server_and_a_full_notification_queue_have_their_own_headline() {
 fn the_most_serious_finding_is_named_first_and_its_consequences_fold_under_it() {
     let app = after(|t, s| {
         abandoned_queue(s);
-        s.vitals.oldest_ready = Reading::exact(Some(75.0), s.taken_at);
+        s.vitals.oldest_ready = Reading::exact(Some((t + 100) as f64), s.taken_at);
         hold(s, vec![lease(t, 1, "dead", 900, -600)], &[]);
     });
     expect(&app, "no-worker", Level::Critical, "1,204 ready");
-    let top = crate::view::rows(&app, (120, 36))[2..5].join("\n");
+    let top = super::view::rows(&app, (120, 36))[2..5].join("\n");
     assert!(
-        top.contains("as a result, leases stay expired, oldest ready job is late") && !top.contains('▲'),
+        top.contains("as a result, work has stopped, leases stay expired, oldest ready job is late")
+            && !top.contains('▲'),
         "{top}"
     );
 }
@@ -438,7 +440,7 @@ fn expired_leases_of_paused_jobs_raise_no_alert() {
             hold(s, vec![lease(t, 3, "dead", 600, -120)], &[("dead", Some(600), None)]);
         })
     };
-    expect(&with("other"), "no-worker", Level::Critical, "1 lease expired");
+    expect(&with("other"), "no-worker", Level::Warn, "1 lease expired");
     assert_eq!(diagnose(&with("mail.send")).level, Level::Ok);
 }
 

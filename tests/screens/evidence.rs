@@ -5,8 +5,8 @@ use pgwake::diagnosis::Level;
 use pgwake::model::*;
 use pgwake::tui::state::App;
 
-use crate::alerts::text;
-use crate::fixtures::*;
+use super::alerts::text;
+use super::fixtures::*;
 
 /// A quiet queue with a live worker, with `change` applied to each sample.
 fn with(change: impl Fn(&mut Sample)) -> App {

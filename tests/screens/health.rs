@@ -10,7 +10,7 @@ use pgwake::diagnosis::{Level, Tracker};
 use pgwake::export::metrics::Exporter;
 use pgwake::model::*;
 
-use crate::fixtures::*;
+use super::fixtures::*;
 
 struct Said {
     headline: Diagnosis,

@@ -6,8 +6,8 @@ use pgwake::tui::{Theme, draw};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
-use crate::effort::effort;
-use crate::fixtures::*;
+use super::effort::effort;
+use super::fixtures::*;
 
 /// The screen, one string per row.
 fn rows(app: &App, width: u16, height: u16) -> Vec<String> {

@@ -8,7 +8,7 @@ use pgwake::tui::{Theme, Zones, draw_zones};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
-use crate::fixtures::*;
+use super::fixtures::*;
 
 /// The frame's rows as text, and its clickable zones.
 fn drawn(app: &App) -> (Vec<String>, Zones) {

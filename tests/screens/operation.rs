@@ -6,8 +6,8 @@ use pgwake::tui::state::lists::List;
 use pgwake::tui::state::operation_popup::{Phase, Popup};
 use pgwake::tui::state::{App, Msg, Screen, dialog::Dialog, update};
 
-use crate::fixtures::*;
-use crate::view::assert_shows;
+use super::fixtures::*;
+use super::view::assert_shows;
 
 fn keys(app: &mut App, keys: &str) -> Vec<Intent> {
     keys.chars().flat_map(|c| press(app, if c == '\n' { Key::Enter } else { Key::Char(c) })).collect()

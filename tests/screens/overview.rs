@@ -7,7 +7,7 @@ use pgwake::tui::{Theme, draw};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
-use crate::fixtures::*;
+use super::fixtures::*;
 
 fn rows(app: &App, width: u16, at: f64) -> Vec<String> {
     let mut app = app.clone();

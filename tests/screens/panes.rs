@@ -4,8 +4,8 @@ use pgwake::config::keys::Key;
 use pgwake::model::*;
 use pgwake::tui::state::{App, Msg, update};
 
-use crate::fixtures::*;
-use crate::view::{assert_shows, keys, rows, text};
+use super::fixtures::*;
+use super::view::{assert_shows, keys, rows, text};
 
 const SMALL: (u16, u16) = (80, 24);
 const WIDE: (u16, u16) = (140, 42);

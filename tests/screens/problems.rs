@@ -6,8 +6,8 @@ use pgwake::model::*;
 use pgwake::tui::state::App;
 use pgwake::tui::state::lists::List;
 
-use crate::fixtures::*;
-use crate::view::{assert_shows, keys, rows, text};
+use super::fixtures::*;
+use super::view::{assert_shows, keys, rows, text};
 
 const SMALL: (u16, u16) = (80, 24);
 const ERROR: &str = "TypeError: no currency";

@@ -5,7 +5,7 @@ use pgwake::diagnosis::Tracker;
 use pgwake::model::{Event, Intent, Link, NotifyLock, QueueFacts, Reading, Sample, Server};
 use pgwake::tui::state::{App, Msg, update};
 
-use crate::fixtures::{no_backlog, now_at, press, quiet, send, server, setup};
+use super::fixtures::{no_backlog, now_at, press, quiet, send, server, setup};
 
 fn with_queues(names: &[&str]) -> Event {
     let like = server().queues.remove(0);

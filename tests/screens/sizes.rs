@@ -10,8 +10,8 @@ use proptest::prelude::*;
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
-use crate::effort::effort;
-use crate::fixtures::*;
+use super::effort::effort;
+use super::fixtures::*;
 
 /// Every state, on every screen, with every dialog.
 fn apps() -> &'static [App] {

@@ -6,7 +6,7 @@ use pgwake::diagnosis::Tracker;
 use pgwake::diagnosis::headline::Diagnosis;
 use pgwake::model::*;
 
-use crate::fixtures::*;
+use super::fixtures::*;
 
 /// A library's queue in which mails have waited for `waited_s`, and nothing has moved for `quiet_s`.
 fn waiting(second: u64, ready: u64, waited_s: f64, quiet_s: i64) -> Sample {

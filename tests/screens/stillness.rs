@@ -10,7 +10,7 @@ use pgwake::tui::{Theme, draw};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
-use crate::fixtures::{END, connected, looked, no_backlog, quiet, send, setup};
+use super::fixtures::{END, connected, looked, no_backlog, quiet, send, setup};
 
 /// The tabs, the tiles, the lists, the heads of their columns, and the corners of all panels.
 const LABELS: [&str; 14] = [
@@ -113,6 +113,6 @@ fn a_slow_pass_does_not_replace_the_rows_that_a_sample_is_the_sum_of() {
         .insert(JobState::Ready, looked(END, false, &[("mail", 893, None), ("sms", 7, None)]));
     send(&mut app, END as f64, Event::Sample(Box::new(sample)));
     send(&mut app, END as f64, Event::Backlog(Box::new(no_backlog(END))));
-    crate::view::assert_shows(&app, (80, 24), &["│ 900 ready", "· 900 ready", " 893 "]);
+    super::view::assert_shows(&app, (80, 24), &["│ 900 ready", "· 900 ready", " 893 "]);
     assert_eq!(app.types().iter().filter_map(|line| line.jobs[0]).sum::<u64>(), 900);
 }

@@ -9,8 +9,8 @@ use pgwake::tui::{Theme, Zones, draw_zones};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
-use crate::fixtures::*;
-use crate::view::{assert_shows, keys, rows, text};
+use super::fixtures::*;
+use super::view::{assert_shows, keys, rows, text};
 
 const SMALL: (u16, u16) = (80, 24);
 

@@ -4,8 +4,8 @@ use pgwake::config::keys::Key;
 use pgwake::model::*;
 use pgwake::tui::state::{App, Msg, WorkerSetup, update};
 
-use crate::fixtures::*;
-use crate::view::{assert_shows, keys, text};
+use super::fixtures::*;
+use super::view::{assert_shows, keys, text};
 
 const SMALL: (u16, u16) = (80, 24);
 

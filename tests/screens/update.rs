@@ -7,7 +7,7 @@ use pgwake::tui::state::dialog::Dialog;
 use pgwake::tui::state::lists::List;
 use pgwake::tui::state::{App, Msg, Screen, Setup, WorkerSetup, update};
 
-use crate::fixtures::*;
+use super::fixtures::*;
 
 fn keys(app: &mut App, keys: &str) -> Vec<Intent> {
     keys.chars().flat_map(|c| press(app, Key::Char(c))).collect()
@@ -617,7 +617,7 @@ fn a_silent_worker_without_leases_is_listed_last_and_later_dropped() {
     let names: Vec<&str> = app.workers().iter().map(|w| w.name.as_str()).collect();
     assert_eq!((names.last(), names.contains(&"gone")), (Some(&"quiet"), false), "{names:?}");
     keys(&mut app, "4");
-    let shown = crate::alerts::text(&app, END as f64, 120, 36);
+    let shown = super::alerts::text(&app, END as f64, 120, 36);
     assert!(shown.contains(" · 1 alive") && !shown.contains("dead with jobs"), "{shown}");
 }
 

@@ -8,7 +8,7 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use ratatui::buffer::Buffer;
 
-use crate::fixtures::{end, press};
+use super::fixtures::{end, press};
 
 /// A line break is Enter.
 pub fn keys(app: &mut App, keys: &str) -> Vec<Intent> {

@@ -5,8 +5,8 @@ use pgwake::diagnosis::Level;
 use pgwake::model::{Event, Lease, Pace, Reading, Trouble, Wake, WorkerSessions};
 use pgwake::tui::state::{App, Msg, update};
 
-use crate::fixtures::*;
-use crate::view::assert_shows;
+use super::fixtures::*;
+use super::view::assert_shows;
 
 const POLL: u64 = 20;
 

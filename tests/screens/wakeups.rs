@@ -12,7 +12,7 @@ use pgwake::tui::state::playback::Playback;
 use pgwake::tui::state::{App, Msg, Setup, update};
 use pgwake::tui::{Theme, screenshot};
 
-use crate::fixtures::*;
+use super::fixtures::*;
 
 fn rows(app: &App, size: (u16, u16), now: Now) -> Vec<String> {
     let mut app = app.clone();

@@ -5,8 +5,8 @@ use pgwake::text::ago;
 use pgwake::tui::{Theme, Themes};
 use ratatui::style::Color;
 
-use crate::fixtures::*;
-use crate::view::{assert_shows, buffer, keys, text};
+use super::fixtures::*;
+use super::view::{assert_shows, buffer, keys, text};
 
 const SIZE: (u16, u16) = (120, 36);
 

@@ -1,5 +1,6 @@
 //! The dashboard without a terminal: how it reacts to events and keys, and what it draws.
-#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
+//!
+//! These tests are part of the library, because their fixtures go through the estimator.
 
 mod alerts;
 mod all_queues;
@@ -8,8 +9,8 @@ mod culprits;
 mod diagnosis;
 #[path = "../support/effort.rs"]
 mod effort;
+mod estimated;
 mod evidence;
-#[path = "../support/fixtures.rs"]
 mod fixtures;
 mod health;
 mod help;
@@ -22,6 +23,8 @@ mod panes;
 mod pictures;
 mod problems;
 mod queues;
+#[path = "../support/fixtures.rs"]
+mod readings;
 mod series;
 mod sizes;
 mod starts;
