@@ -35,7 +35,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         .blaming(facts.mover().map(|w| Culprit::Worker(w.name.to_owned())))
         .because(format!("{jobs} up to {late} late · {}", facts.about_mover()))
         .pending_until(overdue.longest_s > facts.wait_limit(None));
-    let does_harm = facts.work().has(Harm::Stopped) || facts.very_overdue_s().is_some();
+    let does_harm = facts.work().has(Harm::Stopped) || facts.work().has(Harm::VeryLate);
     super::as_cause_if(!facts.is_any_late() && does_harm, judged)
 }
 

@@ -3,7 +3,7 @@
 use super::{Facts, Judged, Verdict, finding};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::figures;
-use crate::model::constants::STOPPED_AFTER_S;
+use crate::model::constants::{MANY_HELD, STOPPED_AFTER_S, WAITS_S};
 use crate::text::{age, count};
 
 finding! {
@@ -33,8 +33,9 @@ fn judge(facts: Facts<'_>) -> Judged {
         let may_get_very_late = work.queue.stays_later_than(STOPPED_AFTER_S.max(work.queue.wait_limit_s))
             && !work.has(Harm::VeryLate);
         // Nor does it end because the waiting jobs have all been taken, and lost.
+        let running = facts.at_work().unwrap_or(0);
         let are_lost = work.queue.last_success_s.is_none_or(|seconds| seconds > STOPPED_AFTER_S)
-            && super::nothing_finishes::FINDING.judge(facts).verdict == Verdict::Bad;
+            && (running >= MANY_HELD || running > 0 && facts.oldest() > WAITS_S);
         let verdict = if may_get_very_late || are_lost { Verdict::Near } else { Verdict::Good };
         return Judged { verdict, ..Judged::good("no") };
     }

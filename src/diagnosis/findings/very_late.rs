@@ -1,8 +1,9 @@
 //! Harm: a job has waited ten times its limit, and the backlog won't be gone soon.
 
-use super::{Facts, Judged, finding};
+use super::{Clues, Facts, Judged, Since, finding};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::figures;
+use crate::model::Trouble;
 use crate::text::age;
 
 finding! {
@@ -13,7 +14,7 @@ finding! {
     gauge: Gauge::Harm(figures::OLDEST),
     level: Level::Critical,
     lasts: Lasts::ValueFor(|facts| facts.limits.broken_for_s),
-    began: Began::By(|clues| clues.facts.very_overdue_s().map_or_else(|| clues.backlog_start(), |seconds| clues.ago(seconds))),
+    began: Began::By(began),
     scope: Scope::Queue,
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::No,
@@ -29,17 +30,33 @@ fn judge(facts: Facts<'_>) -> Judged {
     if let Some(unjudged) = facts.why_lateness_is_unknown() {
         return unjudged;
     }
-    let late = facts.lateness();
-    if !facts.work().has(Harm::VeryLate) {
-        return Judged::good("no");
+    let work = facts.work();
+    if !work.has(Harm::VeryLate) {
+        // A read that failed doesn't show that scheduled jobs are on time.
+        return match facts.sample.activity.overdue.trouble() {
+            Some(why @ (Trouble::TimedOut | Trouble::Locked)) => Judged::skipped(why.to_string()),
+            _ => Judged::good("no"),
+        };
     }
-    if let Some(seconds) = facts.very_overdue_s() {
+    if let Some(seconds) = overdue_s(facts) {
         return Judged::bad(age(seconds))
             .because(format!("scheduled jobs are up to {} overdue", age(seconds)));
     }
-    Judged::bad(age(late.seconds)).blaming(facts.latest_type()).because(format!(
+    Judged::bad(age(facts.lateness().seconds)).blaming(facts.latest_type()).because(format!(
         "{}, limit {}",
         facts.about_backlog(),
-        age(late.limit_s)
+        age(work.queue.wait_limit_s)
     ))
+}
+
+/// The wait in the queue's record, if no ready job has it.
+fn overdue_s(facts: Facts<'_>) -> Option<f64> {
+    facts.work().queue.oldest_due_s.filter(|seconds| *seconds > facts.lateness().seconds)
+}
+
+fn began(clues: Clues<'_>) -> Option<Since> {
+    match overdue_s(clues.facts) {
+        Some(seconds) => clues.ago(seconds),
+        None => clues.backlog_start(),
+    }
 }

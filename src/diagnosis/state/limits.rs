@@ -14,6 +14,12 @@ pub(in crate::diagnosis) struct Lateness<'a> {
     pub job_type: Option<&'a str>,
 }
 
+impl Lateness<'_> {
+    pub(super) fn share(&self) -> f64 {
+        self.seconds / self.limit_s
+    }
+}
+
 impl<'a> Facts<'a> {
     /// How long a due job of this type may wait, or one of any type.
     pub(in crate::diagnosis) fn wait_limit(&self, job_type: Option<&str>) -> f64 {
@@ -38,13 +44,16 @@ impl<'a> Facts<'a> {
         let mut each: Vec<Lateness<'a>> = self.ready_types().map(of_type).collect();
         if !self.is_type_of_oldest_known() {
             // It may have the longest limit.
-            each.push(Lateness { limit_s: self.wait_limits().fold(0.0, f64::max), ..whole });
+            each.push(Lateness { limit_s: self.longest_wait_limit(), ..whole });
         }
-        let share = |late: &Lateness<'_>| late.seconds / late.limit_s;
-        each.into_iter().max_by(|a, b| share(a).total_cmp(&share(b))).unwrap_or(whole)
+        each.into_iter().max_by(|a, b| a.share().total_cmp(&b.share())).unwrap_or(whole)
     }
 
-    pub(super) fn wait_limits(&self) -> impl Iterator<Item = f64> {
+    pub(super) fn longest_wait_limit(&self) -> f64 {
+        self.wait_limits().fold(0.0, f64::max)
+    }
+
+    fn wait_limits(&self) -> impl Iterator<Item = f64> {
         self.sample.ways.limits.iter().filter_map(|own| own.oldest_ready_s).chain([self.wait_limit(None)])
     }
 

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use chrono::{DateTime, Utc};
 
 use super::facts::Facts;
+use super::limits::Lateness;
 use crate::diagnosis::harm::{Harm, Work, WorkState};
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::model::constants::{
-    FORGOTTEN_AFTER, JUST_NOW_S, LAST_JOBS, MANY_STUCK, MOST_LEFTOVERS, STOPPED_AFTER_S, VERY_LATE,
+    FORGOTTEN_AFTER, JUST_NOW_S, LAST_JOBS, MANY_STUCK, MOST_LEFTOVERS, STOPPED_AFTER_S,
 };
 use crate::model::{JobShare, Lease, Rescuer};
 
@@ -26,11 +27,12 @@ impl<'a> Facts<'a> {
     }
 
     fn work_of_queue(&self, has_usual_long_run: bool) -> WorkState {
-        let late = self.lateness();
+        let overdue = self.overdue_lateness();
+        let late = overdue.unwrap_or(self.lateness());
         let oldest_due_s = self.sample.vitals.oldest_ready.is_current().then_some(late.seconds);
+        // Even a few overdue jobs are owed. Their types aren't known, so they may have the longest limit.
         let overdue_s = self.sample.activity.overdue.current().map(|overdue| overdue.longest_s);
-        // The types of those jobs aren't known, so they may have the longest limit.
-        let overdue_s = overdue_s.filter(|seconds| self.wait_limits().all(|limit_s| *seconds > limit_s));
+        let overdue_s = overdue_s.filter(|seconds| *seconds > self.longest_wait_limit());
         // The front of the line also moves if each job that starts is lost.
         let late_since = self.sample.activity.pace.as_ref().and_then(|pace| pace.late_since);
         let late_for_s = late_since
@@ -45,24 +47,24 @@ impl<'a> Facts<'a> {
             has_usual_long_run,
             ..self.failing_work(None)
         };
-        if let Some(seconds) = self.very_overdue_s() {
-            work.oldest_due_s = Some(seconds);
-        } else if work.without_success_s() <= STOPPED_AFTER_S {
-            // Otherwise, the rates may be from before the stop.
+        // The rates are those of the ready jobs, and may be from before a stop.
+        if overdue.is_none() && work.without_success_s() <= STOPPED_AFTER_S {
             work.worked_off_in_s = self.worked_off_in_s();
         }
         work
     }
 
-    /// For how long scheduled jobs have been past their time, if that's very late for any type, and they can't be leftovers.
-    pub(in crate::diagnosis) fn very_overdue_s(&self) -> Option<f64> {
+    /// The wait of scheduled jobs that are past their time, if they're later than any ready job, and can't be leftovers.
+    fn overdue_lateness(&self) -> Option<Lateness<'a>> {
         let overdue = self.sample.activity.overdue.current()?;
+        let late =
+            Lateness { seconds: overdue.longest_s, limit_s: self.longest_wait_limit(), job_type: None };
+        let ready = self.lateness();
         let are_awaited =
-            overdue.jobs > MOST_LEFTOVERS as u64 && overdue.longest_s < FORGOTTEN_AFTER.as_seconds_f64();
-        let are_very_late = self.wait_limits().all(|limit_s| overdue.longest_s > limit_s * VERY_LATE);
+            overdue.jobs > MOST_LEFTOVERS as u64 && late.seconds < FORGOTTEN_AFTER.as_seconds_f64();
         // Behind an older backlog, they couldn't have started anyway.
-        let are_first = overdue.longest_s > self.lateness().seconds;
-        (are_awaited && are_very_late && are_first).then_some(overdue.longest_s)
+        let are_first = late.seconds > ready.seconds && late.share() > ready.share().max(1.0);
+        (are_awaited && are_first).then_some(late)
     }
 
     fn work_by_type(&self, long_runs: &BTreeSet<&'a str>) -> Vec<WorkState> {

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use super::{History, oldest_success, time};
-use crate::model::constants::STOPPED_AFTER_S;
+use crate::model::constants::{FAILURES_ARE_OLD_S, STOPPED_AFTER_S};
 use crate::queue::{End, EndsOfType, Outcome};
 
 /// Some libraries' records are read only this far back at first, so that older successes may be missing.
@@ -84,15 +84,30 @@ impl History {
                 jobs: end.jobs(),
             });
         }
-        // A library may delete the successes of one type only, or sooner than the failures.
-        let record = self.ends.record;
-        let is_all_kept = !record.may_delete || self.ends.is_dense == Some(true);
-        let kept_s = oldest_success(of).map(|at| self.ago_s(at));
+        let kept_s = self.successes_kept_s(of);
         for job in &mut jobs {
-            job.has_share &= record.has_successes && (is_all_kept || Some(job.ago_s) <= kept_s);
+            job.has_share &= Some(job.ago_s) <= kept_s;
         }
         jobs.sort_by(|a, b| a.ago_s.total_cmp(&b.ago_s));
         jobs
+    }
+
+    /// How far back a type's successes are known. A library may delete those of one type only, or sooner than the failures.
+    fn successes_kept_s(&self, of: &EndsOfType) -> Option<f64> {
+        let record = self.ends.record;
+        if !record.has_successes {
+            return None;
+        }
+        if !record.may_delete {
+            return Some(f64::INFINITY);
+        }
+        let own_s = oldest_success(of).map(|at| self.ago_s(at));
+        if self.ends.is_dense != Some(true) {
+            return own_s;
+        }
+        // Few ids are missing. A few old failures may still have outlived all successes of their time.
+        let oldest = self.ends.types.iter().filter_map(oldest_success).min_by(f64::total_cmp);
+        Some(oldest.map_or(f64::INFINITY, |at| self.ago_s(at).max(FAILURES_ARE_OLD_S)))
     }
 
     fn listed_job(&self, end: &End) -> JobEnd {

@@ -102,6 +102,18 @@ fn pruned_successes_are_remembered_and_retried_failures_are_not() {
 }
 
 #[test]
+fn failures_from_before_the_oldest_success_have_no_share_although_few_ids_are_missing() {
+    let mut read = read(&ends(300, Outcome::Succeeded, 100.0, 280.0), NOW, ROWS, None);
+    read.is_dense = Some(true);
+    let logged = ends(40, Outcome::Failed, 600.0, 13_000.0);
+    read.types.insert(0, EndsOfType { job_type: "hook".to_owned(), logged, ..EndsOfType::default() });
+    let history = History::new(read);
+    let hooks = history.jobs_of(&history.ends.types[0]);
+    // Seven failed within the day for which successes are kept.
+    assert_eq!(hooks.iter().filter(|job| job.has_share).count(), 7);
+}
+
+#[test]
 fn a_failure_without_a_time_gets_that_of_the_read_which_finds_it() {
     let with_retries = |jobs: i64, now: f64| {
         let mut read = read(&[], now, ROWS, None);
