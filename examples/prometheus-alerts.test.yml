@@ -171,6 +171,29 @@ tests:
       - eval_time: 10m
         alertname: PgwakeDown
         exp_alerts: []
+  - name: one of two exporters dies, and two causes that begin together page once
+    interval: 1m
+    input_series:
+      - series: up{job="queues", instance="a"}
+        values: "1x20"
+      - series: pgwake_up{job="queues", instance="a"}
+        values: "1x20"
+      - series: up{job="queues", instance="b"}
+        values: "1 1 0x18"
+      - series: pgwake_up{job="queues", instance="b"}
+        values: "1 1 stale"
+      - series: up{job="node", instance="c"}
+        values: "0x20"
+      - series: pgwake_alert_firing{instance="a", queue="jobs", alert="no-worker", level="critical"}
+        values: "0 1x19"
+      - series: pgwake_alert_firing{instance="a", queue="jobs", alert="leases-expired", level="critical"}
+        values: "0 1x19"
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{severity="critical"})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="PgwakeDown", instance="b"}', value: 1 }
+          - { labels: '{alertname="PgwakeCritical", instance="a"}', value: 1 }
   - name: slow changes, each with its runbook
     interval: 1m
     input_series:

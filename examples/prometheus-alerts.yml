@@ -7,8 +7,12 @@ groups:
   - name: pgwake
     rules:
       - alert: PgwakeDown
-        # absent() fires when the exporter itself is gone
-        expr: pgwake_up == 0 or absent(pgwake_up)
+        # The database is away, or one exporter is gone, or all are.
+        expr: >-
+          pgwake_up == 0
+          or up{job="pgwake"} == 0
+          or (up == 0 and on (job, instance) last_over_time(pgwake_up[7d]))
+          or on () absent(pgwake_up)
         for: 2m
         labels:
           severity: critical
@@ -23,7 +27,8 @@ groups:
         expr: >-
           (max without (alertname, alertstate, severity) (ALERTS{alertname="PgwakeCritical"})
           and ignoring (alert) last_over_time(pgwake_alert_firing{level="critical"}[5m]) == 1)
-          or ignoring (alert) last_over_time(pgwake_alert_firing{level="critical", alert!~"stopped|very-late|broken"}[5m]) == 1
+          or ignoring (alert) topk without (alert) (1,
+          last_over_time(pgwake_alert_firing{level="critical", alert!~"stopped|very-late|broken"}[5m]) == 1)
           or ignoring (alert) last_over_time(pgwake_alert_firing{alert="stopped"}[5m]) == 1
           or ignoring (alert) last_over_time(pgwake_alert_firing{alert="very-late"}[5m]) == 1
           or ignoring (alert) last_over_time(pgwake_alert_firing{alert="broken"}[5m]) == 1

@@ -296,10 +296,12 @@ fn trouble_of(loss: &ErrorDetails) -> Trouble {
 /// Advice about a failed connection. It begins with "; ", or is empty.
 pub(super) fn connect_hint(loss: &ErrorDetails, conninfo: &Conninfo) -> String {
     let hint = match (loss.sqlstate.as_deref(), loss.message.as_str()) {
-        (Some(sqlstate::INVALID_PASSWORD), _) => match conninfo.pass_file() {
-            Some(file) => return clean(&format!("; correct the password in {}", file.display())),
-            None => "check PGPASSWORD or the password in the connection string",
-        },
+        (Some(sqlstate::INVALID_PASSWORD), _) => {
+            match conninfo.pass_file().or(conninfo.password_service_file()) {
+                Some(file) => return clean(&format!("; correct the password in {}", file.display())),
+                None => "check PGPASSWORD or the password in the connection string",
+            }
+        }
         (Some(sqlstate::INVALID_AUTHORIZATION), _) => "check the user name and the server's pg_hba.conf",
         (Some(sqlstate::INVALID_CATALOG), _) => "name an existing database with -d",
         (Some(sqlstate::TOO_MANY_CONNECTIONS), _) => {

@@ -290,6 +290,22 @@ fn a_parameter_about_tls_is_honoured_or_refused_by_name() {
         ("postgresql+asyncpg://db/shop?ssl=verify-ca", SslMode::VerifyCa),
         ("postgres://db/shop?sslmode=no-verify", SslMode::Require),
         ("host=db requiressl=1", SslMode::Require),
+        // In JDBC, `sslmode` decides, in any case of letters, and `ssl=false` leaves the default.
+        ("jdbc:postgresql://db/shop?sslmode=require&ssl=false", SslMode::Require),
+        ("jdbc:postgresql://db/shop?ssl=false&sslmode=VERIFY-CA", SslMode::VerifyCa),
+        ("jdbc:postgresql://db/shop?ssl=false", SslMode::Prefer),
+        ("jdbc:postgresql://db/shop?ssl", SslMode::VerifyFull),
+        ("jdbc:postgresql://db/shop?ssl=TRUE", SslMode::VerifyFull),
+        ("jdbc:postgresql://db/shop?ssl=true&sslMode=disable", SslMode::VerifyFull),
+        ("jdbc:postgresql://db/shop?sslMode=disable", SslMode::Prefer),
+        ("postgres://db/shop?sslmode=verify-full&ssl=true", SslMode::VerifyFull),
+        ("postgres://db/shop?sslmode=require&ssl=0", SslMode::Require),
+        ("postgres://db/shop?ssl=1", SslMode::VerifyFull),
+        ("postgres://db/shop?sslmode=prefer&uselibpqcompat=true", SslMode::Require),
+        ("ecto://db/shop?ssl=true&sslmode=disable", SslMode::VerifyFull),
+        ("Host=db;SslMode=Require;SSL=false", SslMode::Require),
+        ("host=db;sslmode=VerifyCA", SslMode::VerifyCa),
+        ("pgsql:host=db sslmode=require;dbname=shop", SslMode::Require),
     ] {
         assert_eq!(resolve(text, &[]).unwrap().tls.mode, mode, "{text}");
     }
@@ -297,6 +313,19 @@ fn a_parameter_about_tls_is_honoured_or_refused_by_name() {
     assert!(refused("Host=db;Integrated Security=true").contains("Integrated Security"));
     let line = refused("Host=db;Password=hunter;second=half");
     assert!(line.contains("parameter 3") && !line.contains("second"), "{line}");
+}
+
+#[test]
+fn each_host_of_a_list_may_have_its_own_port() {
+    assert_eq!(endpoints("Host=a:1,b:2;Username=me"), ["a:1", "b:2"]);
+    assert_eq!(endpoints("Host=a:1, b;Port=3"), ["a:1", "b:3"]);
+    assert_eq!(endpoints("Port=3;Server=[::1]:1,fe80::2"), ["[::1]:1", "[fe80::2]:3"]);
+    assert_eq!(endpoints("postgresql+psycopg://me@/shop?host=a:1&host=b:2"), ["a:1", "b:2"]);
+    assert_eq!(endpoints("postgresql+psycopg://me@/shop?host=a,b&port=1,2"), ["a:1", "b:2"]);
+    assert_eq!(
+        endpoints("jdbc:postgresql://a:1,[::1]:2/shop?targetServerType=preferSlave"),
+        ["a:1", "[::1]:2"]
+    );
 }
 
 #[test]

@@ -88,7 +88,14 @@ static LAST: Mutex<BTreeMap<Vec<String>, String>> = Mutex::new(BTreeMap::new());
 
 /// Connects to the first host that accepts, and also returns its `host:port`. The error lists each host's failure.
 pub(super) async fn open(conninfo: &Conninfo, application_name: &str) -> Result<(Started, String), Error> {
-    let conninfo = &Box::new(conninfo.with_current_credentials());
+    let conninfo = &match conninfo.with_current_service() {
+        Ok(current) => Box::new(current.with_current_credentials()),
+        Err(unusable) => {
+            let loss = ErrorDetails { sqlstate: None, message: unusable.to_string() };
+            let address = conninfo.address();
+            return Err(Error::Connect { address, hint: String::new(), loss, needs_password: false });
+        }
+    };
     if conninfo.target != TargetSessionAttrs::PreferStandby {
         return try_hosts(conninfo, application_name).await.map_err(|all| connect_error(conninfo, all));
     }

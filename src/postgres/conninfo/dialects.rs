@@ -1,5 +1,6 @@
 //! Connection strings as applications have them: other schemes, `Key=Value;` lists, and the parameters of drivers.
 
+use super::parameters::Parameters;
 use super::settings::{ConninfoError, Settings, Source, err};
 use crate::model::keyword;
 
@@ -23,7 +24,7 @@ const OTHER_NAMES: [(&str, &str); 12] = [
 
 /// libpq's keywords whose values are spelled differently, too.
 const CHOICES: [(&str, &str); 5] = [
-    ("sslmode", "sslmode ssl"),
+    ("sslmode", "sslmode"),
     ("channel_binding", "channelbinding"),
     ("target_session_attrs", "targetservertype targetsessionattributes"),
     ("sslnegotiation", "sslnegotiation"),
@@ -57,7 +58,7 @@ const ABOUT_SECURITY: [(&str, &str); 12] = [
     ("kerberosservername", ""),
 ];
 
-fn squash(name: &str) -> String {
+pub(super) fn squash(name: &str) -> String {
     name.to_ascii_lowercase().replace(['_', '-', ' '], "")
 }
 
@@ -69,12 +70,16 @@ fn libpq_name(table: &[(&'static str, &str)], name: &str) -> Option<&'static str
     table.iter().find(|(_, names)| is_among(name, names)).map(|(keyword, _)| *keyword)
 }
 
-/// Whose rules the parameters of a URI follow. Except in libpq, `+` stands for a space.
+/// Whose rules the parameters of a string follow.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Scheme {
     Libpq,
     Jdbc,
     SqlAlchemy,
+    Ecto,
+    Node,
+    /// `Key=Value;` of .NET and PHP.
+    List,
 }
 
 impl Scheme {
@@ -84,6 +89,8 @@ impl Scheme {
             Self::Jdbc
         } else if scheme.contains('+') {
             Self::SqlAlchemy
+        } else if scheme == "ecto" {
+            Self::Ecto
         } else {
             Self::Libpq
         }
@@ -141,7 +148,7 @@ pub(super) fn set_parameter(
     place: &str,
 ) -> Result<(), ConninfoError> {
     let name = squash(key);
-    if keyword(key).is_some() && value != "no-verify" {
+    if keyword(key).is_some() {
         return s.set(key, value, Source::Conninfo);
     }
     if let Some(keyword) = libpq_name(&OTHER_NAMES, &name) {
@@ -165,7 +172,7 @@ pub(super) fn set_parameter(
     }
 }
 
-fn libpq_value(value: &str) -> String {
+pub(super) fn libpq_value(value: &str) -> String {
     let word = match squash(value).as_str() {
         "true" | "1" | "noverify" => "require",
         "false" | "0" => "disable",
@@ -174,18 +181,15 @@ fn libpq_value(value: &str) -> String {
         "readwrite" => "read-write",
         "readonly" => "read-only",
         "master" => "primary",
-        "secondary" => "standby",
-        "prefersecondary" | "preferstandby" => "prefer-standby",
+        "secondary" | "slave" => "standby",
+        "prefersecondary" | "preferslave" | "preferstandby" => "prefer-standby",
         _ => return value.to_ascii_lowercase(),
     };
     word.to_owned()
 }
 
-/// The text of a list such as `Host=db;Username=me`, as .NET and PHP write it.
+/// The text of a list such as `Host=db;Username=me`, as .NET writes it.
 pub(super) fn as_list(text: &str) -> Option<&str> {
-    if let Some(list) = text.strip_prefix("pgsql:") {
-        return Some(list);
-    }
     let (key, rest) = text.split_once('=')?;
     libpq_name(&OTHER_NAMES, &squash(key))?;
     let (value, after) = rest.split_once(';')?;
@@ -202,6 +206,7 @@ pub(super) fn as_list(text: &str) -> Option<&str> {
 
 /// Parses such a list. A value may be in quotes, in which a doubled quote stands for one.
 pub(super) fn parse_list(mut rest: &str, s: &mut Settings) -> Result<(), ConninfoError> {
+    let mut parameters = Parameters::new(Scheme::List, s);
     for number in 1.. {
         rest = rest.trim_start_matches([';', ' ']);
         if rest.trim().is_empty() {
@@ -216,16 +221,9 @@ pub(super) fn parse_list(mut rest: &str, s: &mut Settings) -> Result<(), Conninf
             ));
         };
         rest = after;
-        let is_host = libpq_name(&OTHER_NAMES, &squash(key)) == Some("host");
-        match value.split_once(':').filter(|(_, port)| is_host && port.parse::<u16>().is_ok()) {
-            Some((host, port)) => {
-                s.set("host", host.to_owned(), Source::Conninfo)?;
-                s.set("port", port.to_owned(), Source::Conninfo)?;
-            }
-            None => set_parameter(s, key.trim(), value, &place)?,
-        }
+        parameters.set(key.trim(), value, &place)?;
     }
-    Ok(())
+    parameters.finish()
 }
 
 /// A value, and the text after it.

@@ -44,13 +44,15 @@ impl Endpoint {
     pub(super) fn find_password(&mut self, file: &PassFile, dbname: &str, user: &str) {
         let host = match &self.host {
             Host::Tcp(name) => name.clone(),
-            Host::Socket(dir) if SOCKET_FOLDERS.iter().any(|usual| dir == Path::new(usual)) => {
-                "localhost".to_owned()
-            }
             Host::Socket(dir) => dir.display().to_string(),
         };
+        let mut names = vec![host.as_str()];
+        // libpq calls only the folder of its own build `localhost`, and that differs between systems.
+        if SOCKET_FOLDERS.iter().any(|usual| self.host == Host::Socket(usual.into())) {
+            names.push("localhost");
+        }
         if self.password.is_none() {
-            self.password = file.find(&host, self.port, dbname, user);
+            self.password = file.find(&names, self.port, dbname, user);
         }
     }
 }

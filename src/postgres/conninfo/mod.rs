@@ -8,6 +8,8 @@ mod choices;
 mod dialects;
 mod hosts;
 mod network;
+mod origin;
+mod parameters;
 mod parse;
 mod passfile;
 mod service;
@@ -94,6 +96,7 @@ pub struct Conninfo {
     pub(super) password_file_problem: Option<String>,
     settings: Vec<Setting>,
     listen: Option<Box<Conninfo>>,
+    origin: Option<origin::Origin>,
 }
 
 #[warn(missing_docs)]
@@ -101,6 +104,15 @@ impl Conninfo {
     /// Merges all settings. In order of precedence: options, connection string, service file, environment, defaults.
     /// Errors are one line and never include a value that may contain a password.
     pub fn resolve(options: &Options, env: &dyn Fn(&str) -> Option<String>) -> Result<Self, ConninfoError> {
+        let mut conninfo = Self::resolve_once(options, env)?;
+        conninfo.remember_origin(options, env);
+        Ok(conninfo)
+    }
+
+    fn resolve_once(
+        options: &Options,
+        env: &dyn Fn(&str) -> Option<String>,
+    ) -> Result<Self, ConninfoError> {
         let mut s = Settings::default();
         for text in [&options.dbname, &options.conninfo].into_iter().flatten() {
             parse(text, &mut s)?;
@@ -179,6 +191,7 @@ impl Conninfo {
             password_file_problem: None,
             settings: s.describe(),
             listen: None,
+            origin: None,
         };
         conninfo.settings.extend(found);
         if s.get("password").is_none() {
@@ -256,7 +269,7 @@ impl Conninfo {
 
     /// The same server, role and password, in another database.
     pub(crate) fn with_database(&self, dbname: &str) -> Self {
-        Self { dbname: dbname.to_owned(), listen: None, password_path: None, ..self.clone() }
+        Self { dbname: dbname.to_owned(), listen: None, password_path: None, origin: None, ..self.clone() }
     }
 
     /// As if `dbname` had been given: the password file is read again, and the LISTEN session follows.
@@ -292,6 +305,14 @@ impl Conninfo {
             Source::File(path) => Some(path.as_path()),
             _ => None,
         })
+    }
+
+    /// The service file, if the password came from it.
+    pub(super) fn password_service_file(&self) -> Option<&Path> {
+        match &self.settings.iter().find(|setting| setting.keyword == "password")?.source {
+            Source::Service(_, path) => Some(path),
+            _ => None,
+        }
     }
 
     /// Settings of the LISTEN session: `--listen` if given, otherwise the main connection.

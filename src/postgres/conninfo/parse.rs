@@ -1,6 +1,7 @@
 //! Parses connection strings. Manual: "Connection URIs", "Keyword/Value Connection Strings".
 
 use super::dialects::{self, Scheme};
+use super::parameters::Parameters;
 use super::settings::{ConninfoError, Settings, Source, err};
 
 const ENCODE: &str = "percent-encode special characters in it, or use PGPASSWORD";
@@ -10,6 +11,8 @@ pub(super) fn parse(text: &str, s: &mut Settings) -> Result<(), ConninfoError> {
     let text = dialects::without_wrapping(text);
     if dialects::is_uri(text) {
         parse_uri(text, s)
+    } else if let Some(dsn) = text.strip_prefix("pgsql:") {
+        parse_pdo(dsn, s)
     } else if let Some(list) = dialects::as_list(text) {
         dialects::parse_list(list, s)
     } else if text.contains('=') {
@@ -21,6 +24,25 @@ pub(super) fn parse(text: &str, s: &mut Settings) -> Result<(), ConninfoError> {
     } else {
         s.set("dbname", text.to_owned(), Source::Conninfo)
     }
+}
+
+/// PHP's PDO hands its text to libpq, with spaces for semicolons. So either may separate the pairs.
+fn parse_pdo(dsn: &str, s: &mut Settings) -> Result<(), ConninfoError> {
+    let mut as_pairs = s.clone();
+    if dsn.contains(' ') && parse_pairs(&without_semicolons(dsn), &mut as_pairs).is_ok() {
+        *s = as_pairs;
+        return Ok(());
+    }
+    dialects::parse_list(dsn, s)
+}
+
+/// Puts spaces for the semicolons outside single quotes.
+fn without_semicolons(dsn: &str) -> String {
+    let mut parts = Vec::new();
+    for (at, part) in dsn.split('\'').enumerate() {
+        parts.push(if at % 2 == 0 { part.replace(';', " ") } else { part.to_owned() });
+    }
+    parts.join("'")
 }
 
 /// Parses `postgresql://[user[:password]@][host[:port][,…]][/dbname][?key=value[&…]]`.
@@ -99,29 +121,26 @@ fn parse_hosts(hosts: &str, s: &mut Settings) -> Result<(), ConninfoError> {
 }
 
 fn parse_query(query: &str, scheme: Scheme, s: &mut Settings) -> Result<(), ConninfoError> {
+    let mut parameters = Parameters::new(scheme, s);
+    let is_libpqs = matches!(scheme, Scheme::Libpq | Scheme::Ecto);
     // as in libpq, a trailing & is allowed
     for (number, pair) in (1..).zip(query.strip_suffix('&').unwrap_or(query).split('&')) {
-        let Some((key, value)) = pair.split_once('=') else {
+        let alone = (scheme == Scheme::Jdbc && pair == "ssl").then_some((pair, ""));
+        let Some((key, value)) = pair.split_once('=').or(alone) else {
             return err("connection URI: a parameter after ? needs the form key=value");
         };
-        if scheme == Scheme::Libpq && key == "options" && value.starts_with("-c+") {
+        if is_libpqs && key == "options" && value.starts_with("-c+") {
             return err("connection URI: options has a + for a space; in this kind of URI, write %20");
         }
-        if scheme == Scheme::Libpq && value.contains('=') {
+        if is_libpqs && value.contains('=') {
             return err("connection URI: a parameter has two equals signs; write %3D for one in its value");
         }
         let key = decode(key, "parameter")?;
-        let value = if scheme == Scheme::Libpq { value.to_owned() } else { value.replace('+', " ") };
+        let value = if is_libpqs { value.to_owned() } else { value.replace('+', " ") };
         let value = decode(&value, "parameter's value")?;
-        match (key.as_str(), value.as_str()) {
-            // JDBC checks the server's certificate then, unless sslmode says otherwise.
-            ("ssl", "true") if scheme == Scheme::Jdbc => {
-                s.set_missing("sslmode", "verify-full".to_owned(), Source::Conninfo)?
-            }
-            _ => dialects::set_parameter(s, &key, value, &format!("connection URI: parameter {number}"))?,
-        }
+        parameters.set(&key, value, &format!("connection URI: parameter {number}"))?;
     }
-    Ok(())
+    parameters.finish()
 }
 
 /// Decodes percent-encoded characters (RFC 3986). The error never contains the text.

@@ -24,29 +24,32 @@ impl PassFile {
         Ok(Self(String::from_utf8_lossy(&bytes).into_owned()))
     }
 
-    /// Finds the password in the first matching line. For a socket in a default folder, pass `localhost` as `host`.
-    pub(super) fn find(&self, host: &str, port: u16, dbname: &str, user: &str) -> Option<Secret> {
+    /// Finds the password in the first matching line. It may have any of the host's `names`. An empty password is none.
+    pub(super) fn find(&self, names: &[&str], port: u16, dbname: &str, user: &str) -> Option<Secret> {
         let port = port.to_string();
         let lines = self.0.lines().filter(|line| !line.starts_with('#'));
-        lines.map(|line| line.trim_end_matches('\r')).find_map(|line| {
-            let rest = [host, &port, dbname, user]
-                .into_iter()
-                .try_fold(line, |rest, wanted| after_field(rest, wanted))?;
-            Some(Secret::from(unescaped(rest)))
-        })
+        for line in lines.map(|line| line.trim_end_matches('\r')) {
+            for host in names {
+                if let Some(rest) = [host, &*port, dbname, user].into_iter().try_fold(line, after_field) {
+                    return Some(unescaped(rest)).filter(|password| !password.is_empty()).map(Secret::from);
+                }
+            }
+        }
+        None
     }
 }
 
 /// Returns the rest of the line if its first field is `*`, or equals `wanted` after unescaping.
+/// As in libpq, a colon needs no backslash where `wanted` has one.
 fn after_field<'a>(line: &'a str, wanted: &str) -> Option<&'a str> {
     if let Some(rest) = line.strip_prefix("*:") {
         return Some(rest);
     }
-    let mut wanted = wanted.chars();
+    let mut wanted = wanted.chars().peekable();
     let mut chars = line.char_indices();
     loop {
         match chars.next()? {
-            (at, ':') => return wanted.next().is_none().then(|| &line[at + 1..]),
+            (at, ':') if wanted.peek().is_none() => return Some(&line[at + 1..]),
             (_, c) => {
                 let c = if c == '\\' { chars.next()?.1 } else { c };
                 if wanted.next() != Some(c) {
@@ -74,7 +77,7 @@ mod tests {
     use super::*;
 
     fn found(text: &str, host: &str, user: &str) -> Option<String> {
-        PassFile(text.to_owned()).find(host, 5432, "db", user).map(|secret| secret.reveal().to_owned())
+        PassFile(text.to_owned()).find(&[host], 5432, "db", user).map(|secret| secret.reveal().to_owned())
     }
 
     #[test]
@@ -84,6 +87,13 @@ mod tests {
         assert_eq!(found("h*:*:*:*:x", "hh", "u"), None);
         assert_eq!(found(r"\*:*:*:*:x", "h", "u"), None);
         assert_eq!(found(r"\*:*:*:*:x", "*", "u").as_deref(), Some("x"));
+    }
+
+    #[test]
+    fn a_host_may_have_plain_colons_and_an_empty_password_ends_the_search() {
+        assert_eq!(found("::1:5432:db:u:x", "::1", "u").as_deref(), Some("x"));
+        assert_eq!(found("::1:5432:db:u:x", "::", "u"), None);
+        assert_eq!(found("h:*:*:*:\n*:*:*:*:x", "h", "u"), None);
     }
 
     fn escaped(text: &str) -> String {
