@@ -1,11 +1,13 @@
 //! Checks of the role: which grants it lacks to watch a queue or to change jobs, and whether it has too many.
 
-use tokio_postgres::types::Type;
+use std::collections::BTreeSet;
 
+use super::mentions::{Mention, Verb, mentions};
+use super::rights::{self, TableRight};
 use crate::model::Check;
-use crate::postgres::{Error, Fields, Param, Session, column};
+use crate::postgres::{Error, Fields, Session};
 use crate::queue::Queue;
-use crate::queue::profile::Profile;
+use crate::queue::profile::{Library, Profile};
 use crate::text::{clean, quote_ident};
 
 /// Tables of the schema `pgwake` that are read along with a queue.
@@ -35,149 +37,177 @@ pub(super) async fn role(session: &Session) -> Result<Check, Error> {
     Ok(Check::warn("role", risk).advice(advice))
 }
 
-/// $1 schema, $2 table, $3 its id column, $4 columns that actions change, $5 tables to read, $6 tables to write.
-const PRIVILEGES: &str = "\
-select current_user::text,
-       has_schema_privilege(n.oid, 'usage'),
-       has_table_privilege(c.oid, 'select'),
-       (select quote_ident(sn.nspname) || '.' || quote_ident(s.relname)
-        from pg_depend d join pg_class s on s.oid = d.objid and s.relkind = 'S' join pg_namespace sn on sn.oid = s.relnamespace
-        join pg_attribute a on a.attrelid = c.oid and a.attnum = d.refobjsubid and a.attname = $3
-        where d.classid = 'pg_class'::regclass and d.refobjid = c.oid and d.deptype in ('a', 'i')
-          -- asked of a sequence only: the planner may look at others before it looks at their kind
-          and case when s.relkind = 'S' then not has_sequence_privilege(s.oid, 'select')
-                                         and not has_sequence_privilege(s.oid, 'usage') end limit 1),
-       array(select a.attname::text from pg_attribute a where a.attrelid = c.oid and a.attnum > 0 and a.attname = any ($4)
-             and not has_column_privilege(c.oid, a.attnum, 'update') order by array_position($4, a.attname::text)),
-       array(select quote_ident(b.relname) from pg_class b join pg_namespace bn on bn.oid = b.relnamespace
-             where bn.nspname = 'pgwake' and b.relname = any ($5) and not has_table_privilege(b.oid, 'select') order by 1),
-       array(select quote_ident(b.relname) from pg_class b join pg_namespace bn on bn.oid = b.relnamespace
-             where bn.nspname = 'pgwake' and b.relname = any ($6) and not has_table_privilege(b.oid, 'insert') order by 1),
-       coalesce((select has_schema_privilege(oid, 'usage') from pg_namespace where nspname = 'pgwake'), true)
-from pg_class c join pg_namespace n on n.oid = c.relnamespace
-where n.nspname = $1 and c.relname = $2 and c.relkind in ('r', 'p', 'v', 'f')";
-
-/// Lists the grants the role lacks to watch this queue. If it can watch, lists the grants it lacks to change jobs.
-pub(super) async fn queue_grants(session: &Session, p: &Profile) -> Result<Check, Error> {
-    check_grants(session, p, MoreGrants::default()).await
+/// The statements that let the role watch a queue that it can't open. Empty if it lacks no right.
+pub(super) async fn of_closed_queue(session: &Session, profile: &Profile) -> Result<Vec<Check>, Error> {
+    let role = Role::read(session).await?;
+    let tables = tables_to_watch(session, &[profile]).await?;
+    if tables.iter().all(|table| table.is_granted && table.closed_schema.is_none()) {
+        return Ok(Vec::new());
+    }
+    let mut grants = role.grants(&tables);
+    for table in tables.iter().filter(|table| table.is_job_table) {
+        grants.extend(
+            table.closed_sequences.iter().map(|name| role.grant("select", &format!("sequence {name}"))),
+        );
+    }
+    Ok(vec![role.cannot_watch().sql_all(grants), role.row_security(&tables)])
 }
 
-async fn check_grants(session: &Session, p: &Profile, more: MoreGrants) -> Result<Check, Error> {
-    let changed = p.changed_columns();
-    let rows = session
-        .query(
-            PRIVILEGES,
-            &[
-                (&p.schema, Type::TEXT),
-                (&p.table, Type::TEXT),
-                (&p.columns.id, Type::TEXT),
-                (&changed, Type::TEXT_ARRAY),
-                (&READ_TABLES, Type::TEXT_ARRAY),
-                (&AUDIT_TABLES, Type::TEXT_ARRAY),
-            ],
-        )
-        .await?;
-    let Some(row) = rows.first() else {
-        return Ok(Check::unknown("grants", "the table no longer exists"));
+/// The statements that let the role watch. If it can, those that let it change jobs.
+///
+/// `unfitted` is the queue's profile before it was opened, which drops the parts that the role may not read.
+pub(super) async fn of_open_queue(
+    session: &Session,
+    queue: &Queue,
+    unfitted: &Profile,
+) -> Result<Vec<Check>, Error> {
+    let role = Role::read(session).await?;
+    let tables = tables_to_watch(session, &[queue.profile(), unfitted]).await?;
+    let mut grants = role.grants(&tables);
+    let lacks_tables = !grants.is_empty();
+    let closed = tables.iter().flat_map(|table| &table.closed_sequences);
+    for name in closed.filter(|name| Some(name.as_str()) == queue.id_sequence()) {
+        grants.push(role.grant("select", &format!("sequence {name}")));
+    }
+    let name = clean(&role.quoted);
+    let check = if grants.is_empty() {
+        to_act(session, queue, unfitted, &role).await?
+    } else if queue.profile().library.is_none() {
+        role.cannot_watch().sql_all(grants)
+    } else {
+        let lack = match lacks_tables {
+            true => "can't see what the queue's other tables say",
+            false => "without the ids' sequence, rates come up to 10 s late",
+        };
+        Check::warn("grants", format!("{name} can watch, but {lack}"))
+            .advice("ask the owner of the tables to run")
+            .sql_all(grants)
     };
-    let role = quote_ident(row.field(0)?);
-    let (relation, schema) = (p.relation(), quote_ident(&p.schema));
-    let columns: Vec<String> = row.field::<Vec<String>>(4)?.iter().map(|c| quote_ident(c)).collect();
-    let (unreadable, unwritable): (Vec<String>, Vec<String>) = (row.field(5)?, row.field(6)?);
-    let to_watch = [
-        (!row.field::<bool>(1)?).then(|| format!("usage on schema {schema}")),
-        (!row.field::<bool>(7)? && p.schema != "pgwake").then(|| "usage on schema pgwake".to_owned()),
-        (!row.field::<bool>(2)?).then(|| format!("select on {relation}")),
-        row.field::<Option<&str>>(3)?.map(|sequence| format!("select on sequence {sequence}")),
-        (!unreadable.is_empty()).then(|| format!("select on {}", in_pgwake(&unreadable))),
-    ];
-    let mut to_act = vec![
-        (!columns.is_empty()).then(|| format!("update ({}) on {relation}", columns.join(", "))),
-        (!unwritable.is_empty()).then(|| format!("insert on {}", in_pgwake(&unwritable))),
-    ];
-    to_act.extend(more.to_act.into_iter().map(Some));
-    let statements = |missing: &[Option<String>]| -> Vec<String> {
-        missing.iter().flatten().map(|grant| format!("grant {grant} to {role};")).collect()
-    };
-    let (watch, act) = (statements(&to_watch), statements(&to_act));
-    let helpful = statements(&[more.helpful]);
-    let to_read = statements(&Vec::from_iter(more.to_read.into_iter().map(Some)));
-    let role = clean(&role);
-    Ok(if !watch.is_empty() {
-        Check::fail("grants", format!("{role} can't read everything it needs to watch this queue"))
-            .advice("ask the owner of the table to run")
-            .sql_all(watch)
-    } else if !to_read.is_empty() {
-        Check::warn(
+    Ok(vec![check, role.row_security(&tables)])
+}
+
+/// The profiles are of the same table.
+async fn tables_to_watch(session: &Session, profiles: &[&Profile]) -> Result<Vec<TableRight>, Error> {
+    let mut used = mentions(&profiles[0].relation(), None);
+    for library in profiles.iter().filter_map(|profile| profile.library.as_ref()) {
+        used.extend(mentions(&library.reading_sql(), None));
+    }
+    used.extend(in_pgwake(READ_TABLES, Verb::Select));
+    used.retain(|it| it.verb == Verb::Select);
+    rights::of_tables(session, profiles[0], &used, None).await
+}
+
+async fn to_act(session: &Session, queue: &Queue, unfitted: &Profile, role: &Role) -> Result<Check, Error> {
+    let name = clean(&role.quoted);
+    let Some(changes) = queue.changes() else {
+        return Ok(Check::pass(
             "grants",
-            format!("{role} can watch, but can't see what the library's other tables say"),
+            format!("{name} can watch; pgwake offers no change of these jobs"),
+        ));
+    };
+    let mut used: BTreeSet<Mention> = changes.sql.iter().flat_map(|sql| mentions(sql, None)).collect();
+    // An action may look at a table only if the role may read it, and is safer then.
+    let all_sql = unfitted.library.as_deref().map(Library::all_sql).unwrap_or_default();
+    used.extend(mentions(&all_sql, None).into_iter().filter(|it| it.verb == Verb::Select));
+    used.extend(in_pgwake(AUDIT_TABLES, Verb::Insert));
+    let rights = rights::of_changes(session, queue.profile(), used, changes.columns.as_deref()).await?;
+    let mut grants = role.grants(&rights.tables);
+    for table in rights.tables.iter().filter(|table| table.privilege == "insert") {
+        grants.extend(
+            table.closed_sequences.iter().map(|name| role.grant("usage", &format!("sequence {name}"))),
+        );
+    }
+    grants.extend(
+        rights.closed_functions.iter().map(|name| role.grant("execute", &format!("function {name}"))),
+    );
+    grants.extend(role.policies(&rights.tables));
+    if grants.is_empty() {
+        return Ok(Check::pass("grants", format!("{name} can watch and change jobs")));
+    }
+    Ok(Check::pass("grants", format!("{name} can watch"))
+        .advice("to change jobs as well, ask the owner of the tables to run")
+        .sql_all(grants))
+}
+
+fn in_pgwake(tables: &[&str], verb: Verb) -> impl Iterator<Item = Mention> {
+    tables.iter().map(move |name| Mention { schema: "pgwake".to_owned(), name: (*name).to_owned(), verb })
+}
+
+struct Role {
+    name: String,
+    quoted: String,
+}
+
+impl Role {
+    async fn read(session: &Session) -> Result<Self, Error> {
+        let name: String = session.query_catalog_one("select current_user::text", &[]).await?.field(0)?;
+        Ok(Self { quoted: quote_ident(&name), name })
+    }
+
+    fn cannot_watch(&self) -> Check {
+        Check::fail(
+            "grants",
+            format!("{} can't read everything it needs to watch this queue", clean(&self.quoted)),
         )
         .advice("ask the owner of the tables to run")
-        .sql_all([to_read, helpful].concat())
-    } else if !helpful.is_empty() {
-        Check::warn(
-            "grants",
-            format!("{role} can watch, but without the ids' sequence, rates come up to 10 s late"),
-        )
-        .advice("ask the owner of the table to run")
-        .sql_all(helpful)
-    } else if !act.is_empty() {
-        Check::pass("grants", format!("{role} can watch"))
-            .advice("to change jobs as well, ask the owner of the table to run")
-            .sql_all(act)
-    } else {
-        Check::pass("grants", format!("{role} can watch and change jobs"))
-    })
-}
-
-/// $1 a library's table, $2 the sequence of its ids, $3 the statements of its actions, $4 the SQL that reads it.
-const LIBRARY_PRIVILEGES: &str = r#"
-    select not coalesce(has_sequence_privilege($2::text, 'select, usage'), true) as lacks_sequence,
-           array(select distinct format('%s on %I.%I', v.privilege, n.nspname, c.relname)
-                 from pg_class c join pg_namespace n on n.oid = c.relnamespace,
-                      (values ('update', 'update'), ('delete', 'delete from'), ('insert', 'insert into')) v(privilege, words)
-                 where c.relnamespace = (select relnamespace from pg_class where oid = to_regclass($1)) and c.relkind in ('r', 'p', 'v')
-                   and (c.oid = to_regclass($1) and v.privilege = 'update'
-                        or strpos(translate($3, E'\n("', '  '), format('%s %s.%s ', v.words, n.nspname, c.relname)) > 0)
-                   and not case when v.privilege = 'delete' then has_table_privilege(c.oid, 'delete')
-                                else has_any_column_privilege(c.oid, v.privilege) end
-                 order by 1 limit 50) as to_act,
-           array(select format('select on %I.%I', n.nspname, c.relname)
-                 from pg_class c join pg_namespace n on n.oid = c.relnamespace
-                 where c.relnamespace = (select relnamespace from pg_class where oid = to_regclass($1)) and c.relkind in ('r', 'p', 'v')
-                   and strpos(translate($4, E'\n()'',"', '     '), format('%s.%s ', n.nspname, c.relname)) > 0
-                   and not has_any_column_privilege(c.oid, 'select')
-                 order by 1 limit 50) as to_read"#;
-
-/// Like [`queue_grants`], and also knows a library's sequence, its other tables, and those that its actions change.
-pub(super) async fn of_open_queue(session: &Session, queue: &Queue) -> Result<Check, Error> {
-    let profile = queue.profile();
-    let mut more = MoreGrants::default();
-    if let Some(library) = &profile.library {
-        let sequence = queue.id_sequence();
-        let params: [Param<'_>; 4] = [
-            (&profile.relation(), Type::TEXT),
-            (&sequence, Type::TEXT),
-            (&queue.action_statements(), Type::TEXT),
-            (&library.reading_sql(), Type::TEXT),
-        ];
-        let row = session.query_one(LIBRARY_PRIVILEGES, &params).await?;
-        if column(&row, "lacks_sequence")? {
-            more.helpful = sequence.map(|name| format!("select on sequence {name}"));
-        }
-        more.to_read = column(&row, "to_read")?;
-        more.to_act = column(&row, "to_act")?;
     }
-    check_grants(session, profile, more).await
-}
 
-#[derive(Default)]
-struct MoreGrants {
-    helpful: Option<String>,
-    to_read: Vec<String>,
-    to_act: Vec<String>,
-}
+    fn grant(&self, privileges: &str, object: &str) -> String {
+        format!("grant {privileges} on {object} to {};", self.quoted)
+    }
 
-fn in_pgwake(tables: &[String]) -> String {
-    tables.iter().map(|t| format!("pgwake.{t}")).collect::<Vec<_>>().join(", ")
+    /// One statement for each schema and each table.
+    fn grants(&self, rights: &[TableRight]) -> Vec<String> {
+        let mut grants = Vec::new();
+        for schema in rights.iter().filter_map(|right| right.closed_schema.as_ref()) {
+            let grant = self.grant("usage", &format!("schema {schema}"));
+            if !grants.contains(&grant) {
+                grants.push(grant);
+            }
+        }
+        for of_table in rights.chunk_by(|a, b| a.name == b.name) {
+            let mut privileges = Vec::new();
+            for right in of_table.iter().filter(|right| !right.is_granted) {
+                match &right.closed_columns {
+                    None => privileges.push(right.privilege.clone()),
+                    Some(columns) if columns.is_empty() => {}
+                    Some(columns) => privileges.push(format!("update ({})", columns.join(", "))),
+                }
+            }
+            if !privileges.is_empty() {
+                grants.push(self.grant(&privileges.join(", "), &of_table[0].name));
+            }
+        }
+        grants
+    }
+
+    /// A policy opens one table to one role. BYPASSRLS would open all, and make the role a powerful one.
+    fn policies(&self, rights: &[TableRight]) -> Vec<String> {
+        let mut policies = Vec::new();
+        for of_table in rights.chunk_by(|a, b| a.name == b.name) {
+            let Some(most) = of_table.iter().rfind(|right| right.lacks_policy) else { continue };
+            let command = if most.privilege == "select" { "select" } else { "all" };
+            let name = quote_ident(&format!("pgwake_{command}_{}", self.name));
+            policies.push(format!(
+                "create policy {name} on {} for {command} to {} using (true);",
+                most.name, self.quoted
+            ));
+        }
+        policies
+    }
+
+    fn row_security(&self, rights: &[TableRight]) -> Check {
+        let check =
+            Check::warn("row security", "active: this role may not see all jobs, so counts may be partial");
+        if rights.iter().any(|right| right.is_restricted) {
+            return check
+                .advice("connect with --trust and the name of the table's owner, after a superuser has run")
+                .sql(format!("alter role {} bypassrls;", self.quoted));
+        }
+        let policies = self.policies(rights);
+        if policies.is_empty() {
+            return Check::pass("row security", "hides no jobs from this role");
+        }
+        check.advice("ask the owner of the tables to run").sql_all(policies)
+    }
 }

@@ -5,15 +5,18 @@
 mod channel;
 mod grants;
 mod ids;
+mod mentions;
 mod owner;
 mod partitions;
 mod queue_checks;
 mod retention;
+mod rights;
 mod schema;
 mod server;
 mod settings;
 mod triggers;
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 pub(crate) use schema::{functions as check_functions, operator_role as check_operator_role};
@@ -23,7 +26,7 @@ use tokio::time::timeout;
 
 use crate::config;
 use crate::model::Check;
-use crate::postgres::{Conninfo, Error, Purpose, Session, sqlstate};
+use crate::postgres::{Conninfo, Error, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Queue, QueueError};
 use crate::sampler::server_figures;
@@ -67,7 +70,9 @@ pub(crate) async fn run_checks_within(
     checks.run("schema", schema::version(session)).await;
     checks.run(schema::FUNCTIONS, schema::functions(session)).await;
     checks.run(schema::OPERATOR, schema::operator_role(session)).await;
-    let queues = checks.open_queues(profiles.clone()).await;
+    // If this fails, so does the search for queues, which says why.
+    let unfitted = queue::unopened_profiles(session, &profiles).await.unwrap_or_default();
+    let queues = checks.open_queues(profiles.clone(), &unfitted).await;
     let releases = async {
         let lines = queue::release_warnings(session, &profiles).await;
         Ok(lines.into_iter().map(|line| Check::warn("library release", line)).collect::<Vec<_>>())
@@ -76,8 +81,10 @@ pub(crate) async fn run_checks_within(
     checks.run("wake-ups", channel::test_wakeup(session, conninfo, &queues)).await;
     for queue in &queues {
         let from = checks.found.len();
-        checks.run("grants", grants::of_open_queue(session, queue)).await;
-        checks.run("row security", queue_checks::row_security(session, queue)).await;
+        let relation = queue.profile().relation();
+        let profile =
+            unfitted.iter().find(|profile| profile.relation() == relation).unwrap_or(queue.profile());
+        checks.run("grants", grants::of_open_queue(session, queue, profile)).await;
         if queue.profile().library.is_some() {
             checks.run("indexes", queue_checks::library_indexes(queue)).await;
         } else {
@@ -143,10 +150,11 @@ impl Checks<'_> {
         }
     }
 
-    /// Opens the queues to check. A queue that can't be opened becomes a finding.
-    async fn open_queues(&mut self, profiles: Vec<Profile>) -> Vec<Queue> {
+    /// Opens the queues to check. A queue that can't be opened becomes a finding. `unfitted` has a profile for each table.
+    async fn open_queues(&mut self, profiles: Vec<Profile>, unfitted: &[Profile]) -> Vec<Queue> {
         let was_named = profiles.iter().any(|p| !p.optional);
         let mut queues = Vec::new();
+        let mut denials = Vec::new();
         let (mut searched, own): (Vec<Profile>, Vec<Profile>) =
             profiles.into_iter().partition(|p| p.library.is_some());
         for profile in own {
@@ -168,13 +176,12 @@ impl Checks<'_> {
                 }
                 Err(error) => error,
             };
-            let from = self.found.len();
-            match error {
-                QueueError::Problem { problem: queue::Problem::NoGrant { .. }, .. } => {
-                    self.run("grants", grants::queue_grants(self.session, &profile)).await;
-                }
-                error => self.report_queue_error(error).await,
+            if error.is_denial() {
+                denials.push(error);
+                continue;
             }
+            let from = self.found.len();
+            self.report_queue_error(error).await;
             self.found[from..].iter_mut().for_each(|f| f.queue = Some(profile.name.clone()));
         }
         if self.lost.is_none() && !searched.is_empty() {
@@ -186,8 +193,12 @@ impl Checks<'_> {
                         .extend(cut.into_iter().chain(unread).map(|text| Check::warn("queues", text)));
                     queues.extend(found.queues);
                 }
+                Err(error) if error.is_denial() => denials.push(error),
                 Err(error) => self.report_queue_error(error).await,
             }
+        }
+        if !self.list_grants(unfitted, &queues).await {
+            self.found.extend(denials.iter().map(|error| Check::fail("grants", error.to_string())));
         }
         let is_explained = self.found.iter().any(|f| f.queue.is_some() || f.check == "grants");
         if self.lost.is_none() && queues.is_empty() && !is_explained {
@@ -196,13 +207,20 @@ impl Checks<'_> {
         queues
     }
 
+    /// Lists the grants for the tables that aren't open. Returns whether any lacks one.
+    async fn list_grants(&mut self, unfitted: &[Profile], open: &[Queue]) -> bool {
+        let mut known: HashSet<String> = open.iter().map(|queue| queue.profile().relation()).collect();
+        let first = self.found.len();
+        for profile in unfitted.iter().filter(|profile| known.insert(profile.relation())) {
+            let from = self.found.len();
+            self.run("grants", grants::of_closed_queue(self.session, profile)).await;
+            self.found[from..].iter_mut().for_each(|f| f.queue = Some(profile.name.clone()));
+        }
+        self.found.len() > first
+    }
+
     async fn report_queue_error(&mut self, error: QueueError) {
-        if let QueueError::Pg(e) = &error
-            && e.sqlstate() == Some(sqlstate::INSUFFICIENT_PRIVILEGE)
-        {
-            let advice = "grant this role select on all tables of the queue's library";
-            self.found.push(Check::fail("grants", e.to_string()).advice(advice));
-        } else if let QueueError::Pg(e) = error {
+        if let QueueError::Pg(e) = error {
             self.found.push(Check::unknown("queue", not_checked(&e)));
             self.notice_loss(&e).await;
         } else {

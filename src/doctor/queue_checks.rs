@@ -15,23 +15,6 @@ const LARGE: u64 = 100_000;
 /// Dead rows are reported only above this count. By default, autovacuum starts at 50 rows plus 20% of the table.
 const DEAD: u64 = 10_000;
 
-pub(super) async fn row_security(session: &Session, queue: &Queue) -> Result<Check, Error> {
-    let sql = "select row_security_active(to_regclass($1)), current_user::text";
-    let row = session.query_one(sql, &[(&queue.profile().relation(), Type::TEXT)]).await?;
-    let role = quote_ident(row.field(1)?);
-    let advice = match Owner::of(queue) {
-        Owner::Library(_) => "ask a superuser to run",
-        _ => "add a policy that shows it all rows, or ask a superuser to run",
-    };
-    Ok(if row.field(0)? {
-        Check::warn("row security", "active: this role may not see all jobs, so counts may be partial")
-            .advice(advice)
-            .sql(format!("alter role {role} bypassrls;"))
-    } else {
-        Check::pass("row security", "not active for this role")
-    })
-}
-
 /// Warns about a missing claim index even while the table is small.
 pub(super) async fn claim_index(session: &Session, queue: &Queue) -> Result<Check, Error> {
     const CHECK: &str = "claim index";

@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 
 use super::account::{Balance, JobCounts, Vanished, best_rates};
 use super::history::Sums;
-use super::leases::{LastRows, MissingWorkers, group_by_holder};
+use super::leases::{MissingWorkers, group_by_holder};
 use super::observation::{Counted, Followed};
 use super::other_states::{doubt_counts, forget_jobs};
 use super::pace::{PaceWatch, Tallies};
@@ -23,7 +23,6 @@ use crate::model::{
 pub(crate) struct Estimator {
     workers: WorkerHistory,
     missing: MissingWorkers,
-    last_rows: LastRows,
     balance: Balance,
     pace: PaceWatch,
     /// These two are from the first round, for the second.
@@ -119,7 +118,6 @@ impl Estimator {
     pub(crate) fn follow(&mut self, sample: &mut Sample, mut read: Followed, limits: &Thresholds) {
         sample.ways = take(&mut read.ways);
         sample.library_workers = take(&mut read.library_workers);
-        self.last_rows.update(sample);
         let mut turnover = self.turnover.take();
         if let Some(failed) = turnover.as_mut().and_then(|it| it.failed.as_mut()) {
             *failed -= self.tallies.newly_given_up;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, Utc};
 
-use crate::model::{Holder, Lease, LibraryWorker, Sample, WorkerRow};
+use crate::model::{Holder, Lease, WorkerRow};
 
 /// Workers whose session was missing in the last pass.
 #[derive(Debug, Default)]
@@ -25,29 +25,6 @@ impl MissingWorkers {
             }
             worker.connected = (is_there || before.contains(&worker.name)).then_some(is_there);
         }
-    }
-}
-
-/// The last rows of a library's workers. It may delete the row of a dead worker long before it frees that worker's jobs.
-#[derive(Debug, Default)]
-pub(super) struct LastRows(Vec<LibraryWorker>);
-
-impl LastRows {
-    /// Puts such rows back into the sample, for as long as their workers hold jobs that they took while they lived.
-    pub(super) fn update(&mut self, sample: &mut Sample) {
-        let now = sample.taken_at;
-        let holders = sample.holders.value().map_or(&[][..], Vec::as_slice);
-        let Some(rows) = sample.library_workers.current_mut() else { return };
-        self.0.retain(|last| {
-            let holds_old_job = |holder: &Holder| {
-                holder.name == last.name && holder.oldest_since.is_none_or(|since| last.is_alive(since))
-            };
-            holders.iter().any(holds_old_job) && rows.iter().all(|row| row.name != last.name)
-        });
-        let dead: Vec<LibraryWorker> = self.0.iter().filter(|last| !last.is_alive(now)).cloned().collect();
-        self.0.extend_from_slice(rows);
-        rows.extend(dead);
-        rows.sort_by(|a, b| a.name.cmp(&b.name));
     }
 }
 
@@ -95,7 +72,6 @@ fn is_session_of(application: &str, holder: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::Reading;
 
     fn at(second: i64) -> DateTime<Utc> {
         DateTime::from_timestamp(1_000_000 + second, 0).unwrap()
@@ -115,32 +91,6 @@ mod tests {
             since: Some(at(0)),
             ..Lease::default()
         }
-    }
-
-    #[test]
-    fn a_worker_whose_row_was_deleted_is_dead_while_it_holds_its_job() {
-        let mut last = LastRows::default();
-        let mut alive_at = |second: i64, has_row: bool, job_since: i64| {
-            let mut sample = Sample::empty("jobs", at(second));
-            let row = LibraryWorker {
-                name: "w".into(),
-                seen_at: at(0),
-                dead_after_s: 60.0,
-                ..LibraryWorker::default()
-            };
-            sample.library_workers = Reading::exact(Vec::from_iter(has_row.then_some(row)), at(second));
-            let holder =
-                Holder { name: "w".into(), oldest_since: Some(at(job_since)), ..Holder::default() };
-            sample.holders = Reading::exact(vec![holder], at(second));
-            last.update(&mut sample);
-            sample.known_workers().next().map(|worker| worker.is_alive)
-        };
-        assert_eq!(alive_at(30, true, 0), Some(true));
-        assert_eq!(alive_at(59, false, 0), None);
-        assert_eq!(alive_at(61, false, 0), Some(false));
-        assert_eq!(alive_at(900, false, 0), Some(false));
-        // It has taken a job since, so it lives without a row.
-        assert_eq!(alive_at(901, false, 900), None);
     }
 
     #[test]

@@ -25,8 +25,8 @@ impl SuccessWatch {
         vanished: Option<f64>,
     ) -> Successes {
         let activity = &sample.activity;
-        let recorded = activity.attempts.current().filter(|attempts| attempts.all.last_success_s.is_some());
-        if let Some((attempts, at)) = recorded.zip(activity.attempts.at()) {
+        let read = activity.attempts.current().zip(activity.attempts.at());
+        if let Some((attempts, at)) = read {
             for of in &attempts.types {
                 self.note(
                     sample,
@@ -34,6 +34,8 @@ impl SuccessWatch {
                     of.outcomes.last_success_s.map(|seconds| before(at, seconds)),
                 );
             }
+        }
+        if let Some((attempts, at)) = read.filter(|(attempts, _)| attempts.all.last_success_s.is_some()) {
             if attempts.types.len() < Attempts::MAX_TYPES as usize {
                 // Even a library that prunes its successes keeps them for a minute.
                 let kept_s = oldest_success_s.unwrap_or(0.0).max(60.0 + JUST_NOW_S);

@@ -24,6 +24,9 @@ pub struct Activity {
     pub repeats: Reading<Repeats>,
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub overdue: Reading<Overdue>,
+    /// Unread while no claim is slow.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub slow_claims: Reading<SlowClaims>,
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub other_states: Reading<OtherStates>,
     /// The worker that the others have elected. `None`: there is none.
@@ -120,6 +123,9 @@ pub struct Attempts {
     pub gap: Option<String>,
     /// Whether every attempt of that time was read. The newest rows by key miss old jobs that ended just now.
     pub is_whole: bool,
+    /// Whether only the last runs of recurring jobs are on record.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub only_last_runs: bool,
     /// How far back the attempts go. `None`: all were read.
     pub reach_s: Option<f64>,
     pub all: Outcomes,
@@ -329,6 +335,20 @@ pub struct WorkerSessions {
     pub last_active: Option<DateTime<Utc>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ended: Option<EndedSessions>,
+}
+
+/// Statements that claim this queue's jobs, and have been running for long.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct SlowClaims {
+    pub sessions: u64,
+    /// The session whose statement began first, and for how long that has run.
+    pub pid: i32,
+    pub seconds: f64,
+}
+
+impl SlowClaims {
+    pub(crate) const AFTER_S: f64 = 20.0;
 }
 
 /// Lasting sessions that may have been a worker's, and that ended at about the same time as the last job.

@@ -19,6 +19,8 @@ pub enum SessionMark {
     NotifyWaiter,
     Blocking,
     Blocked,
+    /// It has advisory locks, by which a queue's workers hold jobs.
+    HoldsLocks,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -131,6 +131,9 @@ pub struct Rescue {
     /// Whether the lease follows a heartbeat, so that an expired one proves that its worker has stopped.
     #[serde(default)]
     pub heartbeat: bool,
+    /// How many heartbeats fall within `after`, if they're minutes apart.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub beats: Option<u32>,
     /// The library's setting for the length of a lease.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub setting: Option<String>,

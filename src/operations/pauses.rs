@@ -6,7 +6,7 @@ use super::{Operator, operator_name};
 use crate::model::{JobState, Operation, Pause, Preview};
 use crate::postgres::{Error, Session, Used};
 use crate::queue::{Queue, QueueError};
-use crate::text::{age, ago, clean, counted};
+use crate::text::{age, ago, clean, counted, quote_shell};
 
 /// Cap on the count of ready jobs in the preview for resuming.
 const MOST_COUNTED: i64 = 100_000;
@@ -59,11 +59,27 @@ impl Operator {
         }
         let is_same = |pause: &&Pause| pause.job_type == clean(job_type) || !on && job_type.is_empty();
         let wrong = |why: &str| Err(Error::NotApplicable(why.to_owned()).into());
+        if names_queues
+            && !pauses.iter().any(|pause| is_same(&pause))
+            && let Some(named) = queue_of_type(session, queue, &pauses, job_type).await
+            && (on || pauses.iter().any(|pause| pause.job_type == named))
+        {
+            let step = command(on, &named);
+            return wrong(&format!(
+                "{} is a type, and only its whole queue has a pause: {step}",
+                clean(job_type)
+            ));
+        }
         preview.refusal = match (on, pauses.iter().find(is_same)) {
-            _ if names_queues && job_type.is_empty() => return wrong("name one of its queues"),
+            _ if names_queues && job_type.is_empty() => {
+                let paused = pauses.first().filter(|_| !on);
+                let example =
+                    paused.map_or_else(String::new, |pause| format!(": {}", command(on, &pause.job_type)));
+                return wrong(&format!("name one of its queues{example}"));
+            }
             (true, Some(_)) => Some("already paused".to_owned()),
             (false, None) if pauses.iter().any(|pause| pause.job_type.is_empty()) => {
-                return wrong("the whole queue is paused, not this type");
+                return wrong("the whole queue is paused, not this type; resume it with --all");
             }
             (false, None) if Pause::is_list_cut(pauses.len()) => None,
             (false, None) => Some("not paused".to_owned()),
@@ -106,6 +122,31 @@ impl Operator {
         };
         Ok((changed, text))
     }
+}
+
+fn command(on: bool, name: &str) -> String {
+    format!("pgwake job {} {}", if on { "pause" } else { "resume" }, quote_shell(name))
+}
+
+/// The library's queue that has jobs of this type, unless `name` is itself a queue's.
+async fn queue_of_type(session: &Session, queue: &Queue, pauses: &[Pause], name: &str) -> Option<String> {
+    let name = clean(name);
+    if let Some(pause) = pauses.iter().find(|pause| pause.is_queue && pause.covers(&name)) {
+        return Some(pause.job_type.clone());
+    }
+    let mut found = None;
+    for state in [JobState::Ready, JobState::Scheduled] {
+        for of in queue.by_type(session, state, MOST_COUNTED).await.ok()?.types {
+            let Some(named) = of.named_queue else { continue };
+            if named == name {
+                return None;
+            }
+            if of.job_type == name || of.job_type == format!("{named}/{name}") {
+                found.get_or_insert(named);
+            }
+        }
+    }
+    found
 }
 
 /// The pauses that a resume of `name` ends. An empty name ends all.

@@ -11,6 +11,7 @@ mod late_commit;
 mod listen;
 mod outages;
 mod owner_check;
+pub(crate) mod policies;
 mod prepared;
 mod probe;
 mod query;

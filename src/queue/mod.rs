@@ -26,7 +26,7 @@ pub(crate) use act::{
 pub(crate) use discover::{
     Candidates, CatalogStamp, ChannelSigns, Draft, Found, LeaseDoubt, Reach, SECOND_LOOK, Skipped,
     WriteReview, find_mistakes, find_queues, find_within, open_beyond_reach, open_named, release_warnings,
-    unsupported_releases,
+    unopened_profiles, unsupported_releases,
 };
 #[doc(hidden)]
 pub use discover::{CheckedStatement, open_all, read_table_shape};
@@ -222,6 +222,10 @@ impl Queue {
         self.inner.completed.doubt == Some(Doubt::MayKeepRows)
     }
 
+    pub(crate) fn has_advisory_locks(&self) -> bool {
+        self.inner.library.has_advisory_locks
+    }
+
     pub fn has_key(&self) -> bool {
         self.inner.library.job.key.is_some()
     }
@@ -249,7 +253,8 @@ impl Queue {
                 "{relation} is a view, so pgwake can't change it; name its table in the profile"
             ));
         }
-        (!self.may_write()).then(|| format!("this role may not update {relation}"))
+        (!self.may_write())
+            .then(|| format!("this role may not update {relation}; run pgwake doctor for the grants"))
     }
 
     pub fn facts(&self) -> QueueFacts {

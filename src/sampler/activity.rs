@@ -15,7 +15,7 @@ use super::{server_figures, standby};
 use crate::config::Sampling;
 use crate::estimate::Followed;
 use crate::model::constants::WAITS_S;
-use crate::model::{Activity, Attempts, Limits, Reading, Sample, Trouble, WorkerSessions};
+use crate::model::{Activity, Attempts, Limits, Reading, Sample, SlowClaims, Trouble, WorkerSessions};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, Connected, Ends, Queue};
 
@@ -203,6 +203,12 @@ impl Watch {
         let Context { session, sampling, .. } = context;
         let (at, counts) = (sample.taken_at, &sample.counts);
         let is_foreign = queue.ways().is_foreign;
+        let oldest = sample.vitals.oldest_ready.current().map(|oldest| oldest.unwrap_or(0.0));
+        // A claim may wait for a job on purpose, but not while one is due.
+        let may_be_slow =
+            oldest.is_none_or(|seconds| seconds >= SlowClaims::AFTER_S) && !context.is_standby;
+        let slow_claims =
+            if may_be_slow { optional(queue.slow_claims(session).await, at) } else { Reading::default() };
         let plan = match why_not_now(sample) {
             Some(why) => Err(why),
             None => self.plan(session, queue).await.map_err(|e| e.trouble()),
@@ -213,15 +219,15 @@ impl Watch {
             // Other sessions can be read, however slow the table is.
             Err(Trouble::Skipped(_)) if is_foreign && !context.is_standby => {
                 let sessions = self.follow(queue.worker_sessions(session).await.map(Some), at);
-                return Activity { sessions, ..Activity::default() };
+                return Activity { sessions, slow_claims, ..Activity::default() };
             }
-            Err(_) => return Activity::default(),
+            Err(_) => return Activity { slow_claims, ..Activity::default() },
         };
         let may_have = |count: &Reading<u64>| count.current() != Some(&0);
         let has_ready = may_have(&counts.ready);
         let has_blocked = counts.blocked.as_ref().is_some_and(may_have);
         let has_jobs = has_ready || may_have(&counts.scheduled) || may_have(&counts.running);
-        let oldest = sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
+        let oldest = oldest.unwrap_or(0.0);
         let has_arrivals = sample.flow.arrived.current().is_some_and(|rate| *rate > 0.0);
         let needs_sessions = is_foreign
             && (oldest >= WAITS || may_have(&counts.running) || has_arrivals && !context.is_one_of_many);
@@ -241,11 +247,18 @@ impl Watch {
                 if needs_sessions { queue.worker_sessions(session).await.map(Some) } else { Ok(None) }
             },
         );
+        let is_overdue = matches!(&overdue, Ok(Some(overdue)) if overdue.longest_s >= WAITS);
+        let sessions = if is_overdue && !needs_sessions {
+            queue.worker_sessions(session).await.map(Some)
+        } else {
+            sessions
+        };
         if ends.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut) {
             self.plan = None;
         }
         self.ends = Some(ends.map_err(|e| why_unread(&e)));
         Activity {
+            slow_claims,
             held_back: optional(held_back, at),
             repeats: optional(repeats, at),
             overdue: optional(overdue, at),

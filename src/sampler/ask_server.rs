@@ -8,7 +8,7 @@ use chrono::{DateTime, Utc};
 use parking_lot::Mutex;
 use tokio::join;
 
-use super::locks::{self, LockSummary};
+use super::locks::{self, LockSummary, Wanted};
 use super::reading::{only_if, reading};
 use super::server_figures::{self, Clock, Connections};
 use super::vacuum_blockers::find_vacuum_blockers;
@@ -108,12 +108,14 @@ pub(super) async fn ask_server(
 ) -> Result<ServerAnswers, Error> {
     let ServerQuestions { long_transaction, lockers, shared, .. } = questions;
     let relations: Vec<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
+    let with_advisory_locks = queues.iter().any(Queue::has_advisory_locks);
+    let wanted = Wanted { long: long_transaction, lockers, with_advisory_locks };
     let known = shared.filter(|_| lockers.is_empty()).and_then(|(shared, _)| shared.fresh());
     let figures = async {
         join!(
             server_figures::queue_usage(session),
             server_figures::connections(session),
-            locks::list_sessions(session, long_transaction, lockers, false),
+            locks::list_sessions(session, wanted, false),
         )
     };
     let (clock, figures, summary, backends, blockers) = join!(
@@ -153,7 +155,7 @@ pub(super) async fn ask_server(
     };
     // The second round trip is only needed if a session holds or waits for a relevant lock.
     if let Some(summary) = summary.value().filter(|s| s.notify || s.waits || s.tables) {
-        let ask = ask_locks(session, &relations, long_transaction, lockers, summary, &mut answers);
+        let ask = ask_locks(session, &relations, wanted, summary, &mut answers);
         answers.locks_ms = server_figures::measure(session, questions.probe_timeout, ask).await.1;
     }
     Ok(answers)
@@ -162,8 +164,7 @@ pub(super) async fn ask_server(
 async fn ask_locks(
     session: &Session,
     relations: &[String],
-    long_transaction: Duration,
-    lockers: &[i32],
+    wanted: Wanted<'_>,
     summary: &LockSummary,
     ServerAnswers { clock, lock, sessions, tables, .. }: &mut ServerAnswers,
 ) {
@@ -175,10 +176,7 @@ async fn ask_locks(
         },
         async {
             if summary.waits || summary.notify {
-                *sessions = reading(
-                    locks::list_sessions(session, long_transaction, lockers, true).await,
-                    clock.now,
-                );
+                *sessions = reading(locks::list_sessions(session, wanted, true).await, clock.now);
             }
         },
         async {

@@ -8,7 +8,7 @@ use tokio_postgres::Row;
 use tokio_postgres::types::{ToSql, Type};
 
 use crate::model::{LockWait, NotifyLock, Session as Listed, SessionMark, TableLock, as_age, bounds};
-use crate::postgres::{Error, Fields, Session, raw_text};
+use crate::postgres::{Error, Fields, Session, column, policies, raw_text};
 use crate::sampler::server_figures::HIDDEN;
 use crate::text::{clean, without_literals};
 
@@ -67,9 +67,10 @@ pub(super) async fn summarize_locks(session: &Session, relations: &[String]) -> 
     let sql = format!(
         "select coalesce(bool_or({NOTIFY}), false), coalesce(bool_or(not l.granted), false),
                 coalesce(bool_or({AGAINST_CLAIMS}), false),
-                array(select coalesce(row_security_active(to_regclass(r)), false)
+                array(select exists (select from pg_class c where c.oid = to_regclass(r) and {hides_rows})
                       from unnest($1::text[]) with ordinality as r(r, n) order by n)
-         from pg_locks l"
+         from pg_locks l",
+        hides_rows = policies::hides_rows(),
     );
     let row = session.query_one(&sql, &[(&relations, Type::TEXT_ARRAY)]).await?;
     Ok(LockSummary {
@@ -152,17 +153,27 @@ const WAITS_FOR: &str = "\
             || ' (' || w.mode || ')'
          else w.locktype || ' (' || w.mode || ')' end";
 
-/// Lists sessions that have a long or idle transaction, have locked due jobs (`lockers`), are probably listeners, or
+/// Which sessions are listed.
+#[derive(Clone, Copy)]
+pub(super) struct Wanted<'a> {
+    /// The age from which a transaction is long.
+    pub long: Duration,
+    /// Sessions that have locked due jobs.
+    pub lockers: &'a [i32],
+    pub with_advisory_locks: bool,
+}
+
+/// Lists sessions that have a long or idle transaction, have locked jobs, are probably listeners, or
 /// don't read the server's responses. `with_waits` adds sessions that wait for a lock, and their blockers. Sessions in
 /// other databases are listed only if they affect this database: through the notification queue, the commit lock, or by
 /// blocking a session here. pgwake's own listeners are found by their application_name, because their last statement is
 /// a heartbeat and not LISTEN.
 pub(super) async fn list_sessions(
     session: &Session,
-    long: Duration,
-    lockers: &[i32],
+    wanted: Wanted<'_>,
     with_waits: bool,
 ) -> Result<Vec<Listed>, Error> {
+    let Wanted { long, lockers, with_advisory_locks } = wanted;
     let (long, idle) = (long.as_secs_f64(), IDLE.as_secs_f64());
     let params: [(&(dyn ToSql + Sync), Type); 6] = [
         (&long, Type::FLOAT8),
@@ -172,10 +183,18 @@ pub(super) async fn list_sessions(
         (&HIDDEN, Type::TEXT),
         (&lockers, Type::INT4_ARRAY),
     ];
-    session.query(&sessions_sql(with_waits), &params).await?.iter().map(parse_session).collect()
+    session
+        .query(&sessions_sql(with_waits, with_advisory_locks), &params)
+        .await?
+        .iter()
+        .map(parse_session)
+        .collect()
 }
 
-fn sessions_sql(with_waits: bool) -> String {
+const HOLDS_LOCKS: &str = "a.pid in (select pid from pg_locks where locktype = 'advisory' and granted and database = (select oid from here))";
+
+fn sessions_sql(with_waits: bool, with_advisory_locks: bool) -> String {
+    let holds_locks = if with_advisory_locks { HOLDS_LOCKS } else { "false" };
     let tables = if with_waits { wait_tables() } else { String::new() };
     let (blocks, columns, joins, more) = if with_waits {
         (
@@ -202,7 +221,8 @@ fn sessions_sql(with_waits: bool) -> String {
                   coalesce(wait_event = 'ClientWrite' and (xact_start is not null or backend_xmin is not null), false) as deaf,
                   coalesce(state like 'idle in transaction%' and state_change < now() - make_interval(secs => $4), false) as idle,
                   coalesce(state <> 'idle' and xact_start < now() - make_interval(secs => $1), false) as long,
-                  datid = (select oid from here) as is_here, a.pid = any ($6) {blocks} as blocks
+                  datid = (select oid from here) as is_here, a.pid = any ($6) {blocks} as blocks,
+                  coalesce({holds_locks}, false) as holds_locks
            from pg_stat_activity a where a.pid <> pg_backend_pid()
          )
          select s.pid, {user}, coalesce(nullif(s.application_name, ''), s.backend_type, ''), s.state,
@@ -210,10 +230,10 @@ fn sessions_sql(with_waits: bool) -> String {
                 case when s.state is distinct from 'idle' then extract(epoch from now() - s.xact_start)::float8 end,
                 {query},
                 case when not s.is_here then {database} end, coalesce(s.query = $5, false),
-                s.long, s.listens, s.deaf, s.idle, s.blocks, {columns}
+                s.long, s.listens, s.deaf, s.idle, s.blocks, {columns}, s.holds_locks
          from s {joins}
          where (s.is_here and s.backend_type = 'client backend' and (s.long or s.listens or s.deaf or s.idle))
-            or (s.listens and s.long) or s.deaf or s.blocks {more}
+            or (s.listens and s.long) or s.deaf or s.blocks or s.holds_locks {more}
          order by s.xact_start nulls last, s.pid
          limit $2",
         // as bytes, because lower() fails for a statement in another encoding
@@ -236,6 +256,7 @@ fn parse_session(row: &Row) -> Result<Listed, Error> {
         (notify == Some(false), SessionMark::NotifyWaiter),
         (row.field(13)?, SessionMark::Blocking),
         (waits, SessionMark::Blocked),
+        (column(row, "holds_locks")?, SessionMark::HoldsLocks),
     ];
     let lock = LockWait {
         what: row.clean_text(17)?.unwrap_or_default(),

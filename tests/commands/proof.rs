@@ -85,9 +85,11 @@ async fn doctor_gives_a_reader_the_grants_that_it_lacks() {
     own.execute(&format!("create role {role} login; grant select on jobs to {role}")).await;
     let reader = format!("{} user={role}", own.db.conninfo());
     let doctor = || crate::program::run(&["doctor", "-d", &reader], &[], "").out;
-    for grant in
-        ["select on public.failed_jobs", "select on sequence public.jobs_id_seq", "update on public.jobs"]
-    {
+    for grant in [
+        "select on public.failed_jobs",
+        "select on sequence public.jobs_id_seq",
+        "update, delete on public.jobs",
+    ] {
         let said = doctor();
         assert!(said.contains(grant) && !said.contains("can watch and change jobs"), "{said}");
         own.execute(&format!("grant {grant} to {role}")).await;

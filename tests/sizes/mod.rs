@@ -3,6 +3,8 @@
 mod changing;
 mod commands;
 mod every_profile;
+mod evidence;
+mod grants;
 mod library_advice;
 mod table;
 mod undo;

@@ -76,6 +76,11 @@ impl Table {
         }
     }
 
+    /// Makes the commands connect as this role.
+    pub fn connect_as(&mut self, role: &str) {
+        self.args.extend(["-U".to_owned(), role.to_owned()]);
+    }
+
     /// Whether the table has jobs in this state.
     pub async fn has(&self, state: &str) -> bool {
         ask(&self.client, &format!("select 1 from pg_proc where proname = 'add_{state}'")).await.is_some()

@@ -2,9 +2,15 @@
 
 use serde_json::Value;
 
-/// How the allowed statements begin: an index, a grant or vacuum.
-const STATEMENTS: &[&str] =
-    &["create index ", "reindex index ", "drop index concurrently ", "grant ", "vacuum "];
+/// How the allowed statements begin: an index, a grant, a policy for pgwake's role, or vacuum.
+const STATEMENTS: &[&str] = &[
+    "create index ",
+    "reindex index ",
+    "drop index concurrently ",
+    "grant ",
+    "create policy pgwake_",
+    "vacuum ",
+];
 /// Words that ask for a change of the schema, or for pgwake's own.
 const WORDS: &[&str] =
     &["statement", "disable", "drop", "convert", "bigint", "channel", "policy", "send", "pgwake migrate"];

@@ -1,6 +1,9 @@
 //! Jobs are due, and nobody works on them.
 
-use super::{Clues, Culprit, Facts, Judged, Level, Since, Verdict, figures, finding, level_of_cause};
+use super::{
+    Clues, Culprit, Facts, Judged, Level, Since, Verdict, figures, finding, level_of_cause,
+    scheduled_overdue,
+};
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::rule::summary::{Step, Summary};
 use crate::diagnosis::state::presence::Presence;
@@ -27,7 +30,7 @@ finding! {
 fn judge(facts: Facts<'_>) -> Judged {
     let judged = find_absence(facts);
     if judged.verdict != Verdict::Bad {
-        return judged;
+        return behind_overdue_jobs(facts).unwrap_or(judged);
     }
     // No deploy explains a queue that never had a worker.
     if !facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.had_worker) {
@@ -36,6 +39,22 @@ fn judge(facts: Facts<'_>) -> Judged {
     let has_crashed = abandoned_jobs(facts).is_some() || facts.has_fresh_crash();
     let least = if has_crashed { Level::Warn } else { Level::Ok };
     judged.at_level(level_of_cause(facts).max(least))
+}
+
+/// Where the workers make scheduled jobs ready, none is ready after they have all gone.
+fn behind_overdue_jobs(facts: Facts<'_>) -> Option<Judged> {
+    let overdue = scheduled_overdue::FINDING.judge(facts);
+    if overdue.verdict != Verdict::Bad
+        || facts.starts_on_demand(None)
+        || facts.sample.known_workers().any(|it| it.is_alive)
+    {
+        return None;
+    }
+    let Presence::Gone { last, why } = facts.presence() else { return None };
+    let level = level_of_cause(facts).max(scheduled_overdue::FINDING.level_for(&overdue));
+    let judged = Judged::bad(overdue.figure.clone()).at_level(level);
+    let culprit = last.map(|name| Culprit::Worker(name.to_owned()));
+    Some(judged.blaming(culprit).because(format!("{why} · overdue: {}", overdue.figure)))
 }
 
 fn find_absence(facts: Facts<'_>) -> Judged {
@@ -81,5 +100,6 @@ fn began(clues: Clues<'_>) -> Option<Since> {
     let now = clues.facts.sample.taken_at;
     let silent = clues.facts.last_seen(None).map(|worker| worker.silent_s);
     let expired = clues.first_expiry().map(|at| (now - at).as_seconds_f64());
-    clues.quiet_for(silent.or(clues.waited_s()).or(expired))
+    let overdue = clues.facts.sample.activity.overdue.current().map(|overdue| overdue.longest_s);
+    clues.quiet_for(silent.or(clues.waited_s()).or(expired).or(overdue))
 }

@@ -7,6 +7,9 @@ use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{BESIDE_OTHERS_S, STOPPED_AFTER_S, WITHOUT_PAST_S};
 use crate::model::{Lease, OnFailure};
 
+/// A job is silent once its second heartbeat is well overdue.
+const MISSED_BEATS: f64 = 2.5;
+
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Standing {
     /// Its worker is proven to be gone.
@@ -139,6 +142,7 @@ impl<'a> LeaseJudge<'a> {
         let limit = self.limit(lease, is_worker_alive)?;
         if let Some(seconds) = silent_s {
             let allowed_s = limit.seconds.clamp(Lease::ALIVE_FOR_S, STOPPED_AFTER_S);
+            let allowed_s = allowed_s.max(heartbeat_gap_s(self.facts) * MISSED_BEATS);
             if seconds > allowed_s {
                 let limit = RunLimit { seconds: allowed_s, basis: Basis::Heartbeat };
                 return Some(LongRun {
@@ -200,6 +204,12 @@ impl<'a> LeaseJudge<'a> {
         }
         Some(limit)
     }
+}
+
+/// The time between two heartbeats of a job. 0 if the profile doesn't say.
+fn heartbeat_gap_s(facts: Facts<'_>) -> f64 {
+    let Some(rescue) = &facts.sample.ways.rescue else { return 0.0 };
+    rescue.after.zip(rescue.beats).map_or(0.0, |(after_s, beats)| after_s as f64 / f64::from(beats.max(1)))
 }
 
 fn limit_of_type(facts: Facts<'_>, job_type: &str) -> Option<RunLimit> {

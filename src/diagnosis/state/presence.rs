@@ -135,9 +135,14 @@ fn is_polled(facts: Facts<'_>) -> bool {
         && facts.standstill().is_none()
 }
 
+/// The wait of the oldest job that's ready, or that a worker should have made ready.
+fn waited_s(facts: Facts<'_>) -> f64 {
+    facts.sample.activity.overdue.current().map_or(0.0, |overdue| overdue.longest_s).max(facts.oldest())
+}
+
 /// Whether there is no leader, and work has stood still for longer than an election takes.
 fn is_leaderless(facts: Facts<'_>) -> bool {
-    let still_s = facts.quiet_s().map_or(facts.oldest(), |quiet| quiet.min(facts.oldest()));
+    let still_s = facts.quiet_s().map_or(waited_s(facts), |quiet| quiet.min(waited_s(facts)));
     let patience = facts.patience(facts.lateness().job_type, facts.usual_pause().or(Some(0.0)));
     let has_session = facts.has_worker_session();
     facts.lacks_leader() && still_s >= patience && !has_session
@@ -157,5 +162,5 @@ fn is_deserted(facts: Facts<'_>, last: Option<KnownWorker<'_>>) -> bool {
     let works =
         facts.quiet_s().is_some_and(|quiet| quiet < pause) || facts.at_work().is_some_and(|jobs| jobs > 0);
     let has_session = last.is_none() && facts.has_worker_session();
-    !works && !has_session && facts.oldest() >= PICK_UP_S
+    !works && !has_session && waited_s(facts) >= PICK_UP_S
 }

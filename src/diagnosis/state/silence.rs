@@ -1,6 +1,7 @@
 //! Compares the time since a type's last success with its `expect_every`.
 
 use super::facts::Facts;
+use crate::model::Limits;
 
 pub(in crate::diagnosis) struct Silence<'a> {
     /// As the limits name it. `None` for the whole queue.
@@ -17,6 +18,13 @@ pub(in crate::diagnosis) struct Silence<'a> {
 impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn expects_successes(&self) -> bool {
         self.sample.ways.limits.iter().any(|own| own.expect_every_s.is_some())
+    }
+
+    /// Whether the row of a recurring job has its last success, however old.
+    fn has_last_run_of(&self, own: &Limits) -> bool {
+        let attempts = self.sample.activity.attempts.current().filter(|attempts| attempts.only_last_runs);
+        let mut types = attempts.into_iter().flat_map(|attempts| &attempts.types);
+        types.any(|of| own.covers(Some(&of.job_type)) && of.outcomes.last_success_s.is_some())
     }
 
     /// The expectations that no known success meets.
@@ -38,6 +46,16 @@ impl<'a> Facts<'a> {
             }
             let is_paused = self.pauses().iter().any(|pause| pause.covers(job_type.unwrap_or("")));
             if is_paused || last.is_some_and(|at| ago(at) <= limit_s) {
+                continue;
+            }
+            if job_type.is_some() && self.has_last_run_of(own) {
+                found.push(Silence {
+                    job_type,
+                    limit_s,
+                    seconds: last.map(ago),
+                    is_exact: true,
+                    is_probable: false,
+                });
                 continue;
             }
             // The runs of a type that was never seen may be too short for that.

@@ -12,7 +12,7 @@ use crate::diagnosis::assessment::health::Answer;
 use crate::diagnosis::assessment::ranking::{ignored, problems_among};
 use crate::diagnosis::findings::oldest_ready;
 use crate::diagnosis::findings::{FINDINGS, is_of_all_databases, is_server_wide};
-use crate::diagnosis::rule::figures::{FIGURES, Figure, OLDEST, UNATTENDED, Unit};
+use crate::diagnosis::rule::figures::{CLAIM_P99, FIGURES, Figure, OLDEST, UNATTENDED, Unit};
 use crate::diagnosis::rule::finding::{Finding, Gap, Gauge, Judged, Level, Needs, Verdict};
 use crate::diagnosis::rule::range::Range;
 use crate::diagnosis::state::facts::{Facts, quantity};
@@ -155,6 +155,8 @@ fn is_replaced(finding: &Finding, facts: Facts<'_>, ranges: &Ranges) -> bool {
         Gauge::Harm(figure) => has(&ranges.critical, figure),
         Gauge::Compares(OLDEST) => has(&ranges.warning, OLDEST),
         Gauge::Explains(OLDEST) => has(&ranges.warning, OLDEST) && facts.forgotten_leases().is_empty(),
+        // No figure has the time of a claim that hasn't ended.
+        Gauge::Compares(CLAIM_P99) => !sample.activity.slow_claims.is_current(),
         Gauge::Compares(_) => true,
         Gauge::YieldsTo(figure) => {
             (has(&ranges.warning, figure) || has(&ranges.critical, figure))

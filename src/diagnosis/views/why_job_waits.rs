@@ -17,7 +17,7 @@ use crate::model::{
     Cause, Hindrance, JobAction, JobDetail, JobFacts, JobState, Lease, Repeater, Rescuer, WorkerRecord,
     WorkerRow,
 };
-use crate::text::{age, ago, count, counted};
+use crate::text::{age, ago, count, counted, quote_shell};
 
 /// A library's worker whose heartbeat is older than this many seconds may have been killed since.
 const JUST_SEEN_S: f64 = 2.0;
@@ -235,9 +235,11 @@ fn explain_ready(job: &JobFacts, facts: Facts<'_>) -> Why {
         let since = pause.lasted(facts.sample.taken_at).map_or_else(String::new, |lasted| {
             format!(" since {} ({})", pause.since.format("%Y-%m-%d %H:%M:%SZ"), age(lasted))
         });
+        let name =
+            if pause.job_type.is_empty() { "--all".to_owned() } else { quote_shell(&pause.job_type) };
         let resume = match pause.is_read_only {
-            true => "resume it in the library",
-            false => "z on the Jobs screen resumes it, as does pgwake job resume with its type or --all",
+            true => "resume it in the library".to_owned(),
+            false => format!("z on the Jobs screen resumes it, as does pgwake job resume {name}"),
         };
         return because("paused", format!("{what} has been paused{since}{}; {resume}", pause.by_whom()));
     }

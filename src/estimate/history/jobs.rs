@@ -95,6 +95,9 @@ impl History {
     /// How far back a type's successes are known. A library may delete those of one type only, or sooner than the failures.
     fn successes_kept_s(&self, of: &EndsOfType) -> Option<f64> {
         let record = self.ends.record;
+        if record.only_last_runs && !of.logged.is_empty() {
+            return Some(f64::INFINITY);
+        }
         if !record.has_successes {
             return None;
         }

@@ -19,6 +19,7 @@ impl History {
         let mut attempts = Attempts {
             gap: self.ends.gap.clone(),
             is_whole: self.ends.record.is_whole,
+            only_last_runs: self.ends.record.only_last_runs,
             reach_s: self.reach_s(),
             ..Attempts::default()
         };
@@ -45,6 +46,9 @@ impl History {
         attempts.types.sort_by_key(|of| Reverse(of.outcomes.last_minute.failed + of.outcomes.retrying));
         for of in &attempts.types {
             add(&mut attempts.all, &of.outcomes);
+        }
+        if attempts.only_last_runs {
+            attempts.all.last_success_s = None;
         }
         attempts.types.truncate(Attempts::MAX_TYPES as usize);
         self.add_streak(&mut attempts.all, jobs.iter().flatten());

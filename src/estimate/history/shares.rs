@@ -38,7 +38,8 @@ impl History {
             let is_ignored = OF_FAILURES.iter().any(|name| sample.ways.ignores_type(name, &of.job_type));
             let is_paused =
                 sample.pauses.value().into_iter().flatten().any(|pause| pause.covers(&of.job_type));
-            if !is_ignored && !is_paused {
+            let is_recurring = self.ends.record.only_last_runs && !of.logged.is_empty();
+            if !is_ignored && !is_paused && !is_recurring {
                 all.extend(jobs);
             }
         }

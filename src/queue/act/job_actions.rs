@@ -122,13 +122,6 @@ pub(crate) fn by_case(action: JobAction, jobs: &[ShownJob]) -> impl Iterator<Ite
 }
 
 impl Queue {
-    /// The parts of a library's actions that may write to other tables, as one text.
-    pub(crate) fn action_statements(&self) -> String {
-        let actions = ActionCase::ALL.into_iter().filter_map(|case| self.case(case).with_list.as_deref());
-        let undo = self.inner.library.undo.as_ref().map(|undo| undo.with_list.as_str());
-        actions.chain(undo).collect::<Vec<_>>().join("\n")
-    }
-
     pub fn action_refusal(&self, action: JobAction) -> Option<String> {
         self.case_refusal(ActionCase::of(action, None))
     }

@@ -1,6 +1,7 @@
 //! Changes that a person asks for: release, retry, give up and its undo, run now, pause and resume.
 
 mod by_id;
+mod changes;
 mod job_actions;
 mod matching;
 mod pause;

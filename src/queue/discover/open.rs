@@ -14,6 +14,7 @@ use super::listing::find_library_table;
 use super::partner::PartnerFinder;
 use super::pause_table::find_pauses;
 use super::recognize::{ChannelFinder, Draft};
+use super::skipped::Obstacle;
 use crate::postgres::{Error, Fields, Param, Purpose, Session, Used};
 use crate::queue::observe::{look_up, place_states};
 use crate::queue::plans::{MissingFigures, find_missing};
@@ -35,6 +36,11 @@ pub enum QueueError {
 }
 
 impl QueueError {
+    /// Whether a grant would help.
+    pub(crate) fn is_denial(&self) -> bool {
+        Obstacle::of(self) == Obstacle::Denied
+    }
+
     /// Whether a table lacks a column of its profile. A guess may still read it.
     pub(crate) fn lacks_column(&self) -> bool {
         matches!(self, Self::Problem { problem: Problem::NoColumn { .. }, .. })

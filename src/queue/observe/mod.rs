@@ -26,6 +26,7 @@ mod places;
 mod question;
 mod read;
 mod scans;
+mod slow_claims;
 mod sql;
 mod step_reader;
 mod sums;

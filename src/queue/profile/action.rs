@@ -138,7 +138,11 @@ impl ActionSql {
     }
 
     pub fn refusal(&self) -> Option<String> {
-        let why = || self.refuse.clone().unwrap_or_else(|| "no safe way is known".to_owned());
+        let why = || {
+            self.refuse
+                .clone()
+                .unwrap_or_else(|| "no safe way is known; add the action to the profile".to_owned())
+        };
         (!self.is_offered()).then(why)
     }
 
@@ -195,15 +199,20 @@ impl Library {
         sections.into_iter().chain(optional.into_iter().flatten())
     }
 
-    /// All texts but those of the actions. Of the named pieces, only those that ask for a privilege count.
+    /// All texts but those of the actions.
     pub(crate) fn reading_sql(&self) -> String {
         let mut library = self.clone();
         library.actions_mut().for_each(|action| *action = ActionSql::default());
         library.undo = None;
-        library.sql.retain(|_, piece| piece.contains("has_table_privilege"));
+        library.calls_change.clear();
+        library.all_sql()
+    }
+
+    /// All texts. The named pieces are part of those that use them.
+    pub(crate) fn all_sql(&self) -> String {
         let all = RefCell::new(String::new());
-        library.with_texts(&|text| {
-            *all.borrow_mut() += &format!("{}\n", text.replace('\0', " "));
+        Self { sql: BTreeMap::new(), ..self.clone() }.with_texts(&|text| {
+            *all.borrow_mut() += &format!("{};\n", text.replace('\0', " "));
             None
         });
         all.into_inner()

@@ -38,6 +38,8 @@ pub fn builtin(name: &str) -> Option<Result<Profile, ProfileError>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::queue::profile::library::NO_TIME;
+    use crate::queue::profile::{ActionCase, Library};
 
     #[test]
     fn every_builtin_profile_is_valid_and_has_its_own_name() {
@@ -46,5 +48,47 @@ mod tests {
             assert_eq!(profile.name, *name);
             assert!(profile.shows_leases());
         }
+    }
+
+    /// Every reason for which a profile leaves a job or a pause alone, in all releases.
+    fn refusals(library: &Library) -> Vec<String> {
+        let mut all = Vec::from_iter(library.pauses.iter().filter_map(|pauses| pauses.refuse.clone()));
+        for first in ActionCase::ALL.map(|case| library.case(case)) {
+            for action in std::iter::successors(Some(first), |action| action.otherwise.as_deref()) {
+                all.extend(action.refusal());
+                all.extend(action.skip.iter().map(|rule| rule.why.clone()));
+            }
+        }
+        all
+    }
+
+    #[test]
+    fn every_refusal_names_a_step_that_its_profile_allows() {
+        const VERBS: &str =
+            "use run start restart stop end delete enqueue defer spawn send give let make retry";
+        let mut dead_ends = Vec::new();
+        for profile in all_builtin() {
+            let profile = profile.for_table("s", &profile.table.replace('*', "x")).unwrap();
+            let Some(library) = &profile.library else { continue };
+            for why in refusals(library) {
+                let mut first_words =
+                    why.split([';', '(']).filter_map(|clause| clause.split_whitespace().next());
+                let has_step = first_words.any(|word| VERBS.split(' ').any(|verb| verb == word));
+                let needs = [
+                    (why.contains("Sessions screen"), library.has_advisory_locks),
+                    (why.contains("give it up") || why.contains("job up"), library.give_up.is_offered()),
+                    (why.contains("release the job"), library.release.is_offered()),
+                ];
+                if !has_step || needs.iter().any(|(is_named, works)| *is_named && !works) {
+                    dead_ends.push(format!("{}: {why}", profile.name));
+                }
+            }
+            // Where nothing frees a dead worker's job for sure, the advice must be a release or its refusal.
+            let waits_for = library.rescue.as_ref().and_then(|rescue| rescue.name.as_deref());
+            if library.lease.until == NO_TIME && waits_for.is_some_and(|name| !name.contains("release")) {
+                dead_ends.push(format!("{}: {waits_for:?}", profile.name));
+            }
+        }
+        assert!(dead_ends.is_empty(), "{dead_ends:#?}");
     }
 }

@@ -58,8 +58,10 @@ fn with_one_attempt_left(made: &Column, most: &Column) -> String {
     )
 }
 
+/// Refuses for something that the profile doesn't say.
 fn refuse(why: &str) -> ActionSql {
-    ActionSql { refuse: Some(why.to_owned()), ..ActionSql::default() }
+    let why = format!("{why}; add that to the profile, or change the job in the application");
+    ActionSql { refuse: Some(why), ..ActionSql::default() }
 }
 
 impl<'a> LayoutSql<'a> {

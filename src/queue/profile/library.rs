@@ -97,6 +97,9 @@ pub struct Library {
     /// Whether a running worker always has a session, so that missing sessions are evidence.
     #[serde(default)]
     pub(in crate::queue) keeps_connection: bool,
+    /// Whether workers hold jobs by advisory locks, so that the end of a session frees them.
+    #[serde(default)]
+    pub(crate) has_advisory_locks: bool,
     pub(in crate::queue) poll: Option<PollSql>,
     /// The name of the current leader, in a library whose running workers always elect one.
     pub(in crate::queue) leader: Option<LookupSql>,
@@ -139,6 +142,9 @@ pub struct Library {
     /// Functions of the library that the actions call, with the types of their arguments.
     #[serde(default)]
     pub calls: Vec<String>,
+    /// Tables that those functions change with statements that they build, so that their bodies don't name them.
+    #[serde(default)]
+    pub(in crate::queue) calls_change: Vec<String>,
     /// The payload of the notification that wakes workers after a job became ready: an SQL expression over `g`, the job
     /// before the change. Without `g`, it also works for a wake-up sent by hand.
     pub wake: Option<String>,

@@ -6,7 +6,8 @@ use super::{ActionCase, ActionSql, Library};
 use crate::model::Trouble;
 
 /// The refusal of an action whose condition is false, if the profile has no other statement for it.
-const NOT_HERE: &str = "this version of the library's schema lacks something that the action needs";
+const NOT_HERE: &str =
+    "this version of the library's schema lacks something that the action needs; use the library's own way";
 
 impl Library {
     /// All `only_if` conditions, each once.

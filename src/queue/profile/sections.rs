@@ -16,6 +16,9 @@ pub(in crate::queue) struct HistorySql {
     /// Whether it also has the failed attempts of jobs that wait for a retry.
     #[serde(default)]
     pub has_retries: bool,
+    /// Whether it has only the last success of each recurring job, and the failures since.
+    #[serde(default)]
+    pub only_last_runs: bool,
 }
 
 /// The attempts of one job.

@@ -150,6 +150,8 @@ pub(in crate::tui) fn reason(line: &SessionLine) -> (String, Role) {
         ("▲ long transaction", Role::Warn)
     } else if has(SessionMark::NotifyHolder) {
         ("● NOTIFY lock", Role::Dim)
+    } else if has(SessionMark::HoldsLocks) {
+        ("● may hold jobs", Role::Dim)
     } else {
         ("● probably listens", Role::Dim)
     };

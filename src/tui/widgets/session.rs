@@ -9,7 +9,11 @@ use crate::tui::state::sessions::{Held, SessionLine};
 use crate::tui::{Role, Ui};
 
 /// How each mark harms the queue.
-const MEANING: [(SessionMark, &str); 5] = [
+const MEANING: [(SessionMark, &str); 6] = [
+    (
+        SessionMark::HoldsLocks,
+        "It has advisory locks, by which this queue's workers hold jobs. Its end frees them all.",
+    ),
     (
         SessionMark::LongTransaction,
         "Its open transaction keeps dead rows in the table, and claims have to skip them one by one.",

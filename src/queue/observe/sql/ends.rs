@@ -27,6 +27,8 @@ pub(crate) struct Record {
     pub lacks_end_times: bool,
     /// Whether the jobs that failed for good can be listed.
     pub has_failed_jobs: bool,
+    /// Whether it has only the last runs of recurring jobs. They show that a type fails, and say nothing about the queue.
+    pub only_last_runs: bool,
 }
 
 /// One way to read the ends.
@@ -52,13 +54,14 @@ impl LibraryBuilder<'_> {
         };
         let mut all = Vec::new();
         for history in &self.l.history {
-            let HistorySql { select, may_delete, has_retries, .. } = history;
+            let HistorySql { select, may_delete, has_retries, only_last_runs, .. } = history;
             all.push(HistorySource {
                 statement: self.ends(Some(select), &listed),
                 trial: Some(select.clone()),
                 needs_order: false,
                 record: Record {
-                    has_successes: !may_delete || has_done_jobs,
+                    has_successes: (!may_delete || has_done_jobs) && !only_last_runs,
+                    only_last_runs: *only_last_runs,
                     may_delete: *may_delete,
                     is_whole: true,
                     has_retries: *has_retries,

@@ -1,0 +1,51 @@
+//! What the actions on a queue may write, so that a role can be given just those rights.
+
+use crate::queue::Queue;
+use crate::queue::profile::ActionCase;
+use crate::text::assigned_columns;
+
+pub(crate) struct Changes {
+    /// The parts of the statements that write, or that decide what's written.
+    pub sql: Vec<String>,
+    /// The columns that change in the job table. `None` in a library, whose next release may need others.
+    pub columns: Option<Vec<String>>,
+}
+
+impl Queue {
+    /// `None` if no action is offered.
+    pub(crate) fn changes(&self) -> Option<Changes> {
+        let library = &self.inner.library;
+        let mut parts = Vec::new();
+        let mut columns = self.profile().changed_columns();
+        let mut has_only_columns = self.profile().library.is_none() || self.profile().is_hand_written();
+        for action in
+            ActionCase::ALL.map(|case| self.case(case)).into_iter().filter(|action| action.is_offered())
+        {
+            // Every action locks its jobs.
+            parts.push(format!("update {}", self.profile().relation()));
+            parts.extend(action.set.clone());
+            parts.extend(action.with_list.as_deref().map(locking));
+            parts.extend(action.skip.iter().map(|rule| rule.when.clone()));
+            columns.extend(assigned_columns(action.set.as_deref().unwrap_or_default()));
+            has_only_columns &= action.set.is_some();
+        }
+        parts.extend(library.undo.iter().map(|undo| locking(&undo.with_list)));
+        parts.extend(
+            library
+                .calls_change
+                .iter()
+                .map(|table| locking(&format!("insert into {table}; delete from {table}"))),
+        );
+        for pauses in self.inner.pauses.iter() {
+            parts
+                .extend([&pauses.pause, &pauses.resume].into_iter().filter(|sql| !sql.is_empty()).cloned());
+        }
+        let is_offered = !parts.is_empty() && !self.is_view();
+        is_offered.then(|| Changes { sql: parts, columns: has_only_columns.then_some(columns) })
+    }
+}
+
+/// Says in the text what the statement around it does: it locks the rows that it then deletes.
+fn locking(sql: &str) -> String {
+    format!("{sql}\nfor update")
+}
