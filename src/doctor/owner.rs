@@ -8,7 +8,7 @@ pub(super) enum Owner<'a> {
     Pgwake,
     /// The user may change the table, but pgwake doesn't know what its workers need.
     Application,
-    /// The library of this name. Advice is only an index, a grant, vacuum, or one of the library's settings.
+    /// The library of this name. Advice is only an index, a grant or a policy, vacuum, or one of the library's settings.
     Library(&'a str),
 }
 

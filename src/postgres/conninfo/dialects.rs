@@ -1,6 +1,5 @@
 //! Connection strings as applications have them: other schemes, `Key=Value;` lists, and the parameters of drivers.
 
-use super::parameters::Parameters;
 use super::settings::{ConninfoError, Settings, Source, err};
 use crate::model::keyword;
 
@@ -202,42 +201,4 @@ pub(super) fn as_list(text: &str) -> Option<&str> {
         [OTHER_NAMES.as_slice(), &CHOICES].iter().any(|names| libpq_name(names, &squash(next)).is_some());
     let is_list = key == "host" || is_next_known && key != "password";
     (is_list && !value.contains('=')).then_some(text)
-}
-
-/// Parses such a list. A value may be in quotes, in which a doubled quote stands for one.
-pub(super) fn parse_list(mut rest: &str, s: &mut Settings) -> Result<(), ConninfoError> {
-    let mut parameters = Parameters::new(Scheme::List, s);
-    for number in 1.. {
-        rest = rest.trim_start_matches([';', ' ']);
-        if rest.trim().is_empty() {
-            break;
-        }
-        let place = format!("connection string: parameter {number}");
-        let pair =
-            rest.split_once('=').and_then(|(key, after)| Some((key, split_value(after.trim_start())?)));
-        let Some((key, (value, after))) = pair.filter(|(_, (value, _))| !value.contains('\0')) else {
-            return err(format!(
-                "{place} needs the form Key=Value; put quotes around a value with a semicolon"
-            ));
-        };
-        rest = after;
-        parameters.set(key.trim(), value, &place)?;
-    }
-    parameters.finish()
-}
-
-/// A value, and the text after it.
-fn split_value(text: &str) -> Option<(String, &str)> {
-    let Some(quote) = text.chars().next().filter(|c| matches!(c, '"' | '\'')) else {
-        let (value, rest) = text.split_once(';').unwrap_or((text, ""));
-        return Some((value.trim_end().to_owned(), rest));
-    };
-    let (mut value, mut rest) = (String::new(), &text[1..]);
-    loop {
-        let (part, after) = rest.split_once(quote)?;
-        value += part;
-        let Some(more) = after.strip_prefix(quote) else { return Some((value, after)) };
-        value.push(quote);
-        rest = more;
-    }
 }

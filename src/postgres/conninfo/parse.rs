@@ -14,7 +14,7 @@ pub(super) fn parse(text: &str, s: &mut Settings) -> Result<(), ConninfoError> {
     } else if let Some(dsn) = text.strip_prefix("pgsql:") {
         parse_pdo(dsn, s)
     } else if let Some(list) = dialects::as_list(text) {
-        dialects::parse_list(list, s)
+        parse_list(list, s)
     } else if text.contains('=') {
         parse_pairs(text, s)
     } else if text.contains([':', '@']) {
@@ -33,7 +33,7 @@ fn parse_pdo(dsn: &str, s: &mut Settings) -> Result<(), ConninfoError> {
         *s = as_pairs;
         return Ok(());
     }
-    dialects::parse_list(dsn, s)
+    parse_list(dsn, s)
 }
 
 /// Puts spaces for the semicolons outside single quotes.
@@ -210,5 +210,43 @@ fn parse_pairs(text: &str, s: &mut Settings) -> Result<(), ConninfoError> {
         if !dialects::is_without_effect(&key) {
             s.set(&key, value, Source::Conninfo)?;
         }
+    }
+}
+
+/// Parses a list such as `Host=db;Username=me`. A value may be in quotes, in which a doubled quote stands for one.
+fn parse_list(mut rest: &str, s: &mut Settings) -> Result<(), ConninfoError> {
+    let mut parameters = Parameters::new(Scheme::List, s);
+    for number in 1.. {
+        rest = rest.trim_start_matches([';', ' ']);
+        if rest.trim().is_empty() {
+            break;
+        }
+        let place = format!("connection string: parameter {number}");
+        let pair =
+            rest.split_once('=').and_then(|(key, after)| Some((key, split_value(after.trim_start())?)));
+        let Some((key, (value, after))) = pair.filter(|(_, (value, _))| !value.contains('\0')) else {
+            return err(format!(
+                "{place} needs the form Key=Value; put quotes around a value with a semicolon"
+            ));
+        };
+        rest = after;
+        parameters.set(key.trim(), value, &place)?;
+    }
+    parameters.finish()
+}
+
+/// A value, and the text after it.
+fn split_value(text: &str) -> Option<(String, &str)> {
+    let Some(quote) = text.chars().next().filter(|c| matches!(c, '"' | '\'')) else {
+        let (value, rest) = text.split_once(';').unwrap_or((text, ""));
+        return Some((value.trim_end().to_owned(), rest));
+    };
+    let (mut value, mut rest) = (String::new(), &text[1..]);
+    loop {
+        let (part, after) = rest.split_once(quote)?;
+        value += part;
+        let Some(more) = after.strip_prefix(quote) else { return Some((value, after)) };
+        value.push(quote);
+        rest = more;
     }
 }
