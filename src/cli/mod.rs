@@ -17,6 +17,7 @@ mod migrate;
 mod opening;
 mod options;
 mod output;
+mod plain_words;
 mod profile;
 mod runtime;
 mod screen;
@@ -44,7 +45,12 @@ use screen::{replay, tour};
 use watch::{check, metrics, status};
 
 pub fn main() -> ExitCode {
-    let outcome = match Cli::read(std::env::args_os()) {
+    let read = Cli::read(std::env::args_os()).and_then(|cli| match plain_words::as_option(&cli) {
+        Some(option) => Cli::read(["pgwake".into(), option.into()]),
+        None => Ok(cli),
+    });
+    let outcome = match read {
+        Ok(cli) if cli.command.is_none() => trust::run_and_ask(cli).map_err(plain_words::suggest_command),
         Ok(cli) => trust::run_and_ask(cli),
         Err(e) if matches!(e.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) => {
             let _ = e.print();

@@ -51,6 +51,25 @@ const NAMES: [(Key, &str); 18] = [
     (Key::Backspace, "Backspace"),
 ];
 
+impl Key {
+    /// Whether it removes text from a field.
+    pub(crate) fn erases(self) -> bool {
+        matches!(self, Self::Backspace | Self::Ctrl('u' | 'w'))
+    }
+
+    /// As in a shell, Backspace removes a character, Ctrl-W a word, and Ctrl-U all.
+    pub(crate) fn erase(self, text: &mut String) {
+        match self {
+            Self::Backspace => drop(text.pop()),
+            Self::Ctrl('w') => {
+                text.truncate(text.trim_end().trim_end_matches(|c: char| !c.is_whitespace()).len())
+            }
+            Self::Ctrl('u') => text.clear(),
+            _ => {}
+        }
+    }
+}
+
 impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (NAMES.iter().find(|(key, _)| key == self), self) {
@@ -95,6 +114,20 @@ impl FromStr for Key {
             _ => {
                 Err(format!("{text:?} isn't a key; write keys like r, R, Ctrl-L, space, Enter, PgUp or F5"))
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_erase_as_in_a_shell() {
+        for (key, left) in [(Key::Backspace, "to  zoë"), (Key::Ctrl('w'), "to  "), (Key::Ctrl('u'), "")] {
+            let mut text = "to  zoë ".to_owned();
+            key.erase(&mut text);
+            assert!(key.erases() && text == left, "{key}: {text:?}");
         }
     }
 }

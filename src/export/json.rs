@@ -135,6 +135,7 @@ fn problem(row: &Problem, facts: Facts<'_>) -> Value {
         "since": row.since.map(|since| since.at),
         "since_or_earlier": row.since.map(|since| since.or_earlier),
         "until": row.until,
+        "advice": row.advice(),
         "if_normal": row.quieting(facts).map(|it| it.lines.join("\n")),
         "consequences": row.consequences.iter().map(|it| it.finding.name).collect::<Vec<_>>(),
     })

@@ -35,6 +35,10 @@ use serde_json::Value;
 
 /// `; did you mean interval?`, or nothing if no known word is similar.
 pub fn did_you_mean<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> String {
+    most_similar(word, known).map(|meant| format!("; did you mean {meant}?")).unwrap_or_default()
+}
+
+pub(crate) fn most_similar<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let word = word.replace('-', "_").to_lowercase();
     known
         .into_iter()
@@ -43,8 +47,7 @@ pub fn did_you_mean<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) ->
         .map(|k| (strsim::damerau_levenshtein(&word, &k.replace('-', "_").to_lowercase()), k))
         .filter(|(distance, k)| *distance <= (k.len() / 3).clamp(1, 4))
         .min()
-        .map(|(_, k)| format!("; did you mean {k}?"))
-        .unwrap_or_default()
+        .map(|(_, k)| k)
 }
 
 /// Calls `change` on every string in a JSON value, and replaces the string if the result is `Some`.

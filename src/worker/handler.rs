@@ -146,7 +146,7 @@ impl Handler for Practice {
             sleep(Duration::from_secs_f64(ms / 1000.0)).await;
         }
         if fastrand::f64() < script.fail {
-            return Err(HandlerError::new(format!("simulated failure (probability {})", script.fail)));
+            return Err(HandlerError::new("simulated failure"));
         }
         Ok(())
     }

@@ -688,3 +688,19 @@ async fn a_blocked_migration_names_its_blocker() {
         assert_eq!(screen.end().0, 0);
     }
 }
+
+#[tokio::test]
+async fn help_and_version_are_commands_unless_a_database_has_that_name() {
+    assert!(run(&["help"], &[], "").out.contains("Usage:"));
+    assert_eq!(run(&["version"], &[], "").out, run(&["--version"], &[], "").out);
+    let server = crate::support::on_tcp(Default::default());
+    let conninfo = server.conninfo("postgres");
+    let env = [("PGHOST", "127.0.0.1"), ("PGUSER", "postgres"), ("PGPASSWORD", &crate::support::PASSWORD)];
+    let port = server.port().to_string();
+    let start = |word: &str| crate::program::Screen::start(&[word, "-p", &port], &env, (140, 150));
+    start("help").wait_for("Usage:");
+    start("stauts").wait_for("did you mean pgwake status?");
+    crate::support::connect(&conninfo).await.batch_execute("create database help").await.unwrap();
+    assert_eq!(run(&["migrate", "help", "-p", &port], &env, "").code, 0);
+    start("help").wait_for("0 ready");
+}

@@ -18,8 +18,12 @@ struct Expected {
 }
 
 /// Causes that were wrong: one had lost the exit status, and one was split by the person's name.
-const CORRECTED: [(&str, &str); 2] =
-    [("exit status * SMTP", "exit status 1: SMTP"), ("given up by oncall@* ", "given up by *: ")];
+/// One has words for its mask now.
+const CORRECTED: [(&str, &str); 3] = [
+    ("exit status * SMTP", "exit status 1: SMTP"),
+    ("given up by oncall@* ", "given up by hand: "),
+    ("given up by *: ", "given up by hand: "),
+];
 
 #[tokio::test]
 async fn schema_v6_opens_whole() {

@@ -156,7 +156,7 @@ async fn a_replaced_listener_of_a_library_is_an_event_and_no_alert() {
     );
     assert_eq!(json["diagnosis"]["name"], "healthy");
     assert!(watch.screen('7').contains("mailer on the local socket reconnected within"));
-    assert!(watch.screen('1').contains("│ 1 seen"), "{}", watch.screen('1'));
+    assert!(watch.screen('1').contains("│ at least 1"), "{}", watch.screen('1'));
 }
 
 #[tokio::test]
@@ -230,7 +230,7 @@ async fn a_spare_session_that_its_pool_closes_is_no_reconnect_and_one_cut_is_one
     let json = watch.until("a reconnect", |json| json["reconnects_since_start"]["total"] != 0).await;
     assert_eq!(json["reconnects_since_start"]["total"], 1, "{json}");
     assert!(
-        watch.text().contains("1 since pgwake started") && watch.screen('1').contains("│ 1 seen"),
+        watch.text().contains("1 since pgwake started") && watch.screen('1').contains("│ at least 1"),
         "{}",
         watch.text()
     );

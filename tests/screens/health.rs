@@ -57,7 +57,11 @@ fn the_healthy_line_gives_its_evidence() {
             Reading::exact(Attempts { has_successes: true, all, ..Attempts::default() }, s.taken_at);
     });
     assert_eq!(found.headline.name, "healthy");
-    assert!(found.headline.detail.contains("jobs start · 97 of 100 succeeded"), "{:?}", found.headline);
+    assert!(
+        found.headline.detail.contains("workers take jobs · 97 of 100 succeeded"),
+        "{:?}",
+        found.headline
+    );
 }
 
 #[test]

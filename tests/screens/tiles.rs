@@ -90,7 +90,7 @@ fn a_restart_counts_once_and_stays() {
             s.clients.reconnects.extend((second < END).then(|| event(24)));
         });
     }
-    assert_shows(&app, SMALL, &["│ 3 seen", &format!("│ at {}", &app.clock(event(24).at)[..5])]);
+    assert_shows(&app, SMALL, &["│ at least 3", &format!("│ at {}", &app.clock(event(24).at)[..5])]);
     focus_tiles(&mut app);
     keys(&mut app, "llll\n");
     assert_shows(&app, SMALL, &["1 restart", "1 other reconnect", "1 reconnect", "the server restarted"]);

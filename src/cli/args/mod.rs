@@ -2,6 +2,7 @@
 
 mod help;
 mod read;
+mod topics;
 
 use std::path::PathBuf;
 
@@ -13,6 +14,8 @@ use super::screen::{event_loop, replay, screenshot};
 use super::watch::{check, metrics, status};
 use super::{config, dashboard, demo, doctor, enqueue, fleet, job, migrate, profile, work};
 
+pub(super) use help::with_usable_options;
+pub(super) use read::meant_command;
 pub use read::one_line;
 
 /// A terminal dashboard for job queues kept in PostgreSQL tables.

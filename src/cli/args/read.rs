@@ -7,7 +7,8 @@ use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command, CommandFactory, FromArgMatches};
 
 use super::Cli;
-use crate::text::{holds_secret, without_secrets};
+use super::help::{Length, laid_out};
+use crate::text::{holds_secret, most_similar, without_secrets};
 
 /// Arguments in which a password is fine: connection strings, the payload and key of a job, and the worker's command.
 const MAY_HOLD_SECRET: [&str; 6] = ["conninfo", "dbname", "listen", "payload", "key", "command"];
@@ -39,21 +40,35 @@ impl Cli {
     /// Parses the command line. As usual with clap, `--help` and `--version` are returned as errors.
     pub fn read(args: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
         let mut args: Vec<OsString> = args.into_iter().collect();
+        let has_trailing_h =
+            !args.iter().any(|arg| arg == "--") && args.last().is_some_and(|arg| arg == "-h");
         // `-h` takes a host, but a trailing `-h` means that the user wants help.
-        if !args.iter().any(|arg| arg == "--") && args.last().is_some_and(|arg| arg == "-h") {
+        if has_trailing_h {
             args.pop();
+            args.push("-?".into());
+        }
+        // `help` alone, or with options, may be a database.
+        if args.get(1).is_some_and(|arg| arg == "help") && args.get(2).is_some_and(is_word) {
+            args.remove(1);
+            if Self::command().find_subcommand(&args[1]).is_none() {
+                return Err(suggesting(
+                    clap::Error::raw(ErrorKind::InvalidSubcommand, "there is no such command"),
+                    &args,
+                ));
+            }
             args.push("--help".into());
         }
         let mut command = Self::command();
         let matches = match command.try_get_matches_from_mut(&args) {
             Ok(matches) => matches,
             Err(error) if error.kind() == ErrorKind::DisplayHelp => {
-                return Err(super::help::grouped(&Self::command())
+                let length = if args.iter().any(|arg| arg == "-?") { Length::Short } else { Length::Long };
+                return Err(laid_out(Self::command(), length)
                     .try_get_matches_from(args)
                     .err()
                     .unwrap_or(error));
             }
-            Err(error) => return Err(without_values(error)),
+            Err(error) => return Err(suggesting(without_values(error), &args)),
         };
         if has_misplaced_secret(&matches) {
             return Err(clap::Error::raw(ErrorKind::ValueValidation, MISPLACED));
@@ -77,6 +92,36 @@ impl Cli {
         let is_command =
             |pair: &&[OsString]| !takes_value(&pair[0]) && program.find_subcommand(&pair[1]).is_some();
         args.windows(2).find(is_command).is_some_and(|pair| pair[1] == "check")
+    }
+}
+
+fn is_word(arg: &OsString) -> bool {
+    !arg.to_string_lossy().starts_with('-')
+}
+
+/// `did you mean pgwake status?`, if the command line starts with a word that resembles a command.
+pub(in crate::cli) fn meant_command(args: &[OsString]) -> Option<String> {
+    let program = Cli::command();
+    let (mut command, mut path) = (&program, "pgwake".to_owned());
+    for word in args.iter().skip(1) {
+        let Some(below) = command.find_subcommand(word) else {
+            let own_words = ["help", "version"].into_iter().filter(|_| command.get_name() == "pgwake");
+            let names = command.get_subcommands().map(Command::get_name).chain(own_words);
+            let word = word.to_str().filter(|word| !word.starts_with('-'))?;
+            let meant = most_similar(word, names).filter(|name| *name != word)?;
+            return Some(format!("did you mean {path} {meant}?"));
+        };
+        command = below;
+        path += &format!(" {}", below.get_name());
+    }
+    None
+}
+
+fn suggesting(error: clap::Error, args: &[OsString]) -> clap::Error {
+    let may_be_command = matches!(error.kind(), ErrorKind::UnknownArgument | ErrorKind::InvalidSubcommand);
+    match meant_command(args).filter(|_| may_be_command) {
+        Some(question) => clap::Error::raw(error.kind(), format!("there is no such command; {question}")),
+        None => error,
     }
 }
 
@@ -145,5 +190,6 @@ pub fn one_line(error: &clap::Error) -> String {
             parts.push(line.strip_prefix("error: ").unwrap_or(line).trim_start_matches("tip: ").to_owned());
         }
     }
-    format!("{}; see pgwake --help", parts.join("; ").replace(":; ", ": "))
+    let text = parts.join("; ").replace(":; ", ": ");
+    if text.ends_with('?') { text } else { format!("{text}; see pgwake --help") }
 }

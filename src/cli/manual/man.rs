@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, CommandFactory};
 
+use crate::cli::args::with_usable_options;
 use crate::cli::{Cli, Failure, Outcome, print};
 use crate::config::create_file;
 use crate::model::VERSION;
@@ -24,9 +25,7 @@ pub struct ManArgs {
 type Page = (String, String);
 
 pub(in crate::cli) fn run(args: &ManArgs) -> Outcome {
-    let mut program = Cli::command();
-    // Gives the commands their full names and the global options.
-    program.build();
+    let program = with_usable_options(Cli::command());
     let pages: Vec<Page> = with_commands(&program).into_iter().map(page).collect::<Result<_, _>>()?;
     if let Some(folder) = &args.to {
         return write(folder, &pages);

@@ -96,8 +96,7 @@ fn read_line() -> io::Result<Option<String>> {
         match terminal::message(event::read()?) {
             Some(Msg::Key(Key::Enter | Key::Ctrl('j'))) => return Ok(Some(line)),
             Some(Msg::Key(Key::Ctrl('c' | 'd'))) => return Ok(None),
-            Some(Msg::Key(Key::Ctrl('u'))) => line.clear(),
-            Some(Msg::Key(Key::Backspace)) => drop(line.pop()),
+            Some(Msg::Key(key)) if key.erases() => key.erase(&mut line),
             Some(Msg::Key(Key::Char(c))) => line.push(c),
             _ => {}
         }

@@ -142,7 +142,7 @@ fn starts(facts: Facts<'_>) -> Answer {
     };
     match why_waiting_is_normal(facts) {
         Some(why) if !has_started || facts.oldest() >= WAITS_S => Answer::Yes(why),
-        _ if has_started => Answer::Yes("jobs start".to_owned()),
+        _ if has_started => Answer::Yes("workers take jobs".to_owned()),
         _ => Answer::TooEarly("no job was seen to start"),
     }
 }

@@ -157,6 +157,7 @@ fn of_finding(
     let plain = Summary {
         title: said.headline,
         evidence: said.detail,
+        advice: judged.advice,
         culprits: judged.culprits,
         ..Summary::default()
     };

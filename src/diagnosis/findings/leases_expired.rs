@@ -46,7 +46,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let culprits = earliest.into_iter().flat_map(Culprit::of_lease);
     if !is_by_claim {
         let detail = format!("{figure}, the first expired {} · {}", ago(overdue), facts.about_rescue());
-        let judged = Judged::bad(figure).blaming(culprits).because(s.ways.with_lease_assumption(detail));
+        let judged = Judged::bad(figure).blaming(culprits).because(detail).about_leases(facts);
         return super::as_cause_if(facts.is_held_up_by(&Vec::from_iter(facts.expired_leases())), judged);
     }
     let holders = s.holders.current().into_iter().flatten();
@@ -59,10 +59,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let detail =
         format!("{figure}, the first expired {}, and no worker has claimed its job{holder}", ago(overdue));
     let judged = Judged::bad(figure).blaming(named.into_iter().chain(culprits));
-    super::as_cause_if(
-        facts.work().has(Harm::Stopped),
-        judged.because(s.ways.with_lease_assumption(detail)),
-    )
+    super::as_cause_if(facts.work().has(Harm::Stopped), judged.because(detail).about_leases(facts))
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

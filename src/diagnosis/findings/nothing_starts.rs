@@ -26,7 +26,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::not_applicable("the age of the oldest ready job is unknown");
     }
     // Then another finding says more.
-    if facts.at_work() > Some(0) || facts.is_none_ready_to_claim() {
+    if facts.at_work() > Some(0) || facts.is_none_ready_to_claim() || s.activity.slow_claims.is_current() {
         return Judged::good("no");
     }
     let Some(still) = facts.standstill().filter(|still| still.is_proven) else {
@@ -34,12 +34,14 @@ fn judge(facts: Facts<'_>) -> Judged {
     };
     let has_beaten = facts.has_heartbeat_within(still.seconds / 2.0);
     let title = has_beaten.then_some("workers are alive, but take no job");
-    Judged { title, ..Judged::bad(age(still.seconds)) }.pending_until(facts.is_any_late()).because(format!(
-        "none has started for {}{} · {} · {}{}",
-        age(still.seconds),
-        facts.about_usual_pause(),
-        facts.waiting(),
-        facts.about_workers(),
-        facts.about_on_demand()
-    ))
+    Judged { title, ..Judged::bad(age(still.seconds)) }
+        .pending_until(facts.is_any_late())
+        .because(format!(
+            "none has started for {}{} · {} · {}",
+            age(still.seconds),
+            facts.about_usual_pause(),
+            facts.waiting(),
+            facts.about_workers()
+        ))
+        .advising(facts.on_demand_advice())
 }

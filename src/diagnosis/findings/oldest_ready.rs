@@ -35,9 +35,8 @@ fn judge(facts: Facts<'_>) -> Judged {
         format!("{job_type} has waited {}, limit {} · ", age(late.seconds), age(late.limit_s))
     });
     let end = facts.forecast().map_or_else(String::new, |end| format!(" · catching up, {end}"));
-    let on_demand = facts.about_on_demand();
-    judged.blaming(facts.latest_type()).because(format!(
-        "{of_type}{} · {} in, {} done{end}{on_demand}",
+    judged.advising(facts.on_demand_advice()).blaming(facts.latest_type()).because(format!(
+        "{of_type}{} · {} in, {} done{end}",
         facts.about_backlog(),
         known(facts.trend.now.arrived, &s.flow.arrived),
         facts.done_text(facts.trend.now.done.or(s.flow.done.current().copied()))

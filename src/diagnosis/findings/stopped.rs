@@ -47,9 +47,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         Some(running @ 1..) if facts.awaited_ready() == Some(0) => format!("{} running", count(*running)),
         _ => facts.waiting(),
     };
-    Judged::bad(time.clone()).because(format!(
-        "no sign of work for {time} · {owed} · {}{}",
-        facts.about_workers(),
-        if facts.at_work() > Some(0) { String::new() } else { facts.about_on_demand() }
-    ))
+    Judged::bad(time.clone())
+        .because(format!("no sign of work for {time} · {owed} · {}", facts.about_workers(),))
+        .advising(facts.on_demand_advice().filter(|_| facts.at_work() <= Some(0)))
 }

@@ -56,7 +56,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     };
     let culprits = leases.iter().take(1).flat_map(|lease| Culprit::of_lease(lease));
     let detail = format!("{}, and {whose} can't run {until}{others}", death.describe(name));
-    let judged = Judged::bad(jobs).blaming(culprits).because(s.ways.with_lease_assumption(detail));
+    let judged = Judged::bad(jobs).blaming(culprits).because(detail).about_leases(facts);
     super::as_cause_if(facts.is_held_up_by(&Vec::from_iter(orphans.values().flatten().copied())), judged)
 }
 

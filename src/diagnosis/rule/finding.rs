@@ -353,6 +353,8 @@ pub struct Judged {
     pub figure: String,
     /// The evidence, for the headline. Often the figure is enough.
     pub detail: String,
+    /// A setting that may fit, for the problem's details.
+    pub(in crate::diagnosis) advice: Option<String>,
     /// Replaces the finding's title, if the evidence is weaker than that.
     pub title: Option<&'static str>,
     /// The rows that the evidence points to. Empty unless the verdict is bad.
@@ -390,6 +392,7 @@ impl Judged {
             verdict,
             detail: figure.clone(),
             figure,
+            advice: None,
             title: None,
             culprits: Vec::new(),
             gap: None,
@@ -549,6 +552,21 @@ impl Judged {
             self.culprits.extend(culprits);
         }
         self
+    }
+
+    #[must_use]
+    pub(in crate::diagnosis) fn advising(self, advice: Option<String>) -> Self {
+        Self { advice, ..self }
+    }
+
+    /// Says so if the ends of the leases are assumed.
+    #[must_use]
+    pub(in crate::diagnosis) fn about_leases(mut self, facts: Facts<'_>) -> Self {
+        let advice = facts.sample.ways.lease_assumption.clone();
+        if advice.is_some() {
+            self.detail += " · lease ends are assumed";
+        }
+        self.advising(advice)
     }
 
     #[must_use]

@@ -17,6 +17,8 @@ pub(crate) struct Summary {
     /// The size of the damage, to find the worst moment of a problem.
     pub jobs: u64,
     pub evidence: String,
+    /// A setting that may fit.
+    pub advice: Option<String>,
     pub error: Option<String>,
     pub culprits: Vec<Culprit>,
     pub stuck: Option<StuckJobs>,

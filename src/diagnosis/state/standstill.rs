@@ -65,13 +65,13 @@ impl<'a> Facts<'a> {
     }
 
     /// Names the jobs that wait and points to `on_demand`, if work stands still and workers may only come now and then.
-    pub(in crate::diagnosis) fn about_on_demand(&self) -> String {
+    pub(in crate::diagnosis) fn on_demand_advice(&self) -> Option<String> {
         let is_unseen = self.sample.ways.may_disconnect
             && self.reports_no_workers()
             && !self.sample.library_workers.is_current()
             && !self.has_worker_session();
         if !is_unseen || self.standstill().is_none() || self.starts_on_demand(self.lateness().job_type) {
-            return String::new();
+            return None;
         }
         let longest =
             self.ready_types().max_by(|a, b| a.edge.unwrap_or(0.0).total_cmp(&b.edge.unwrap_or(0.0)));
@@ -79,9 +79,9 @@ impl<'a> Facts<'a> {
             Some(of) if !of.job_type.is_empty() => &of.job_type,
             _ => &self.sample.queue,
         };
-        format!(
-            " · if workers for {name} start only now and then, set on_demand and oldest_ready under [limits]"
-        )
+        Some(format!(
+            "if workers for {name} start only now and then, set on_demand and oldest_ready under [limits]"
+        ))
     }
 
     /// `, usually within 2.0s`.

@@ -47,6 +47,11 @@ impl Problem {
         Some(Quieting { lines: [format!("[{}]", path.join(".")), setting], has_table: table.is_some() })
     }
 
+    /// A setting that may fit the problem, or one of its consequences.
+    pub(crate) fn advice(&self) -> Option<&String> {
+        std::iter::once(self).chain(&self.consequences).find_map(|row| row.summary.advice.as_ref())
+    }
+
     fn blamed_type<'a>(&'a self, facts: Facts<'a>) -> Option<&'a str> {
         let name = match self.summary.culprits.as_slice() {
             [.., Culprit::Failures { job_type, .. }] => job_type.as_ref()?,

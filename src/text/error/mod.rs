@@ -23,13 +23,18 @@ const CAUSED_BY: &str = ", caused by ";
 /// The name of the group that an error belongs to: its headline, with `*` for ids, times and other values that vary.
 /// Two jobs have the same cause exactly if this text is the same.
 pub(crate) fn cause_of(error: &str) -> String {
-    join(&read(error), mask::without_values)
+    by_hand(join(&read(error), mask::without_values))
+}
+
+/// Puts words for the masked name of the person who gave a job up.
+fn by_hand(cause: String) -> String {
+    cause.strip_prefix("given up by *:").map(|reason| format!("given up by hand:{reason}")).unwrap_or(cause)
 }
 
 /// Whether an error has the cause that a person named. The name may have several `*` where a cause has one.
 pub(crate) fn has_cause(error: &str, named: &str) -> bool {
     let cause = cause_of(error);
-    cause == named || cause == mask::merge_stars(named)
+    cause == named || cause == by_hand(mask::merge_stars(named))
 }
 
 /// The exception and its message, on one line.

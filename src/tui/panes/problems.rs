@@ -55,6 +55,10 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
             Role::Text,
         );
     }
+    if let Some(advice) = row.advice() {
+        page.heading("A setting may help");
+        page.text(advice, Role::Text);
+    }
     if let Some(quieting) = app.finding_facts(page.ui.now).and_then(|facts| row.quieting(facts)) {
         page.heading("If this is normal");
         let how = if quieting.has_table {

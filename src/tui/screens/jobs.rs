@@ -157,14 +157,16 @@ fn draw_jobs(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
     if let Some((answer, at)) = &view.list {
         let jobs = answer.jobs.value().map_or(&[][..], Vec::as_slice);
         let is_cut = jobs.chunk_by(|a, b| a.state == b.state).any(|of| of.len() as u64 >= answer.limit);
-        let most = if is_cut { format!(", at most {} of each state", answer.limit) } else { String::new() };
-        let all = format!("{}{most}", counted(jobs.len() as u64, "job"));
-        let searched = format!("among the first {} of each state", format_cap(answer.searched));
-        title.push(ui.piece(format!(" · {all} {searched}"), Role::Dim));
+        let more = if is_cut { " shown, more match" } else { "" };
+        title.push(ui.piece(format!(" · {}{more}", counted(jobs.len() as u64, "job")), Role::Dim));
+        let searched = format!("the first {} jobs of each state", format_cap(answer.searched));
+        if may_hold_more(ui, answer.searched) {
+            title.push(ui.piece(format!(" · searched {searched}"), Role::Dim));
+        }
         let old = ui.now.mono.saturating_sub(*at).as_secs_f64();
         title.push(ui.piece(format!(" · read {}", ago(old)), Role::Dim));
         let hint = crate::tui::hints::PAYLOAD_SEARCH;
-        empty = empty_list(Some(&answer.jobs), &format!("no job matches · {hint} · looked {searched}"));
+        empty = empty_list(Some(&answer.jobs), &format!("no job matches · {hint} · searched {searched}"));
     }
     title.push(ui.piece(" · Esc back", Role::Dim));
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Focus);
@@ -228,4 +230,12 @@ fn row(ui: Ui<'_>, job: &JobRow, w: &[usize]) -> Vec<Vec<Piece>> {
         grid::text_cell(ui, holder, w[4], Role::Text),
         vec![ui.piece(fit(error, w[5]), Role::Dim)],
     ]
+}
+
+/// Whether a state may have more jobs than a search reads. Done jobs aren't counted.
+fn may_hold_more(ui: Ui<'_>, searched: u64) -> bool {
+    let Some(counts) = ui.app.sample().map(|sample| &sample.counts) else { return true };
+    let is_filtered = ui.app.jobs_view().is_some_and(|view| view.query.text.is_some());
+    let totals = [&counts.ready, &counts.scheduled, &counts.running, &counts.failed];
+    is_filtered || totals.iter().any(|total| total.exact_value().is_none_or(|jobs| *jobs > searched))
 }

@@ -332,9 +332,7 @@ fn type_filter(app: &mut App, key: Key, now: Now) -> Option<Intent> {
             app.typing = false;
             change_filter(app, String::clear);
         }
-        Key::Backspace => change_filter(app, |filter| {
-            filter.pop();
-        }),
+        _ if key.erases() => change_filter(app, |filter| key.erase(filter)),
         Key::Char(c) => change_filter(app, |filter| filter.push(c)),
         Key::Up => move_cursor(app, -1),
         Key::Down => move_cursor(app, 1),

@@ -389,7 +389,7 @@ fn legend_entry(cell: Cell) -> (char, Role, &'static str) {
         Cell::Unknown => (' ', Role::Dim, ""),
         Cell::Asleep => ('z', Role::Dim, "asleep"),
         Cell::Woken => ('◉', Role::Accent, "woken by NOTIFY"),
-        Cell::Debouncing => ('░', Role::Accent, "waits for more"),
+        Cell::Debouncing => ('░', Role::Accent, "about to scan"),
         Cell::Timer => ('◷', Role::Warn, "by its timer"),
         Cell::Working => ('▄', Role::Ok, "jobs held"),
         Cell::FoundNothing => ('○', Role::Text, "no job left"),

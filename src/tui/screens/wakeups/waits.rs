@@ -53,7 +53,10 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let waiting = waiting.unwrap_or_else(|| "—".to_owned());
     let text = "If a wake-up gets lost, its job is late, but not lost.";
     let mut last =
-        vec![ui.piece(format!("{}{}", fit("not found yet", LABEL), pad_left(&waiting, 8)), Role::Text)];
+        vec![ui.piece(
+            format!("{}{}", fit("jobs still waiting now", LABEL), pad_left(&waiting, 8)),
+            Role::Text,
+        )];
     if usize::from(inner.width) > LABEL + 11 + width(text) {
         last.push(ui.piece(format!(" {text}"), Role::Dim));
     }

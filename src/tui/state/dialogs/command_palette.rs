@@ -140,15 +140,9 @@ impl Palette {
             Key::PageDown => self.at = (self.at + 10).min(last),
             Key::Home => self.at = 0,
             Key::End => self.at = last,
-            Key::Backspace => {
-                // Backspace in an empty field closes the palette
-                if self.typed.pop().is_none() {
-                    return Outcome::Close;
-                }
-                self.search();
-            }
-            Key::Ctrl('u') => {
-                self.typed.clear();
+            Key::Backspace if self.typed.is_empty() => return Outcome::Close,
+            _ if key.erases() => {
+                key.erase(&mut self.typed);
                 self.search();
             }
             Key::Char(c) => {

@@ -25,8 +25,7 @@ impl CommandView {
                 return Outcome::Send(Intent::UseCommand(self.typed.trim().to_owned()));
             }
             Key::Char(c) => self.typed.push(c),
-            Key::Backspace => drop(self.typed.pop()),
-            Key::Ctrl('u') => self.typed.clear(),
+            _ if key.erases() => key.erase(&mut self.typed),
             _ => return Outcome::Unused,
         }
         Outcome::Stay

@@ -146,7 +146,7 @@ impl Popup {
                 Ok(()) => return self.preview_again(),
                 Err(why) => self.complaint = Some(why),
             },
-            (Key::Backspace, _) => drop(text.pop()),
+            _ if key.erases() => key.erase(&mut text),
             (Key::Char(c), _) if text.chars().count() < MOST_TYPED => text.push(c),
             _ => {
                 self.narrowing = Some(text);
@@ -222,7 +222,7 @@ impl Popup {
             (Key::Enter | Key::Char('y'), Phase::Asking) if key == Key::Enter || !types => {
                 return self.confirm();
             }
-            (Key::Backspace, Phase::Asking) if types => drop(self.typed.pop()),
+            (_, Phase::Asking) if types && key.erases() => key.erase(&mut self.typed),
             (Key::Char(c), Phase::Asking) if types && self.typed.chars().count() < MOST_TYPED => {
                 self.typed.push(c)
             }

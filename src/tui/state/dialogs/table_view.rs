@@ -130,7 +130,7 @@ impl TableView {
             Key::Char(c) if question.takes_text && answer.typed.chars().count() < MAX_TYPED => {
                 answer.typed.push(c)
             }
-            Key::Backspace => drop(answer.typed.pop()),
+            _ if key.erases() => key.erase(&mut answer.typed),
             Key::Up | Key::Char('k') => answer.choice = answer.choice.saturating_sub(1),
             Key::Down | Key::Char('j') => answer.choice = (answer.choice + 1).min(last),
             Key::Char(digit @ '1'..='9')

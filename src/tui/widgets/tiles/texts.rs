@@ -163,7 +163,7 @@ fn stuck_leases(facts: Facts<'_>) -> Line {
     if leases.undated > 0 {
         return Line::new(["ages unknown", "no ages"], Role::Dim);
     }
-    Line::new(["0 abandoned, 0 long", "0 stuck"], Role::Dim)
+    Line::new(["none is stuck", "0 stuck"], Role::Dim)
 }
 
 /// Jobs claimed per second. Once the samples stop, it's the last known rate.
@@ -207,7 +207,11 @@ fn reconnects(ui: Ui<'_>, sample: &Sample) -> [Line; 2] {
     let total = count(all.map_or(0, |all| all.total()));
     // Workers that don't report may reconnect unseen.
     let is_whole = sample.vitals.reconnects.exact_value().is_some() && !sample.ways.is_foreign;
-    let first = Line::new([if is_whole { total } else { format!("{total} seen") }], Role::Text);
+    let first = match total.as_str() {
+        _ if is_whole => Line::new([total], Role::Text),
+        "0" => Line::new(["none noticed", "none seen"], Role::Text),
+        _ => Line::new([format!("at least {total}"), format!("≥{total}")], Role::Text),
+    };
     if let Some(last) = all.and_then(|all| all.last_at()) {
         let time = time_or_day(ui, last, sample);
         return [first, Line::new([format!("the last at {time}"), format!("at {time}")], Role::Dim)];
