@@ -31,6 +31,7 @@ use clap::error::ErrorKind;
 
 use crate::diagnosis::Level;
 use crate::diagnosis::check::line;
+use args::with_usable_options;
 pub use args::{Cli, Command, Connect, one_line};
 use demo::drill;
 pub use failure::{Failure, Outcome};

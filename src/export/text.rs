@@ -1,6 +1,7 @@
 //! Samples as plain text, for `pgwake status` and `pgwake job leases`.
 
 use std::collections::BTreeSet;
+use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use chrono::{DateTime, Utc};
@@ -80,8 +81,12 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
             let _ = writeln!(out, "  finished jobs aren't read: {gap}");
         }
         list_findings(&mut out, tracker.facts(s), &found, at == 0);
-        for row in tracker.problem_rows(s).iter().filter(|row| row.summary.failed.is_some()) {
+        let rows = tracker.problem_rows(s);
+        for row in rows.iter().filter(|row| row.summary.failed.is_some()) {
             let _ = writeln!(out, "  {}: {}", row.summary.title, row.summary.damage);
+        }
+        for advice in BTreeSet::from_iter(rows.iter().filter_map(|row| row.advice())) {
+            let _ = writeln!(out, "  note: {advice}");
         }
     }
     out

@@ -143,7 +143,8 @@ async fn scheduled_jobs_that_nobody_moves_are_overdue() {
     );
     let solid_queue = format!(
         "delete from solid_queue_jobs where id not between 6 and 9;
-         update solid_queue_scheduled_executions set scheduled_at = {late}"
+         update solid_queue_scheduled_executions set scheduled_at = {late};
+         update solid_queue_processes set last_heartbeat_at = now() + interval '1 h'"
     );
     for (library, incident, mover) in [
         ("river", river, "scheduler"),

@@ -166,7 +166,15 @@ fn there_is_a_page_for_each_command_with_all_its_options() {
         let text = shown(&page);
         let is_options = |section: &&str| section.lines().next().is_some_and(|l| l.contains("OPTIONS"));
         let options: String = text.split("\n.SH ").filter(is_options).collect();
+        // A page has the options of the command's help.
+        let words = name.replace("give-up", "give_up").replace("run-now", "run_now");
+        let words = words.split('-').map(|word| word.replace('_', "-"));
+        let help = Cli::read(words.chain(["--help".to_owned()]).map(Into::into)).unwrap_err().to_string();
         for arg in command.get_arguments().filter(|arg| !arg.is_hide_set()) {
+            if arg.get_long().is_some_and(|long| !help.contains(&format!("--{long}"))) {
+                assert!(!options.contains(&format!("\n--{}\n", arg.get_long().unwrap())), "{name}: {arg}");
+                continue;
+            }
             let what = match (arg.get_long(), arg.get_value_names()) {
                 (Some(long), _) => format!("--{long}"),
                 (None, Some(values)) => values.join(" "),

@@ -223,7 +223,7 @@ async fn solid_queue_jobs_that_run_or_belong_to_a_batch_stay() {
     let f = Fixture::of("solid-queue", SOLID_JOBS).await;
     f.run("alter table solid_queue_jobs add batch_id bigint; update solid_queue_jobs set batch_id = 1 where id = 1").await;
     f.refuses("give-up 1", "SolidQueue::Job#discard").await;
-    f.refuses("give-up 10 --live", "kill its worker process").await;
+    f.refuses("give-up 10 --live", "end its worker process").await;
 }
 
 #[tokio::test]

@@ -155,8 +155,9 @@ async fn hangfire_is_read_from_its_side_tables_in_old_and_new_schemas() {
         assert_eq!(w.job("10").await.waits_for.unwrap(), "job 9");
 
         let status = w.status();
-        assert_eq!(of_workers(&status, "queues"), json!([["default", "slow"]]));
-        assert_eq!(of_workers(&status, "alive"), json!([true]));
+        // The first one holds a job, and its row is gone.
+        assert_eq!(of_workers(&status, "queues"), json!([[], ["default", "slow"]]));
+        assert_eq!(of_workers(&status, "alive"), json!([false, true]));
         assert_eq!(alert_figure(&status, "jobs-blocked"), "1 job", "only the failed parent is in the way");
     }
 }

@@ -5,8 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap::{Args, CommandFactory};
 
-use crate::cli::args::with_usable_options;
-use crate::cli::{Cli, Failure, Outcome, print};
+use crate::cli::{Cli, Failure, Outcome, print, with_usable_options};
 use crate::config::create_file;
 use crate::model::VERSION;
 use crate::text::clean;

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use super::alerts::QueueAlerts;
 use crate::diagnosis::findings::FINDINGS;
-use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Verdict};
+use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, StopsClaims, Verdict};
 use crate::diagnosis::state::facts::Facts;
 
 /// The findings that `counts` accepts, and that hold or whose alerts still fire.
@@ -23,6 +23,7 @@ pub(in crate::diagnosis) fn problems_among(
             found.push((finding, judged));
         }
     }
+    lift_pending_causes(&mut found);
     sort(&mut found);
     let mut harms = Vec::new();
     for (finding, judged) in &found {
@@ -44,6 +45,27 @@ pub(in crate::diagnosis) fn problems_among(
         sort(&mut found);
     }
     found
+}
+
+/// A cause isn't pending once its symptom warns, so that it leads.
+fn lift_pending_causes(found: &mut [(&'static Finding, Judged)]) {
+    let mut symptoms = Vec::new();
+    for (finding, judged) in found.iter() {
+        if let Folds::Under(is_cause) = finding.folds
+            && judged.verdict == Verdict::Bad
+            && finding.level_for(judged) == Level::Warn
+        {
+            symptoms.push(is_cause);
+        }
+    }
+    for (finding, judged) in found {
+        if judged.is_pending()
+            && finding.stops_claims == StopsClaims::Cause
+            && symptoms.iter().any(|is_cause| is_cause(finding))
+        {
+            judged.level = Some(Level::Warn);
+        }
+    }
 }
 
 /// The findings that hold, and that the user ignores.

@@ -101,7 +101,7 @@ impl History {
         if !record.has_successes {
             return None;
         }
-        if !record.may_delete {
+        if !record.may_delete && !record.prunes_successes_first {
             return Some(f64::INFINITY);
         }
         let own_s = oldest_success(of).map(|at| self.ago_s(at));

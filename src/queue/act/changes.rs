@@ -7,7 +7,8 @@ use crate::text::assigned_columns;
 pub(crate) struct Changes {
     /// The parts of the statements that write, or that decide what's written.
     pub sql: Vec<String>,
-    /// The columns that change in the job table. `None` in a library, whose next release may need others.
+    /// The columns that change in the job table. `None` in a library, whose next release may need others, and in
+    /// an application's table, where the embedded worker does.
     pub columns: Option<Vec<String>>,
 }
 
@@ -17,7 +18,7 @@ impl Queue {
         let library = &self.inner.library;
         let mut parts = Vec::new();
         let mut columns = self.profile().changed_columns();
-        let mut has_only_columns = self.profile().library.is_none() || self.profile().is_hand_written();
+        let mut has_only_columns = self.profile().library.is_none() && !self.profile().is_hand_written();
         for action in
             ActionCase::ALL.map(|case| self.case(case)).into_iter().filter(|action| action.is_offered())
         {

@@ -13,6 +13,9 @@ pub(in crate::queue) struct HistorySql {
     /// Whether a setting can make the library delete finished jobs, so that no success on record proves nothing.
     #[serde(default)]
     pub may_delete: bool,
+    /// Whether the library keeps successes for a while, and failures for longer.
+    #[serde(default)]
+    pub prunes_successes_first: bool,
     /// Whether it also has the failed attempts of jobs that wait for a retry.
     #[serde(default)]
     pub has_retries: bool,

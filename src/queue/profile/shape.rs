@@ -16,10 +16,15 @@ const DETAILS: &str = include_str!("shape_details.sql");
 /// $1 the table's name in SQL syntax. A name without a schema means `public`, or else the only table of that name.
 const BY_NAME: &str = "\
 from pg_class c join pg_namespace n on n.oid = c.relnamespace
-where c.relkind in ('r', 'p', 'f', 'v') and c.oid = case when cardinality(parse_ident($1)) > 1 then to_regclass($1)::oid
-  else coalesce(to_regclass('public.' || $1)::oid, (
+where c.relkind in ('r', 'p', 'f', 'v') and c.oid = (
+  -- to_regclass would fail for a role that may not use the schema.
+  select coalesce((
+    select o.oid from pg_class o join pg_namespace s on s.oid = o.relnamespace
+    where o.relname = p.parts[p.count]::name and s.nspname = coalesce(p.parts[p.count - 1], 'public')::name
+      and (p.count < 3 or p.parts[:p.count - 2] = array[current_database()::text])), (
     select min(o.oid) from pg_class o
-    where o.relname in ((parse_ident($1))[1], $1) and o.relkind in ('r', 'p', 'f', 'v') having count(*) = 1)) end";
+    where p.count = 1 and o.relname in (p.parts[1], $1) and o.relkind in ('r', 'p', 'f', 'v') having count(*) = 1))
+  from (select parse_ident($1), cardinality(parse_ident($1))) p(parts, count))";
 
 /// The tables whose names and columns sound most like a queue. $1 and $2 are patterns for those, $3 is the limit.
 const LIKELY: &str = "\

@@ -19,6 +19,8 @@ pub(crate) struct Record {
     /// Whether it has successes, unless they were deleted.
     pub has_successes: bool,
     pub may_delete: bool,
+    /// Whether old failures outlive the successes of their time.
+    pub prunes_successes_first: bool,
     /// Whether it finds every attempt of its time. The newest rows by key miss old jobs that ended just now.
     pub is_whole: bool,
     /// Whether it has the failed attempts of jobs that wait for a retry.
@@ -63,6 +65,7 @@ impl LibraryBuilder<'_> {
                     has_successes: (!may_delete || has_done_jobs) && !only_last_runs,
                     only_last_runs: *only_last_runs,
                     may_delete: *may_delete,
+                    prunes_successes_first: history.prunes_successes_first,
                     is_whole: true,
                     has_retries: *has_retries,
                     ..of_lists
