@@ -1,6 +1,6 @@
 # Alert rules for `pgwake metrics`. Check with: promtool check rules examples/prometheus-alerts.yml
 #
-# The first group passes on pgwake's own alerts, with the limits of its configuration (docs/config.example.toml). The
+# The first group passes on pgwake's own alerts, with the limits of its configuration (docs/reference/config.example.toml). The
 # second group covers slow changes, for which pgwake has no alert. Every rule names a runbook: `pgwake runbook NAME`
 # prints it.
 groups:

@@ -37,7 +37,7 @@ fn held(name: &str, wanted: &str) {
 fn the_example_has_every_setting_at_its_default() {
     let example = Settings::default().to_toml();
     assert_eq!(Settings::parse(&example, "example").unwrap(), Settings::default());
-    held("docs/config.example.toml", &example);
+    held("docs/reference/config.example.toml", &example);
     // The example is generated but must read well: its lines fit a terminal, and it lists every key.
     assert!(example.lines().all(|l| l.chars().count() <= 120), "a line is too long");
     for b in KEYS {
@@ -65,40 +65,34 @@ fn the_targets_of_the_example_can_be_used() {
 
 #[test]
 fn the_keys_are_listed_in_their_document() {
-    const PAGE: &str = "docs/screens-and-keys.md";
-    let page = fs::read_to_string(top(PAGE)).unwrap();
-    let (begin, end) = ("<!-- keys:begin -->\n", "<!-- keys:end -->");
-    let from = page.find(begin).expect("a mark before the key table") + begin.len();
-    let to = page.find(end).expect("a mark after the key table");
-    let table = documents::keys(&Settings::default().keys);
-    held(PAGE, &format!("{}{table}{}", &page[..from], &page[to..]));
+    held("docs/reference/keys.md", &documents::keys(&Settings::default().keys));
 }
 
 #[test]
 fn the_runbooks_are_printed_into_their_document() {
     let text = pgwake::diagnosis::runbook::document(&Settings::default().keys);
     assert!(!text.contains(['{', '}']), "a placeholder was left");
-    held("docs/runbooks.md", &text);
+    held("docs/reference/runbooks.md", &text);
 }
 
 #[test]
 fn the_alerts_are_listed_in_their_document() {
-    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/alerts.md")).unwrap();
+    let page = fs::read_to_string(top("docs/reference/alerts.md")).unwrap();
     let (before, rest) = page.split_once("| alert |").unwrap();
     let (_, after) = rest.split_once("\n\n").unwrap();
-    held("docs/alerts.md", &format!("{before}{}\n{after}", pgwake::diagnosis::runbook::table()));
+    held("docs/reference/alerts.md", &format!("{before}{}\n{after}", pgwake::diagnosis::runbook::table()));
 }
 
 #[test]
 fn the_metrics_are_listed_in_their_document() {
-    held("docs/metrics.md", &documents::metrics());
+    held("docs/reference/metrics.md", &documents::metrics());
 }
 
 #[test]
 fn the_libraries_are_listed_in_their_document() {
     let text = documents::libraries();
     assert!(!text.contains(['{', '}']), "a placeholder was left");
-    held("docs/libraries.md", &text);
+    held("docs/reference/libraries.md", &text);
 }
 
 #[test]

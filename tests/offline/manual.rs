@@ -20,7 +20,7 @@ fn section<'a>(page: &'a str, title: &str) -> &'a str {
 
 #[test]
 fn every_column_of_the_tables_that_people_read_is_described() {
-    let (schema, page) = (read("docs/sql/schema.sql"), read("docs/tables.md"));
+    let (schema, page) = (read("docs/reference/sql/schema.sql"), read("docs/reference/tables.md"));
     for table in ["jobs", "outbox", "releases", "actions", "pauses"] {
         let (_, body) = schema.split_once(&format!("CREATE TABLE pgwake.{table} (\n")).unwrap();
         let names = body.lines().map(|line| line.split_whitespace().next().unwrap());
@@ -32,7 +32,7 @@ fn every_column_of_the_tables_that_people_read_is_described() {
 
 #[test]
 fn every_field_of_a_queue_in_json_is_described() {
-    let (keys, page) = (read("tests/promises/interface/json.txt"), read("docs/status-json.md"));
+    let (keys, page) = (read("tests/promises/interface/json.txt"), read("docs/reference/status-json.md"));
     let of_queue: Vec<&str> =
         keys.lines().filter_map(|line| line.strip_prefix("status: .queues[].")).collect();
     assert!(!of_queue.is_empty());
@@ -55,7 +55,8 @@ fn has_anchor(page: &str, anchor: &str) -> bool {
 #[test]
 fn every_link_leads_to_a_file_and_a_heading() {
     let tops = ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "CHANGELOG.md", "benches/RESULTS.md"];
-    let docs = fs::read_dir(path("docs")).unwrap().map(|entry| entry.unwrap().path());
+    let folders = ["docs", "docs/reference"].map(|name| fs::read_dir(path(name)).unwrap());
+    let docs = folders.into_iter().flatten().map(|entry| entry.unwrap().path());
     let pages = docs.filter(|it| it.extension().is_some_and(|it| it == "md")).chain(tops.map(path));
     let mut broken = Vec::new();
     for page in pages {

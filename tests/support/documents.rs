@@ -1,4 +1,4 @@
-//! Pages of `docs/` that are generated from tables in the source.
+//! Pages of `docs/reference` that are generated from tables in the source.
 
 use std::collections::BTreeSet;
 
@@ -10,20 +10,24 @@ use pgwake::queue::profile::{ActionSql, Compared, Library, Profile, all_builtin}
 
 /// The table of keys, with the names that the configuration file uses.
 pub fn keys(keys: &Keymap) -> String {
-    let mut out = String::from("| key | what it does | name |\n|---|---|---|\n");
+    let mut out = String::from(
+        "# Keys\n\n\
+         The last column is the name to use under `[keys]` in the [configuration file](../configuration.md).\n\n\
+         | key | what it does | name |\n|---|---|---|\n",
+    );
     let (replay, others): (Vec<_>, Vec<_>) = keys.iter().partition(|b| b.scope == Scope::Replay);
     for b in others.into_iter().chain(replay) {
         let keys = b.keys.iter().map(|k| format!("`{k}`")).collect::<Vec<_>>().join(" ");
         out += &format!("| {keys} | {} | `{}` |\n", b.help, b.action.name());
     }
-    out
+    out + GENERATED
 }
 
 /// The table of metrics.
 pub fn metrics() -> String {
     let mut out = String::from(
         "# Metrics\n\n\
-         The metrics that `pgwake metrics` exports to Prometheus. [Monitoring](monitoring.md#prometheus) says how to set it up.\n\n\
+         The metrics that `pgwake metrics` exports to Prometheus. [Monitoring](../monitoring.md#prometheus) says how to set it up.\n\n\
          When a value isn't known, its metric is missing. It's never exported as 0.\n\n\
          | metric | kind | labels | meaning |\n|---|---|---|---|\n",
     );
@@ -69,17 +73,17 @@ pub fn libraries() -> String {
         "# Queue libraries\n\n\
          pgwake finds the tables of {} queue libraries by itself, in any schema. It also reads awa, but not the storage \
          that awa uses by default. It changes jobs the way the library does, and \
-         never adds or runs any. For a table that isn't listed here, see [your own table](profiles.md).\n\n\
+         never adds or runs any. For a table that isn't listed here, see [your own table](../profiles.md).\n\n\
          | library | `--profile` | tested with | release | retry | give up | run now | times of ended jobs | errors | workers |\n\
          |---|---|---|---|---|---|---|---|---|---|\n\
          {table}\n\
          * **Tested with**: a version means that the tests run the library's own client and workers.\n\
          * **Actions**: \"run\" means that a test runs the library's own operation beside pgwake's and compares the rows. \
          \"read\" means that it was only compared with the library's source. \"—\" isn't offered, and pgwake says why if you try.\n\
-         * **The last three** are evidence for [the verdict](verdict.md). Without the times, pgwake has to watch for a while. \
+         * **The last three** are evidence for [the verdict](../verdict.md). Without the times, pgwake has to watch for a while. \
          Without a record of workers, it can't prove that one is dead.\n\n\
          An action's preview, or `--dry-run`, says exactly what it does. `pgwake doctor` prints the indexes that make the figures \
-         of a [large table](large-tables.md) exact. `pgwake profile show NAME` has both, and needs no database.\n\n\
+         of a [large table](../large-tables.md) exact. `pgwake profile show NAME` has both, and needs no database.\n\n\
          Commands change the jobs of `{first_new}`, the rows below it and older releases only with `--profile` or `--queue`, if \
          the database also has a queue from the rows above, or pgwake's own.\n\n\
          Below, a *late result* is that of a worker that finishes a job after its release. An older release has a profile of its \

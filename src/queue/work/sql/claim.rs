@@ -1,7 +1,7 @@
 //! Statements that claim due jobs and find out when the next one is due.
 //!
 //! There are two claims, `claim/claim_due.sql` and `claim/claim_waiting.sql`. `due_rows.rs` chooses the rows for them.
-//! `docs/sql/claim.sql` shows a finished statement.
+//! `docs/reference/sql/claim.sql` shows a finished statement.
 
 use crate::queue::sql::{
     Builder, DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, SentRows, nested,
