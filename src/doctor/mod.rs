@@ -1,6 +1,7 @@
 //! The checks of `pgwake doctor`: one connection, its server and its queues. They only read.
 //!
 //! Each check has a time limit and fails independently. A check that can't run is "unknown", never a pass.
+//! No fix changes a library's triggers, columns or channels, because its workers may depend on them.
 
 mod channel;
 mod grants;

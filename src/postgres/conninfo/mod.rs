@@ -2,6 +2,7 @@
 //!
 //! Manual: "Parameter Key Words" and "Environment Variables". Every keyword of libpq either works or is refused by name.
 //! None is ignored silently. [`KEYWORDS`] has the list.
+//! `PGDATESTYLE`, `PGTZ` and `PGGEQO` aren't keywords and aren't read: they only change how psql prints and plans.
 
 mod auth;
 mod choices;

@@ -89,6 +89,7 @@ fn is_secret(name: &str) -> bool {
 pub(super) const NOT_SHOWN: &str = "(not shown)";
 
 /// Makes a role or database name safe to show. `me/secret`, the login syntax of some other databases, becomes `me/…`.
+/// It could be a role's name, so it's still sent whole, and the server may log it.
 pub(super) fn shown_name(name: &str) -> String {
     clean(&name.split_once('/').map_or(name.to_owned(), |(user, _)| format!("{user}/…")))
 }

@@ -1,4 +1,6 @@
 //! Collects the reconnects of one queue's workers: those that they report, and those that pgwake saw.
+//!
+//! The SQL functions miss a reconnect if the server hasn't yet noticed that the old connection is dead.
 
 use std::collections::HashMap;
 

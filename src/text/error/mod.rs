@@ -1,4 +1,5 @@
 //! Finds what tells one job's error from another's: the exception, its message, and its codes.
+//! Frames don't count, so a deployment that moves a line doesn't start a new cause.
 //!
 //! Every function takes an error as it's stored, or an excerpt in which [`GAP`] stands for what was left out.
 

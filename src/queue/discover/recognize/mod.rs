@@ -1,4 +1,4 @@
-//! Recognizes queues in tables that no profile describes. `docs/profiles.md` says by which rules.
+//! Recognizes queues in tables that no profile describes.
 //!
 //! `names` gives roles to columns, and `sample` reads rows. From those, `guess` makes a layout, with `states` for the
 //! words and `clocks` for the times. `score` says whether the table is a queue at all. These rules do no I/O.
