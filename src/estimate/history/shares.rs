@@ -50,8 +50,11 @@ impl History {
             surge.stands_out = false;
         }
         // Failures grow old only beside a success. Missing ids may be successes that were deleted.
-        let is_whole_past =
-            self.ends.record.has_successes && self.whole_since.is_none() && !self.lacks_ids();
+        let record = self.ends.record;
+        let is_whole_past = record.has_successes
+            && !record.prunes_successes_first
+            && self.whole_since.is_none()
+            && !self.lacks_ids();
         let has_none_succeeded = each.iter().flatten().all(JobEnd::has_failed);
         if is_whole_past && has_none_succeeded && last.all.last_failure_s >= FAILURES_ARE_OLD_S {
             last.all.in_a_row = share(&all);
