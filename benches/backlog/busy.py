@@ -6,11 +6,12 @@ import time
 from argparse import Namespace
 from pathlib import Path
 
-from drain import install, wait_for_start
-from harness import WATCHER, Cluster, Dashboard, print_table
-from libraries import GRAPHILE
-from processes import APPLICATION, BrokenRun, Process
-from workload import Job, Worker
+from benches.incidents.libraries import GRAPHILE
+from benches.incidents.processes import APPLICATION, BrokenRun, Process
+from benches.incidents.workload import Job, Worker
+
+from .drain import install, wait_for_start
+from .harness import WATCHER, Cluster, Dashboard, print_table
 
 JOBS_PER_SECOND = 20
 WARM_UP_S = 15

@@ -12,7 +12,11 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from harness import (
+from benches.incidents.install import ROOT
+from benches.incidents.processes import BrokenRun
+from benches.peers.server import ticks
+
+from .harness import (
     WATCHER,
     Cluster,
     Dashboard,
@@ -23,10 +27,7 @@ from harness import (
     print_table,
     report_progress,
 )
-from install import ROOT
-from processes import BrokenRun
-from server import ticks
-from verdict import Shown
+from .verdict import Shown
 
 WARM_UP = 15
 #: Seconds between the starts of two dashboards.

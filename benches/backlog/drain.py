@@ -5,8 +5,12 @@ import time
 from argparse import Namespace
 from dataclasses import dataclass, field
 
-from copies import NO_TRIGGERS, copy_only_job
-from harness import (
+from benches.incidents.copies import NO_TRIGGERS, copy_only_job
+from benches.incidents.libraries import GRAPHILE, NAMED, PG_BOSS, PROCRASTINATE, Library
+from benches.incidents.processes import APPLICATION, BrokenRun, Process
+from benches.incidents.workload import Job, Worker
+
+from .harness import (
     WATCHER,
     Cluster,
     Dashboard,
@@ -17,10 +21,7 @@ from harness import (
     print_table,
     report_progress,
 )
-from libraries import GRAPHILE, NAMED, PG_BOSS, PROCRASTINATE, Library
-from processes import APPLICATION, BrokenRun, Process
-from verdict import Shown, Truth, format_duration
-from workload import Job, Worker
+from .verdict import Shown, Truth, format_duration
 
 LATE = "now() - interval '30 minutes'"
 SAYS_STOPPED = re.compile("no worker|no job starts|take no job")

@@ -6,9 +6,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from drain import BACKLOGS, Drain, install
-from harness import Cluster, Database, Row, print_table
-from processes import BrokenRun
+from benches.incidents.processes import BrokenRun
+
+from .drain import BACKLOGS, Drain, install
+from .harness import Cluster, Database, Row, print_table
 
 FLOODS = [backlog for backlog in BACKLOGS if backlog.library.name in ("pg-boss", "graphile-worker")]
 

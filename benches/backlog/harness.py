@@ -12,8 +12,8 @@ from os import cpu_count
 from pathlib import Path
 from typing import Self, TypeVar
 
-from processes import APPLICATION, BrokenRun, Processes
-from server import Server
+from benches.incidents.processes import APPLICATION, BrokenRun, Processes
+from benches.peers.server import Server
 
 #: The role of the dashboards. It may read the tables and see all sessions.
 WATCHER = "watcher"

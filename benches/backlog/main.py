@@ -6,12 +6,10 @@ import signal
 import sys
 from pathlib import Path
 
-import busy
-import cost
-import drain
-import give_up
-from install import build_pgwake
-from processes import BrokenRun
+from benches.incidents.install import build_pgwake
+from benches.incidents.processes import BrokenRun
+
+from . import busy, cost, drain, give_up
 
 
 def program_path(text: str) -> Path:
@@ -28,7 +26,7 @@ def positive(text: str) -> int:
 
 
 def parse_options() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="run.sh", description="Measures pgwake on large backlogs.")
+    parser = argparse.ArgumentParser(prog="run.sh backlog", description="Measures pgwake on large backlogs.")
     commands = parser.add_subparsers(dest="benchmark", required=True)
 
     def add_command(name: str, about: str, names: list[str], jobs: int, seconds: int) -> argparse.ArgumentParser:
@@ -59,6 +57,8 @@ def parse_options() -> argparse.Namespace:
 
 def main() -> int:
     options = parse_options()
+    if not shutil.which("tmux"):
+        sys.exit("run.sh: this needs tmux, to open the dashboard")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     options.program = options.program or [build_pgwake()]
     try:

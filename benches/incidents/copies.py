@@ -1,6 +1,6 @@
 """Fills a table quickly: the library adds one job, and SQL copies its row."""
 
-from processes import Processes
+from .processes import Processes
 
 #: Row triggers would send a wake-up for each copy.
 NO_TRIGGERS = "set session_replication_role = replica"

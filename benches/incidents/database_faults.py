@@ -1,18 +1,19 @@
 """Faults in the database: locks, limits and settings."""
 
-from libraries import PGWAKE
-from scenario import Truth, fault
-from server import SUPERUSER
-from servers import MAX_CONNECTIONS, RESERVED_CONNECTIONS
-from stage import Stage
-from symptoms import (
+from benches.peers.server import SUPERUSER
+
+from .libraries import PGWAKE
+from .scenario import Truth, fault
+from .servers import MAX_CONNECTIONS, RESERVED_CONNECTIONS
+from .stage import Stage
+from .symptoms import (
     JOBS_WAIT,
     NOTHING_STARTS_FOR_5S,
     STALE_LEASE,
     STANDSTILL,
     WAITS_10S,
 )
-from workload import Job, Worker
+from .workload import Job, Worker
 
 
 @fault(

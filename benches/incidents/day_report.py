@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby, pairwise
 
-from figures import AGE
-from judge import Grade, Run
-from statements import Statement, View
+from .figures import AGE
+from .judge import Grade, Run
+from .statements import Statement, View
 
 DAY_VIEWS = (View.WATCHER, View.CHECK, View.METRICS)
 #: The alert that people write by hand pages if the oldest due job has waited this many seconds.

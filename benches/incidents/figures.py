@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from math import inf
 
-from ledger import Ledger
-from statements import Figure, Statement
+from .ledger import Ledger
+from .statements import Figure, Statement
 
 #: Seconds by which the ledger and the table may differ about when something happened.
 SKEW = 2

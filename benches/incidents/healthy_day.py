@@ -9,10 +9,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 
-from libraries import NAMED, PG_BOSS, PGWAKE
-from scenario import healthy
-from stage import Stage
-from workload import HANGING_JOB, Job, Worker
+from .libraries import NAMED, PG_BOSS, PGWAKE
+from .scenario import healthy
+from .stage import Stage
+from .workload import HANGING_JOB, Job, Worker
 
 #: Where a library has queues beside types, the part before the underscore is the queue.
 KINDS = ("mail", *(f"mail_{rank}" for rank in range(2, 20)))

@@ -3,11 +3,11 @@
 import json
 import subprocess
 
-from libraries import GRAPHILE, LIBRARIES, PG_BOSS, PGWAKE, PROCRASTINATE, WITH_KEYS
-from scenario import healthy
-from servers import READER
-from stage import Stage
-from workload import HOUR, USUAL_JOBS, Job, Worker
+from .libraries import GRAPHILE, LIBRARIES, PG_BOSS, PGWAKE, PROCRASTINATE, WITH_KEYS
+from .scenario import healthy
+from .servers import READER
+from .stage import Stage
+from .workload import HOUR, USUAL_JOBS, Job, Worker
 
 #: PgQueuer's workers always listen. pgwake's poller uses the SQL functions.
 WITH_POLLERS = (PGWAKE, GRAPHILE, PG_BOSS, PROCRASTINATE)

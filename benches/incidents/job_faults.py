@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from libraries import (
+from .libraries import (
     GRAPHILE,
     IN_DEPTH,
     LIBRARIES,
@@ -12,10 +12,10 @@ from libraries import (
     WITH_KEYS,
     Library,
 )
-from processes import Process
-from scenario import Truth, fault
-from stage import Stage
-from symptoms import (
+from .processes import Process
+from .scenario import Truth, fault
+from .stage import Stage
+from .symptoms import (
     HEARTBEAT,
     JOBS_WAIT,
     RUNS_10S,
@@ -24,7 +24,7 @@ from symptoms import (
     WAITS_10S,
     names_of_a_hang,
 )
-from workload import HANGING_JOB, HOUR, USUAL_JOBS, Job, Worker
+from .workload import HANGING_JOB, HOUR, USUAL_JOBS, Job, Worker
 
 FAILURES = ("failing",)
 SYNC_JOB = Job("sync", key="crm")

@@ -4,10 +4,10 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from itertools import groupby
 
-from figures import AGE, UntrueFigure
-from scenario import Scenario, is_among
-from stage import Excuse
-from statements import Statement, View
+from .figures import AGE, UntrueFigure
+from .scenario import Scenario, is_among
+from .stage import Excuse
+from .statements import Statement, View
 
 #: A fault is named in time if that takes at most this many seconds after it can be told.
 GOAL = 15

@@ -5,8 +5,8 @@ import tomllib
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from runtimes import BY_EXTENSION, DRIVERS, Command, Runtime
-from workload import Job, Worker
+from .runtimes import BY_EXTENSION, DRIVERS, Command, Runtime
+from .workload import Job, Worker
 
 
 @dataclass(frozen=True, eq=False)

@@ -10,17 +10,17 @@ from contextlib import ExitStack
 from importlib import import_module
 from pathlib import Path
 
-from install import build_pgwake
-from judge import Run
-from libraries import LIBRARIES, WITHOUT_DRIVER, Library
-from options import Options, parse_options
-from play import play
-from pooler import PGBOUNCER
-from processes import BrokenRun
-from report import Scorecard, describe_grades, describe_run, describe_truth
-from scenario import SCENARIOS, Scenario
-from servers import SETTINGS, Template
-from stage import interrupted
+from .install import build_pgwake
+from .judge import Run
+from .libraries import LIBRARIES, WITHOUT_DRIVER, Library
+from .options import Options, parse_options
+from .play import play
+from .pooler import PGBOUNCER
+from .processes import BrokenRun
+from .report import Scorecard, describe_grades, describe_run, describe_truth
+from .scenario import SCENARIOS, Scenario
+from .servers import SETTINGS, Template
+from .stage import interrupted
 
 SCENARIO_MODULES = (
     "healthy_day",
@@ -37,7 +37,7 @@ START_GAP = 1.2
 
 def choose_scenarios(patterns: list[str]) -> list[Scenario]:
     for module in SCENARIO_MODULES:
-        import_module(module)
+        import_module(f".{module}", __package__)
     for pattern in patterns:
         if not any(scenario.matches(pattern) for scenario in SCENARIOS):
             sys.exit(f"run.sh: --only {pattern} matches nothing; --list shows the scenarios")

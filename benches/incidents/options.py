@@ -23,7 +23,7 @@ class Options:
 
 def parse_options() -> Options:
     parser = argparse.ArgumentParser(
-        prog="run.sh", description="Scores what pgwake says about healthy and broken queues."
+        prog="run.sh incidents", description="Scores what pgwake says about healthy and broken queues."
     )
     jobs = JOBS_PER_CORE * (os.cpu_count() or 1)
     add = parser.add_argument

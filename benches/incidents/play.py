@@ -6,14 +6,14 @@ import time
 from dataclasses import asdict
 from pathlib import Path
 
-from figures import find_untrue_figures
-from judge import GOAL, STANDS, Grade, Run
-from options import Options
-from processes import BrokenRun, Processes
-from scenario import Scenario
-from servers import Copy, Template
-from stage import Stage
-from statements import View
+from .figures import find_untrue_figures
+from .judge import GOAL, STANDS, Grade, Run
+from .options import Options
+from .processes import BrokenRun, Processes
+from .scenario import Scenario
+from .servers import Copy, Template
+from .stage import Stage
+from .statements import View
 
 #: Seconds for which a latecomer watches a healthy workload.
 GLANCE = 8

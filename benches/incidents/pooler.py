@@ -4,7 +4,7 @@ import os
 import shutil
 from pathlib import Path
 
-from processes import APPLICATION, Processes
+from .processes import APPLICATION, Processes
 
 PORT = "6432"
 PGBOUNCER = shutil.which("pgbouncer", path=f"{os.environ.get('PATH', '')}:/usr/sbin")

@@ -9,8 +9,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from runtimes import Command
-from server import SUPERUSER, Server
+from benches.peers.server import SUPERUSER, Server
+
+from .runtimes import Command
 
 #: The role of workers and producers. It owns the queue's tables.
 APPLICATION = "app"
@@ -82,7 +83,6 @@ class Processes:
         # The user's own connection settings and configuration must not reach a run.
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("PG")}
         inherited.pop("DATABASE_URL", None)
-        inherited.pop("PYTHONPATH", None)
         self.environment = inherited | server.environment
         self.environment |= {"PGDATABASE": "postgres", "TERM": "xterm-256color"}
         self.environment |= {f"XDG_{kind}_HOME": str(self.folder) for kind in ("CONFIG", "STATE")}

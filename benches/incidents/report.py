@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from itertools import groupby
 from statistics import median
 
-from day_report import day_rows, misses_its_fault
-from judge import GOAL, Grade, Run
-from scenario import Scenario
-from statements import View
+from .day_report import day_rows, misses_its_fault
+from .judge import GOAL, Grade, Run
+from .scenario import Scenario
+from .statements import View
 
 #: The share of faults that the watcher must name in time.
 NAMED_SHARE = 0.9

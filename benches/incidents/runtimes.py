@@ -8,7 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-from install import PEERS_HOME, ROOT, run_step
+from .install import PEERS_HOME, ROOT, run_step
 
 DRIVERS = Path(__file__).resolve().parent / "drivers"
 PEERS = ROOT / "tests/peers"

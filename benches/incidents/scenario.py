@@ -5,10 +5,10 @@ from dataclasses import dataclass, replace
 from fnmatch import fnmatch
 from inspect import cleandoc
 
-from libraries import IN_DEPTH, Library
-from stage import MOST_WAITING, Stage
-from statements import View
-from variants import PLAIN, Variant
+from .libraries import IN_DEPTH, Library
+from .stage import MOST_WAITING, Stage
+from .statements import View
+from .variants import PLAIN, Variant
 
 Script = Callable[[Stage], None]
 

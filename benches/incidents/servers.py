@@ -5,10 +5,11 @@ import socket
 import subprocess
 from pathlib import Path
 
-from libraries import Library
-from processes import APPLICATION, Processes
-from runtimes import Java
-from server import Server
+from benches.peers.server import Server
+
+from .libraries import Library
+from .processes import APPLICATION, Processes
+from .runtimes import Java
 
 #: A role that may read the tables, but can't see other roles' sessions.
 READER = "reader"

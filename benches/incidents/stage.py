@@ -8,15 +8,15 @@ from dataclasses import dataclass, replace
 from math import inf
 from pathlib import Path
 
-from copies import NO_TRIGGERS, copy_only_job
-from ledger import Ledger
-from libraries import Library
-from pooler import PORT, start_pooler
-from processes import APPLICATION, BrokenRun, Process, Processes
-from statements import View
-from variants import Variant
-from watcher import Watcher
-from workload import USUAL_JOBS, Job, Worker
+from .copies import NO_TRIGGERS, copy_only_job
+from .ledger import Ledger
+from .libraries import Library
+from .pooler import PORT, start_pooler
+from .processes import APPLICATION, BrokenRun, Process, Processes
+from .statements import View
+from .variants import Variant
+from .watcher import Watcher
+from .workload import USUAL_JOBS, Job, Worker
 
 WARM_UP = 15
 #: More due jobs than this after a warm-up mean that the workers don't keep up.

@@ -1,6 +1,6 @@
 """Groups of findings, and of reasons, that the truths of several faults share."""
 
-from libraries import Library
+from .libraries import Library
 
 #: True wherever due jobs wait longer and longer.
 JOBS_WAIT = ("oldest-ready", "falling-behind")

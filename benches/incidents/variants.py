@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass
 
-from servers import READER, WATCHER
-from symptoms import JOBS_WAIT
+from .servers import READER, WATCHER
+from .symptoms import JOBS_WAIT
 
 
 @dataclass(frozen=True)

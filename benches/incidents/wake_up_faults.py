@@ -2,12 +2,12 @@
 
 from pathlib import Path
 
-from earplug import PORT, Earplug
-from libraries import GRAPHILE, NAMED, PGQUEUER, PGWAKE, PROCRASTINATE
-from scenario import Truth, fault
-from stage import Stage
-from symptoms import NOTHING_STARTS_FOR_5S, STANDSTILL
-from workload import Job, Worker
+from .earplug import PORT, Earplug
+from .libraries import GRAPHILE, NAMED, PGQUEUER, PGWAKE, PROCRASTINATE
+from .scenario import Truth, fault
+from .stage import Stage
+from .symptoms import NOTHING_STARTS_FOR_5S, STANDSTILL
+from .workload import Job, Worker
 
 OWN_TABLE = NAMED["own-status"]
 ADD_TRIGGER = """

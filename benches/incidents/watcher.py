@@ -12,10 +12,10 @@ from contextlib import suppress
 from http.client import HTTPConnection, HTTPException
 from pathlib import Path
 
-from libraries import Library
-from processes import APPLICATION, Process, Processes
-from servers import free_port
-from statements import Statement, View, from_check, from_metrics, from_status, worst
+from .libraries import Library
+from .processes import APPLICATION, Process, Processes
+from .servers import free_port
+from .statements import Statement, View, from_check, from_metrics, from_status, worst
 
 
 class Watcher:

@@ -2,10 +2,10 @@
 
 from math import inf
 
-from libraries import LIBRARIES, PGWAKE, Library
-from scenario import Truth, fault
-from stage import Stage
-from symptoms import (
+from .libraries import LIBRARIES, PGWAKE, Library
+from .scenario import Truth, fault
+from .stage import Stage
+from .symptoms import (
     HEARTBEAT,
     JOBS_WAIT,
     NOTHING_STARTS_FOR_5S,
@@ -15,7 +15,7 @@ from symptoms import (
     WAITS_10S,
     names_of_a_hang,
 )
-from workload import HANGING_JOB, USUAL_JOBS, Job, Worker
+from .workload import HANGING_JOB, USUAL_JOBS, Job, Worker
 
 #: A run ends at most this many seconds after its fault can be told.
 WATCHED_FOR = 40

@@ -25,10 +25,10 @@ from pathlib import Path
 
 import asyncpg
 
-import table
-from options import arguments
-from peers import Peer, all_peers
-from server import Server
+from . import table
+from .options import arguments
+from .peers import Peer, all_peers
+from .server import Server
 
 HERE = Path(__file__).resolve().parent
 POLL = 0.005

@@ -4,7 +4,7 @@ import argparse
 
 
 def arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="run.sh", description="pgwake and other queues drain no-op jobs, in turns.")
+    parser = argparse.ArgumentParser(prog="run.sh peers", description="pgwake and other queues drain no-op jobs, in turns.")
     parser.add_argument("--jobs", type=int, default=100_000, metavar="N", help="jobs in a drain [100000]")
     parser.add_argument("--rounds", type=int, default=3, metavar="N", help="everybody drains once a round [3]")
     parser.add_argument("--rows", choices=["tuned", "defaults", "both"], default="both", help="which settings [both]")

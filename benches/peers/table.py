@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from importlib import metadata
 from pathlib import Path
 
-from peers import Peer
+from .peers import Peer
 
 HERE = Path(__file__).resolve().parent
 #: Server settings that a drain depends on, as the server has them.
