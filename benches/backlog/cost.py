@@ -228,6 +228,7 @@ class Meter:
         self.ticks: dict[tuple[str, str], int] = {}
 
     def read_backends(self) -> None:
+        assert self.cluster.server.process
         postmaster = self.cluster.server.process.pid
         for pid in Path(f"/proc/{postmaster}/task/{postmaster}/children").read_text().split():
             try:

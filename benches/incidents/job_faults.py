@@ -141,7 +141,7 @@ def key_held_by_failed_job(stage: Stage) -> None:
     job = Job("ledger", key="account-7")
     stage.warm_up(Worker(kinds=("mail", "invoice", "ledger")))
     stage.begin_fault()
-    stage.add(replace(job, fail=1, retry=False))
+    stage.add(replace(job, fail=1, attempts=1))
     stage.wait(2)
     stage.traffic = [*USUAL_JOBS, job]
 

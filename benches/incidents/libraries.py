@@ -1,12 +1,15 @@
-"""The queues: how to install each schema, add jobs and start a worker. Each has a TOML file in drivers/."""
+"""The queues: how to install each schema, add jobs and start a worker. Each has a folder in tests/peers."""
 
 import json
-import tomllib
+from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from .runtimes import BY_EXTENSION, DRIVERS, Command, Runtime
+from tests.peers.install import PEERS, Command, Runtime, language_of
+
 from .workload import Job, Worker
+
+POLLER = Path(__file__).with_name("pgwake-poller.sql")
 
 
 @dataclass(frozen=True, eq=False)
@@ -34,6 +37,8 @@ class Library:
     listens: bool = False
     #: Whether its workers always have a session. If not, a missing session doesn't show that they're gone.
     keeps_connection: bool = True
+    #: The kinds of job that get a queue when the schema is created.
+    kinds: tuple[str, ...] = ("mail", "invoice", "report")
     #: What pgwake needs to find the queue.
     options: tuple[str, ...] = ()
     #: For scenarios that use SQL: the column that says when a job is due.
@@ -60,10 +65,10 @@ class Library:
 
     def driver_command(self, *words: str) -> Command:
         assert self.runtime
-        return self.runtime.command(*words)
+        return [*self.runtime.command(), *words]
 
     def install_command(self) -> Command:
-        return self.driver_command("install")
+        return self.driver_command("install", json.dumps({"kinds": self.kinds}))
 
     def worker_command(self, worker: Worker) -> Command:
         return self.driver_command("work", json.dumps(asdict(worker)))
@@ -91,7 +96,7 @@ class Pgwake(Library):
 
     def worker_command(self, worker: Worker) -> Command:
         if worker.poll:
-            return ["psql", f"--set=seconds={worker.poll}", f"--file={DRIVERS}/pgwake-poller.sql"]
+            return ["psql", f"--set=seconds={worker.poll}", f"--file={POLLER}"]
         command = ["pgwake", "work", "--queue", "jobs", "--concurrency", str(worker.concurrency)]
         command += [f"--type={kind}" for kind in worker.kinds if worker.names_kinds]
         command += [f"--name={worker.name}"] if worker.name else []
@@ -116,19 +121,14 @@ class Pgwake(Library):
         return bool(output)
 
 
-def read_library(file: Path) -> Library:
-    keys = tomllib.loads(file.read_text())
-    # Only the driver of hand-written tables reads this.
-    keys.pop("sql", None)
-    driver = DRIVERS / keys.pop("driver")
-    runtime = BY_EXTENSION[driver.suffix](
-        keys.pop("home", file.stem),
-        driver,
-        packages=keys.pop("packages", ()),
-        requires=keys.pop("requires", ()),
-        classpath=keys.pop("classpath", ()),
-    )
-    return Library(file.stem, runtime=runtime, options=tuple(keys.pop("options", ())), **keys)
+def read_libraries() -> Iterator[Library]:
+    for file in PEERS.glob("*/library.toml"):
+        runtime = language_of(file.parent.name)(file.parent.name)
+        for name, keys in runtime.settings.get("incidents", {}).items():
+            # Only the driver of hand-written tables reads this.
+            keys.pop("sql", None)
+            lists = {key: tuple(value) for key, value in keys.items() if isinstance(value, list)}
+            yield Library(name, runtime=runtime, **keys | lists)
 
 
 PGWAKE = Pgwake(
@@ -142,7 +142,7 @@ PGWAKE = Pgwake(
     due="run_at",
     waiting="status = 'ready'",
 )
-LIBRARIES = (PGWAKE, *(read_library(file) for file in sorted(DRIVERS.glob("*.toml"))))
+LIBRARIES = (PGWAKE, *sorted(read_libraries(), key=lambda library: library.name))
 NAMED = {library.name: library for library in LIBRARIES}
 GRAPHILE = NAMED["graphile-worker"]
 PG_BOSS = NAMED["pg-boss"]

@@ -6,10 +6,10 @@ import subprocess
 from pathlib import Path
 
 from benches.peers.server import Server
+from tests.peers.install import Java
 
 from .libraries import Library
 from .processes import APPLICATION, Processes
-from .runtimes import Java
 
 #: A role that may read the tables, but can't see other roles' sessions.
 READER = "reader"
@@ -73,6 +73,7 @@ class Template(LibraryServer):
             processes.run("install", self.library.install_command())
         finally:
             processes.kill_all()
+        assert self.process
         self.process.send_signal(signal.SIGINT)
         self.process.wait()
 

@@ -19,8 +19,8 @@ class Job:
     delay: float = 0
     #: Jobs with the same key run one at a time.
     key: str | None = None
-    #: Whether it gets more attempts after a failure.
-    retry: bool = True
+    #: How often it may be tried. None is the driver's default.
+    attempts: int | None = None
     #: Whether it's added by a plain INSERT, without a wake-up. Only for pgwake's queue.
     unannounced: bool = False
     #: Its number in the ledger. The stage sets it.

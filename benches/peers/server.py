@@ -24,7 +24,7 @@ class Server:
         self.log = self.folder / "log"
         if "user" in self.as_user:
             os.chown(self.folder, self.as_user["user"], self.as_user["group"])
-        self.process = None
+        self.process: subprocess.Popen[bytes] | None = None
         try:
             self.create_data()
             lines = [f"{key} = '{value}'" for key, value in settings.items()]

@@ -17,8 +17,9 @@ use tokio_postgres::{AsyncMessage, Client, NoTls};
 
 use crate::database::{Database, Databases};
 use crate::driver::Driver;
+use crate::jobs::started;
+use crate::program;
 use crate::rows::{Difference, Owner, Period, Rows, differences};
-use crate::{program, started};
 
 /// How long to wait for a wake-up.
 const WITHIN: Duration = Duration::from_secs(10);
@@ -98,7 +99,7 @@ impl Side {
                 }
             }
         });
-        Ok(Self { driver: driver.for_actions(database.env.clone())?, database, client, wakeups })
+        Ok(Self { driver: driver.for_actions(&database)?, database, client, wakeups })
     }
 
     /// Runs pgwake's action, and checks its exit code, output and wake-ups.
@@ -205,15 +206,14 @@ fn now() -> f64 {
 pub async fn compare(driver: &Driver, databases: &Databases<'_>, version: &str) -> Result<String, String> {
     let name = format!("{}_{version}", driver.name).replace(['-', '.', '@'], "_");
     let original = databases.create(&name, "template1").await?;
-    let scene = driver.for_actions(original.env.clone())?.run(&["arrange", version])?;
-    let scene: Scene = serde_json::from_value(scene).map_err(|e| e.to_string())?;
+    let scene: Scene = driver.for_actions(&original)?.ask("arrange", &[version.into()])?;
     let copy = databases.create(&format!("{name}_copy"), &original.name).await?;
     let (theirs, mut ours) = (Side::open(driver, original).await?, Side::open(driver, copy).await?);
     let mut judge = Judge { scene: &scene, faults: Vec::new(), occurred: BTreeSet::new() };
 
     let began = now();
     let calls: Value = scene.cases.iter().flat_map(|case| case.library.clone()).collect();
-    theirs.driver.run(&["operate", &calls.to_string()])?;
+    theirs.driver.run("operate", &[calls])?;
     for case in &scene.cases {
         if let Err(fault) = ours.act(case).await {
             judge.faults.push(format!("{}: {fault}", case.name));
@@ -222,7 +222,7 @@ pub async fn compare(driver: &Driver, databases: &Databases<'_>, version: &str) 
     judge.weigh_rows("after the action", [&theirs, &ours], began).await?;
 
     for side in [&theirs, &ours] {
-        judge.faults.extend(side.driver.run(&["drain"]).err());
+        judge.faults.extend(side.driver.run("drain", &[]).err());
     }
     judge.weigh_rows("after the worker", [&theirs, &ours], began).await?;
     judge.weigh_runs([&theirs, &ours]);

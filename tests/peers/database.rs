@@ -15,7 +15,7 @@ pub struct Database {
     pub name: String,
     pub conninfo: String,
     pub url: String,
-    /// The file in which the library's worker logs each run of a job.
+    /// The ledger, in which the driver notes each run of a job.
     pub runs: PathBuf,
     /// The environment for a driver.
     pub env: Vec<(String, String)>,
@@ -32,13 +32,12 @@ impl Databases<'_> {
         let port = server.port().to_string();
         let url = format!("postgresql://postgres:{password}@127.0.0.1:{port}/{name}");
         let env = [
-            ("DATABASE_URL", url.as_str()),
             ("PGHOST", "127.0.0.1"),
             ("PGPORT", &port),
             ("PGUSER", "postgres"),
             ("PGPASSWORD", password),
             ("PGDATABASE", name),
-            ("PEER_RUNS", &runs.display().to_string()),
+            ("LEDGER", &runs.display().to_string()),
         ]
         .map(|(key, value)| (key.to_owned(), value.to_owned()));
         Ok(Database {

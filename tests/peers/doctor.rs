@@ -7,7 +7,7 @@ use serde_json::Value;
 use crate::database::Databases;
 use crate::driver::Driver;
 use crate::million::execute;
-use crate::{advice, program, wakeups};
+use crate::{advice, jobs, program, wakeups};
 
 /// Enough rows for `doctor` to advise indexes.
 const ROWS: &str = "30000";
@@ -37,12 +37,12 @@ pub async fn follow(
     }
     let name = format!("{}_advised", driver.name.replace(['-', '.', '@'], "_"));
     let database = databases.create(&name, "template1").await?;
-    let driver = driver.in_database(database.env);
-    driver.run(&["migrate"])?;
+    let driver = driver.in_database(&database);
+    jobs::create_schema(&driver)?;
     for sql in statements {
         execute(&database.conninfo, sql).await.map_err(|e| format!("{sql}: {e}"))?;
     }
-    driver.run(&["finish"])?;
-    let heard = wakeups::heard(&database.conninfo, || driver.run(&["wait"]).map(drop)).await?;
+    jobs::finish(&driver)?;
+    let heard = wakeups::heard(&database.conninfo, || jobs::add_waiting(&driver).map(drop)).await?;
     Ok(format!("its worker runs jobs after {}; wake-ups: {heard}", statements.join(" ")))
 }

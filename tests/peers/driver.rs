@@ -1,77 +1,56 @@
-//! Installs a library's driver once, and runs it in a new process for each command.
+//! Has `install.py` install a library's driver, and runs the driver in a new process for each command.
 
-use std::io::{BufRead, BufReader};
+use std::fs::File;
+use std::io::{Read, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::{newest, older};
+use crate::database::Database;
+use crate::older;
 
-/// Time limit for a driver's command. The driver has a shorter deadline of its own.
+/// Time limit for a driver's command, and for a worker to get its jobs done.
 const LIMIT: Duration = Duration::from_secs(120);
-/// Time limit for each installation step, which may download packages.
-const INSTALL_LIMIT: Duration = Duration::from_secs(600);
+/// Time limit for an installation, which may download and compile packages.
+const INSTALL_LIMIT: Duration = Duration::from_secs(1200);
+/// Their drivers have no `counts`, so only the benchmarks run them.
+const NOT_TESTED: [&str; 5] = ["good-job", "own-tables", "quartz", "que", "solid-queue"];
 
-/// A library's language, which determines how it's installed.
-#[derive(Clone, Copy)]
-enum Kind {
-    Python,
-    Node,
-    Rust,
-    Php,
-    Ruby,
-}
-
-impl Kind {
-    /// Detects the language from the manifest in a driver's folder.
-    fn of(folder: &Path) -> Option<Self> {
-        let all = [Self::Python, Self::Node, Self::Rust, Self::Php, Self::Ruby];
-        all.into_iter().find(|k| folder.join(k.list()).exists())
-    }
-
-    fn list(self) -> &'static str {
-        match self {
-            Self::Python => "requirements.txt",
-            Self::Node => "package.json",
-            Self::Rust => "Cargo.toml",
-            Self::Php => "php.packages",
-            Self::Ruby => "ruby.packages",
-        }
-    }
-
-    /// The source files to copy along with the manifest: the driver and the shared kit. Other drivers run in place.
-    fn files(self) -> &'static [&'static str] {
-        match self {
-            Self::Python | Self::Php | Self::Ruby => &[],
-            Self::Node => &["peer.mjs", "../peer_kit.mjs"],
-            Self::Rust => &["peer.rs", "../peer_kit.rs"],
-        }
-    }
+/// The answer of `install.py`.
+#[derive(Clone, Deserialize)]
+struct Installation {
+    driver: Vec<String>,
+    actions: Option<Vec<String>>,
+    packages: Option<String>,
 }
 
 #[derive(Clone)]
 pub struct Driver {
     pub name: String,
-    kind: Kind,
-    here: PathBuf,
-    home: PathBuf,
+    installation: Installation,
     env: Vec<(String, String)>,
-    /// The script that takes the commands, without its extension.
-    script: &'static str,
-    /// Whether the library's newest release is installed, instead of the pinned one.
-    pub is_newest: bool,
+    /// The file in which the driver notes what happens to each job.
+    pub ledger: PathBuf,
 }
 
-/// Every library that has a driver here.
+/// A running worker. Dropping it kills it, as in a crash.
+pub struct Worker<'a> {
+    driver: &'a Driver,
+    child: Child,
+}
+
+/// Every library that the tests run.
 pub fn all() -> Vec<String> {
     let mut names: Vec<String> = std::fs::read_dir(root())
         .unwrap()
-        .map(|e| e.unwrap().path())
-        .filter(|p| Kind::of(p).is_some())
-        .map(|p| p.file_name().unwrap().to_string_lossy().into_owned())
+        .map(|e| e.unwrap().file_name().to_string_lossy().into_owned())
+        .filter(|name| has_registry(name) || root().join(name).join("library.toml").exists())
+        .filter(|name| !NOT_TESTED.contains(&name.as_str()))
         .collect();
     names.sort();
     names
@@ -79,7 +58,8 @@ pub fn all() -> Vec<String> {
 
 /// Whether the library comes from a registry. Those in PHP and Ruby are Debian's packages.
 pub fn has_registry(name: &str) -> bool {
-    matches!(Kind::of(&root().join(name)), Some(Kind::Python | Kind::Node | Kind::Rust))
+    let manifests = ["requirements.txt", "package.json", "Cargo.toml"];
+    manifests.iter().any(|file| root().join(name).join(file).exists())
 }
 
 fn root() -> PathBuf {
@@ -87,241 +67,159 @@ fn root() -> PathBuf {
 }
 
 impl Driver {
-    /// `home` keeps the installations. `env` says how to reach the database and where to log the runs of jobs.
-    pub fn new(name: &str, home: &Path, env: Vec<(String, String)>) -> Self {
-        let (library, release) = older::split(name);
-        let kind = Kind::of(&root().join(library)).expect("a driver");
-        let of_older = root().join(format!("{library}-older"));
-        let here = if release.is_some() && of_older.exists() { of_older } else { root().join(library) };
-        Self {
+    /// Installs the library below `home`, unless the same version is already there.
+    pub fn install(name: &str, home: &Path, is_newest: bool, database: &Database) -> Result<Self, String> {
+        let mut command = Command::new("python3");
+        command.arg(root().join("install.py")).arg(home).arg(name).args(is_newest.then_some("--newest"));
+        let answer = last_line(&mut command, "", INSTALL_LIMIT).map_err(|e| format!("install.py: {e}"))?;
+        Ok(Self {
             name: name.to_owned(),
-            kind,
-            here,
-            home: home.join(name),
-            env,
-            script: "peer",
-            is_newest: false,
-        }
+            installation: serde_json::from_str(&answer).map_err(|e| format!("{answer:?}: {e}"))?,
+            env: database.env.clone(),
+            ledger: database.runs.clone(),
+        })
+    }
+
+    /// The library's name, without a release.
+    pub fn library(&self) -> &str {
+        older::split(&self.name).0
+    }
+
+    /// The packages of a newest release, with their versions.
+    pub fn packages(&self) -> Option<String> {
+        self.installation.packages.clone()
     }
 
     /// The same installation, in another database.
-    pub fn in_database(&self, env: Vec<(String, String)>) -> Self {
-        Self { env, ..self.clone() }
+    pub fn in_database(&self, database: &Database) -> Self {
+        Self { env: database.env.clone(), ledger: database.runs.clone(), ..self.clone() }
     }
 
     /// The same installation, with the script that the comparison of actions uses.
-    pub fn for_actions(&self, env: Vec<(String, String)>) -> Result<Self, String> {
-        if matches!(self.kind, Kind::Node) {
-            let file = "actions.mjs";
-            std::fs::copy(self.here.join(file), self.home.join(file))
-                .map_err(|e| format!("{file}: {e}"))?;
-        }
-        Ok(Self { env, script: "actions", ..self.clone() })
+    pub fn for_actions(&self, database: &Database) -> Result<Self, String> {
+        let mut other = self.in_database(database);
+        other.installation.driver = self.installation.actions.clone().ok_or("it has no cases")?;
+        Ok(other)
     }
 
-    /// Installs the library, unless the same version is already installed.
-    pub fn install(&self) -> Result<(), String> {
-        let (library, release) = older::split(&self.name);
-        let text =
-            |path: &Path| std::fs::read_to_string(path).map_err(|e| format!("{}: {e}", path.display()));
-        let mut wanted = text(&root().join(library).join(self.kind.list()))?;
-        if let Some(release) = release {
-            wanted = older::pin(&wanted, library, release)?;
-        } else if self.is_newest {
-            wanted = match self.kind {
-                Kind::Python => newest::requirements(&wanted),
-                Kind::Node => older::pin(&wanted, library, "latest")?,
-                Kind::Rust => newest::crates(&wanted),
-                Kind::Php | Kind::Ruby => return Err("no registry has this library".to_owned()),
-            };
-        }
-        let mark = self.home.join("installed");
-        std::fs::create_dir_all(&self.home).map_err(|e| e.to_string())?;
-        let list = self.home.join(self.kind.list());
-        std::fs::write(&list, &wanted).map_err(|e| e.to_string())?;
-        if matches!(self.kind, Kind::Node | Kind::Rust) {
-            let shared = ["library.mjs"].into_iter().filter(|file| self.here.join(file).exists());
-            for file in self.kind.files().iter().copied().chain(shared) {
-                // Rust keeps the kit's relative path. Node's kit goes into the install folder, next to the packages.
-                let kept = Path::new(file).file_name().filter(|_| matches!(self.kind, Kind::Node));
-                let to = kept.map_or_else(|| self.home.join(file), |name| self.home.join(name));
-                std::fs::copy(self.here.join(file), to).map_err(|e| format!("{file}: {e}"))?;
-            }
-        }
-        if matches!(self.kind, Kind::Rust) {
-            // A Rust driver must also be rebuilt when its source changes.
-            for file in self.kind.files() {
-                wanted += &text(&self.here.join(file))?;
-            }
-        }
-        if std::fs::read_to_string(&mark).is_ok_and(|there| there == wanted) {
-            return Ok(());
-        }
-        match self.kind {
-            Kind::Python => {
-                let venv = self.home.join("venv").display().to_string();
-                self.step(Command::new(python(&wanted)?).args(["-m", "venv", &venv]))?;
-                let pip = format!("{venv}/bin/pip");
-                self.step(
-                    Command::new(pip)
-                        .args(["install", "-q", "--disable-pip-version-check", "-r"])
-                        .arg(&list),
-                )?;
-            }
-            Kind::Node => {
-                let flags = ["install", "--no-audit", "--no-fund", "--silent", "--force"];
-                self.step(Command::new("npm").args(flags).current_dir(&self.home))?;
-            }
-            Kind::Rust => {
-                // All Rust drivers share one target folder, separate from pgwake's.
-                let mut cargo = Command::new("cargo");
-                cargo.args(["build", "--quiet"]).current_dir(&self.home);
-                cargo.env("CARGO_TARGET_DIR", self.built()).env("CARGO_PROFILE_DEV_DEBUG", "0");
-                self.step(&mut cargo)?;
-            }
-            Kind::Php | Kind::Ruby => return ensure_debian_packages(&wanted),
-        }
-        std::fs::write(mark, wanted).map_err(|e| e.to_string())
-    }
-
-    /// The packages that the manifest has led to, with their versions.
-    pub fn installed(&self) -> Result<String, String> {
-        let (program, args) = match self.kind {
-            Kind::Python => (self.home.join("venv/bin/pip"), ["freeze", "--local"]),
-            Kind::Node => ("npm".into(), ["ls", "--depth=0"]),
-            _ => ("cargo".into(), ["tree", "--depth=1"]),
-        };
-        let out =
-            Command::new(program).args(args).current_dir(&self.home).output().map_err(|e| e.to_string())?;
-        let text = String::from_utf8_lossy(&out.stdout);
-        Ok(text
-            .lines()
-            .map(|line| line.trim_start_matches(['├', '└', '─', ' ']))
-            .collect::<Vec<_>>()
-            .join(" "))
-    }
-
-    /// The target folder of the Rust drivers.
-    fn built(&self) -> PathBuf {
-        self.home.with_file_name("cargo")
-    }
-
-    fn step(&self, command: &mut Command) -> Result<(), String> {
-        let mut child = command.stdout(Stdio::null()).spawn().map_err(|e| format!("{command:?}: {e}"))?;
-        let status = ended(&mut child, INSTALL_LIMIT)?;
-        if status { Ok(()) } else { Err(format!("{command:?} failed")) }
-    }
-
-    fn command(&self, args: &[&str]) -> Command {
-        let mut command = match self.kind {
-            Kind::Python => {
-                let mut c = Command::new(self.home.join("venv/bin/python"));
-                c.arg(self.here.join(format!("{}.py", self.script))).env("PYTHONDONTWRITEBYTECODE", "1");
-                c
-            }
-            Kind::Node => {
-                // A recent enough Node.js is installed as an npm package.
-                let mut c = Command::new(self.home.join("node_modules/.bin/node"));
-                c.arg(self.home.join(format!("{}.mjs", self.script)));
-                c
-            }
-            Kind::Rust => Command::new(self.built().join("debug").join(format!("peer-{}", self.name))),
-            Kind::Php => self.in_place("php", "php"),
-            Kind::Ruby => self.in_place("ruby", "rb"),
-        };
+    fn command(&self, name: &str, arguments: &[Value]) -> Command {
+        let mut command = Command::new(&self.installation.driver[0]);
         command
-            .args(args)
+            .args(&self.installation.driver[1..])
+            .arg(name)
+            .args(arguments.iter().map(Value::to_string))
+            .env_remove("DATABASE_URL")
             .envs(self.env.iter().map(|(k, v)| (k, v)))
             .envs(older::split(&self.name).1.map(|release| ("PEER_RELEASE", release)))
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped());
-        let log = self.home.join("log");
-        let log = std::fs::OpenOptions::new().create(true).append(true).open(log).unwrap();
-        command.stderr(log).process_group(0);
+            .stderr(self.open_log());
         command
     }
 
-    /// Runs the script with Debian's interpreter, which finds Debian's packages.
-    fn in_place(&self, interpreter: &str, extension: &str) -> Command {
-        let mut command = Command::new(Path::new("/usr/bin").join(interpreter));
-        command.arg(self.here.join(self.script).with_extension(extension));
-        command
+    fn open_log(&self) -> File {
+        File::options().create(true).append(true).open(self.ledger.with_extension("log")).unwrap()
     }
 
-    /// The end of the driver's standard error.
-    pub fn log(&self) -> String {
-        let text = std::fs::read_to_string(self.home.join("log")).unwrap_or_default();
+    /// An error message that ends with the driver's last output.
+    fn failure(&self, what: &str) -> String {
+        let text = std::fs::read_to_string(self.ledger.with_extension("log")).unwrap_or_default();
         let from = text.char_indices().rev().nth(2_000).map_or(0, |(i, _)| i);
-        text[from..].to_owned()
+        format!("{}: {what}: {}", self.name, &text[from..])
+    }
+
+    fn output(&self, name: &str, arguments: &[Value], input: &str) -> Result<String, String> {
+        last_line(&mut self.command(name, arguments), input, LIMIT)
+            .map_err(|e| self.failure(&format!("{name} {e}")))
+    }
+
+    /// Runs a command to completion.
+    pub fn run(&self, name: &str, arguments: &[Value]) -> Result<(), String> {
+        self.output(name, arguments, "").map(drop)
     }
 
     /// Runs a command to completion, and parses the last line of its output as JSON.
-    pub fn run(&self, args: &[&str]) -> Result<Value, String> {
-        let mut child = self.command(args).spawn().map_err(|e| e.to_string())?;
-        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let (send, last) = std::sync::mpsc::channel();
-        std::thread::spawn(move || {
-            let _ = send.send(lines.by_ref().map_while(Result::ok).last());
-        });
-        let well = ended(&mut child, LIMIT)?;
-        let line = last.recv().ok().flatten().unwrap_or_default();
-        if !well {
-            return Err(format!("{} {args:?} failed: {}", self.name, self.log()));
+    pub fn ask<T: DeserializeOwned>(&self, name: &str, arguments: &[Value]) -> Result<T, String> {
+        let line = self.output(name, arguments, "")?;
+        serde_json::from_str(&line).map_err(|e| self.failure(&format!("{name} said {line:?}: {e}")))
+    }
+
+    /// Adds jobs, and returns their ids as pgwake shows them.
+    pub fn produce(&self, jobs: &[Value]) -> Result<Vec<String>, String> {
+        let lines: Vec<String> = jobs.iter().map(|job| format!("{job}\n")).collect();
+        let line = self.output("produce", &[], &lines.concat())?;
+        match serde_json::from_str::<Vec<String>>(&line) {
+            Ok(ids) if ids.len() == jobs.len() => Ok(ids),
+            _ => Err(self.failure(&format!("produce said {line:?} for {} jobs", jobs.len()))),
         }
-        serde_json::from_str(&line).map_err(|e| format!("{} {args:?} said {line:?}: {e}", self.name))
     }
 
-    /// Starts the library's worker with jobs that never finish. Returns the process and the ids of those jobs.
-    pub fn hold(&self) -> Result<(Child, Vec<String>), String> {
-        let mut child = self.command(&["hold"]).env("PEER_HOLD", "1").spawn().map_err(|e| e.to_string())?;
-        let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
-        let said = lines.find_map(|l| serde_json::from_str::<Value>(&l.ok()?).ok());
-        let Some(ids) = said.as_ref().and_then(|v| v["holding"].as_array()) else {
-            kill_group(&mut child);
-            return Err(format!("{} holds nothing: {}", self.name, self.log()));
-        };
-        Ok((child, ids.iter().map(|v| v.as_str().unwrap_or_default().to_owned()).collect()))
+    /// Starts the library's worker. If it `holds`, its jobs never finish.
+    pub fn start_worker(&self, settings: Value, holds: bool) -> Result<Worker<'_>, String> {
+        let mut command = self.command("work", &[settings]);
+        command.envs(holds.then_some(("PEER_HOLD", "1"))).stdin(Stdio::null()).stdout(self.open_log());
+        let child = command.process_group(0).spawn().map_err(|e| e.to_string())?;
+        Ok(Worker { driver: self, child })
     }
 }
 
-/// Checks a list of Debian's packages. Installing them changes the system, so that's left to the user.
-fn ensure_debian_packages(list: &str) -> Result<(), String> {
-    let is_installed = |package: &&str| {
-        let status = Command::new("dpkg-query").args(["-W", "-f=${db:Status-Status}", package]).output();
-        status.is_ok_and(|status| status.stdout == b"installed")
-    };
-    let missing: Vec<&str> = list.split_whitespace().filter(|package| !is_installed(package)).collect();
-    if missing.is_empty() {
-        return Ok(());
+impl Worker<'_> {
+    /// Lets it work until `lacking` names nothing more.
+    pub fn until(
+        &mut self,
+        mut lacking: impl FnMut() -> Result<Option<String>, String>,
+    ) -> Result<(), String> {
+        let end = Instant::now() + LIMIT;
+        while let Some(what) = lacking()? {
+            if !matches!(self.child.try_wait(), Ok(None)) {
+                return Err(self.driver.failure(&format!("the worker ended before {what}")));
+            }
+            if Instant::now() > end {
+                return Err(self.driver.failure(&format!("waited in vain for {what}")));
+            }
+            std::thread::sleep(Duration::from_millis(50));
+        }
+        Ok(())
     }
-    Err(format!("Debian's packages are missing; run: apt-get install {}", missing.join(" ")))
+
+    /// Asks for a graceful stop, and waits for it.
+    pub fn stop(mut self) -> Result<(), String> {
+        signal_group(&self.child, "-TERM");
+        ended(&mut self.child, LIMIT).map(drop).map_err(|e| self.driver.failure(&format!("the worker {e}")))
+    }
 }
 
-/// Finds a Python for a requirements file. A line such as `# python 3.12` sets the minimum version.
-fn python(list: &str) -> Result<PathBuf, String> {
-    let Some(least) = list.lines().find_map(|l| l.strip_prefix("# python 3.")) else {
-        return Ok("python3".into());
-    };
-    let least: u32 = least.trim().parse().map_err(|e| format!("# python 3.{least}: {e}"))?;
-    let new_enough = |python: &PathBuf| {
-        let asks = format!("import sys; sys.exit(sys.version_info < (3, {least}))");
-        Command::new(python).args(["-c", &asks]).stderr(Stdio::null()).status().is_ok_and(|s| s.success())
-    };
-    let named = ["python3", "python3.14", "python3.13", "python3.12"].map(PathBuf::from);
-    let home = std::env::var_os("HOME").map(PathBuf::from).unwrap_or_default();
-    // Also try the versions that pyenv installed.
-    let kept = std::fs::read_dir(home.join(".pyenv/versions")).into_iter().flatten();
-    let kept = kept.filter_map(|e| Some(e.ok()?.path().join("bin/python3")));
-    named
-        .into_iter()
-        .chain(kept)
-        .find(new_enough)
-        .ok_or_else(|| format!("no Python 3.{least} or newer here"))
+impl Drop for Worker<'_> {
+    fn drop(&mut self) {
+        if let Ok(None) = self.child.try_wait() {
+            kill_group(&mut self.child);
+        }
+    }
+}
+
+/// Runs a program that must succeed, and returns the last line of its output. `input` must fit into a pipe.
+fn last_line(command: &mut Command, input: &str, limit: Duration) -> Result<String, String> {
+    command.stdin(Stdio::piped()).stdout(Stdio::piped()).process_group(0);
+    let mut child = command.spawn().map_err(|e| format!("didn't start: {e}"))?;
+    // If the program has already ended, its exit code says more than this error.
+    let _ = child.stdin.take().unwrap().write_all(input.as_bytes());
+    let mut stdout = child.stdout.take().unwrap();
+    let reader = std::thread::spawn(move || {
+        let mut text = String::new();
+        stdout.read_to_string(&mut text).map(|_| text)
+    });
+    if !ended(&mut child, limit)? {
+        return Err("failed".to_owned());
+    }
+    let text = reader.join().unwrap().map_err(|e| e.to_string())?;
+    Ok(text.lines().last().unwrap_or_default().to_owned())
+}
+
+fn signal_group(child: &Child, signal: &str) {
+    let _ = Command::new("kill").args([signal, "--", &format!("-{}", child.id())]).status();
 }
 
 /// Kills a driver and all its child processes, as in a crash.
 pub fn kill_group(child: &mut Child) {
-    let _ = Command::new("kill").args(["-9", "--", &format!("-{}", child.id())]).status();
+    signal_group(child, "-9");
     let _ = child.wait();
 }
 
@@ -333,7 +231,7 @@ fn ended(child: &mut Child, limit: Duration) -> Result<bool, String> {
         }
         if Instant::now() > end {
             kill_group(child);
-            return Err("it did not end in time".to_owned());
+            return Err("did not end in time".to_owned());
         }
         std::thread::sleep(Duration::from_millis(20));
     }

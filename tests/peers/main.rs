@@ -12,8 +12,8 @@ mod advice;
 mod database;
 mod doctor;
 mod driver;
+mod jobs;
 mod million;
-mod newest;
 mod older;
 #[path = "../support/program.rs"]
 mod program;
@@ -25,8 +25,9 @@ mod workers;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use database::{Database, Databases};
-use driver::{Driver, kill_group};
+use database::Databases;
+use driver::Driver;
+use jobs::Job;
 use pgwake::demo::{Options, Server};
 use serde_json::Value;
 
@@ -103,38 +104,36 @@ fn one(
 ) -> Result<(), String> {
     let databases = Databases { server, password };
     let database = runtime.block_on(databases.create(&name.replace(['-', '.', '@'], "_"), "template1"))?;
-    let Database { conninfo, url, runs, env, .. } = database;
+    let conninfo = database.conninfo.clone();
     if workers::WORKERS.contains(&name) {
-        let outcome = runtime.block_on(workers::judge(name, &home.join(name), &url));
+        let outcome = runtime.block_on(workers::judge(name, &home.join(name), &database.url));
         row.found.push(("jobs while nobody listened", outcome));
         return Ok(());
     }
-    let mut driver = Driver::new(name, home, env);
-    driver.is_newest = wanted.newest;
-    driver.install()?;
-    if wanted.newest {
-        row.found.push(("installed", driver.installed()));
+    let driver = Driver::install(name, home, wanted.newest, &database)?;
+    if let Some(packages) = driver.packages() {
+        row.found.push(("installed", Ok(packages)));
     }
-    driver.run(&["migrate"])?;
-    driver.run(&["finish"])?;
-    let (mut holder, held) = driver.hold()?;
+    jobs::create_schema(&driver)?;
+    let finished = jobs::finish(&driver)?;
+    let (holders, held) = jobs::hold(&driver)?;
     // Some libraries' tables don't show which jobs are running.
-    let tells = sample(&conninfo)?["running"]["quality"] != "unknown";
+    let tells = !finished["running"].is_null();
     if tells {
         row.found.push(("leases while the worker lives", leases_are(&conninfo, &held)));
     }
-    kill_group(&mut holder);
-    let heard = runtime.block_on(wakeups::heard(&conninfo, || driver.run(&["wait"]).map(drop)));
+    drop(holders);
+    let heard = runtime.block_on(wakeups::heard(&conninfo, || jobs::add_waiting(&driver).map(drop)));
     row.found.push(("wake-ups", heard));
-    let own = driver.run(&["counts"])?;
+    let own = jobs::counts(&driver)?;
     row.found.push(("counts as the library's own", counts_are(&conninfo, &own)));
-    let first = held.first().ok_or("nothing is held")?.clone();
+    let first = held.first().ok_or("nothing is held")?.id.clone();
     if tells {
         row.found.push(("leases of the killed worker", leases_are(&conninfo, &held)));
         if is_only_watched(name) {
             row.found.push(("release is refused", refuses(&conninfo, &first)));
         } else {
-            is_released(&driver, &conninfo, &runs, &held, row)?;
+            is_released(&driver, &conninfo, &held, row)?;
         }
     } else {
         row.found.push(("leases are told to be unknown", unknown(&["leases", "--json", &conninfo])));
@@ -185,30 +184,17 @@ fn unknown(args: &[&str]) -> Result<String, String> {
 }
 
 /// Checks that a running job can be released only once, and that the library's worker then runs it once more.
-fn is_released(
-    driver: &Driver,
-    conninfo: &str,
-    runs: &Path,
-    held: &[String],
-    row: &mut Row,
-) -> Result<(), String> {
+fn is_released(driver: &Driver, conninfo: &str, held: &[Job], row: &mut Row) -> Result<(), String> {
     let first = held.first().ok_or("nothing is held")?;
-    row.found.push(("release", release(conninfo, first)));
-    row.found.push(("a second release does nothing", refuses(conninfo, first)));
-    let before = started(runs, first);
-    driver.run(&["work", first])?;
-    let ran = started(runs, first) - before;
+    row.found.push(("release", release(conninfo, &first.id)));
+    row.found.push(("a second release does nothing", refuses(conninfo, &first.id)));
+    let before = first.runs(driver);
+    jobs::work_off(driver, &held[..1], held.len() - 1)?;
+    let ran = first.runs(driver) - before;
     let once = if ran == 1 { Ok("once".to_owned()) } else { Err(format!("it ran {ran} times")) };
     row.found.push(("its own worker runs the released job", once));
     row.found.push(("the other stays held", leases_are(conninfo, &held[1..])));
     Ok(())
-}
-
-/// Counts how often a job has started so far.
-fn started(runs: &Path, id: &str) -> usize {
-    let text = std::fs::read_to_string(runs).unwrap_or_default();
-    // Drivers log the id as pgwake shows it, which may start with the name of the queue.
-    text.lines().filter(|l| l.strip_suffix(" start").is_some_and(|job| job == id)).count()
 }
 
 fn json(args: &[&str]) -> Result<Value, String> {
@@ -247,7 +233,7 @@ fn counts_are(conninfo: &str, own: &Value) -> Result<String, String> {
     Ok(own.to_string())
 }
 
-fn leases_are(conninfo: &str, held: &[String]) -> Result<String, String> {
+fn leases_are(conninfo: &str, held: &[Job]) -> Result<String, String> {
     let leases = json(&["leases", "--json", conninfo])?;
     let mut shown: Vec<String> = leases
         .as_array()
@@ -255,7 +241,7 @@ fn leases_are(conninfo: &str, held: &[String]) -> Result<String, String> {
         .flatten()
         .map(|l| l["id"].as_str().unwrap_or_default().to_owned())
         .collect();
-    let mut held = held.to_vec();
+    let mut held: Vec<String> = held.iter().map(|job| job.id.clone()).collect();
     shown.sort();
     held.sort();
     if shown == held {

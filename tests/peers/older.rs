@@ -1,5 +1,5 @@
 //! Older releases of libraries, named `LIBRARY@RELEASE`. Each is installed from the manifest of the library's driver,
-//! with the release put in. If a folder `LIBRARY-older` exists, its scripts are used.
+//! with the release put in. If the library has a script `older_actions`, that has its cases.
 
 /// At least one release for each schema that the registries have.
 pub const RELEASES: &[&str] = &[
@@ -42,13 +42,4 @@ pub const RELEASES: &[&str] = &[
 /// The library, and its release if the name has one.
 pub fn split(name: &str) -> (&str, Option<&str>) {
     name.split_once('@').map_or((name, None), |(library, release)| (library, Some(release)))
-}
-
-/// A `package.json` or `requirements.txt` that asks for another release of the library.
-pub fn pin(manifest: &str, library: &str, release: &str) -> Result<String, String> {
-    let before = [format!("\"{library}\": \""), format!("{library}==")];
-    let start = before.iter().find_map(|text| Some(manifest.find(text)? + text.len()));
-    let (head, rest) = manifest.split_at(start.ok_or_else(|| format!("{library} isn't pinned"))?);
-    let tail = rest.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-    Ok(format!("{head}{release}{tail}"))
 }

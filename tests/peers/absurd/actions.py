@@ -1,35 +1,31 @@
 """Absurd: the cases in which pgwake's actions are compared with the library's own. See ../actions.rs."""
 
-import json
-import os
-import sys
-
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from peer import asked, connected, migrate, worker_until
-from peer_kit import case, main
+from absurd_sdk import AsyncAbsurd
+from driver import handle, install, work
+from kit import CASE_WORKER, HOUR, URL, case, main, query, work_until
 
 FIRST_RUN = "(select r.run_id from absurd.r_mail r where r.task_id = t.task_id and r.attempt = 1)"
 
 
 async def arrange(_version):
-    await migrate()
-    absurd = connected()
+    install({"kinds": ["mail"]})
+    absurd = AsyncAbsurd(URL, queue_name="mail")
 
-    async def spawn(name="send", **options):
-        return str((await absurd.spawn(name, {}, **options))["run_id"])
+    async def spawn(delay=0, **options):
+        return str((await absurd.spawn("mail", {"delay": delay}, queue="mail", **options))["run_id"])
 
     async def claimed(**options):
         run = await spawn(**options)
-        [(task,)] = await asked("select task_id from absurd.claim_task('mail', 'gone', 3600)")
+        [(task,)] = await query("select task_id from absurd.claim_task('mail', 'gone', 3600)")
         return run, task
 
-    asleep = await spawn("nap")
+    asleep = await spawn(delay=HOUR)
     await drain()
     waiting, task = await claimed()
-    await asked("select absurd.await_event('mail', %s, %s::uuid, 'step', 'paid', 3600)", task, waiting)
+    await query("select absurd.await_event('mail', %s, %s::uuid, 'step', 'paid', 3600)", task, waiting)
     backs_off, _ = await claimed(retry_strategy={"kind": "fixed", "base_seconds": 3600})
     last, _ = await claimed(max_attempts=1)
-    await asked("update absurd.r_mail set claim_expires_at = now() where state = 'running' returning 1")
+    await query("update absurd.r_mail set claim_expires_at = now() where state = 'running' returning 1")
     ready = await spawn()
     await absurd.close()
 
@@ -48,27 +44,32 @@ async def arrange(_version):
 
 
 async def operate(calls):
-    absurd = connected()
-    for call in json.loads(calls):
+    absurd = AsyncAbsurd(URL, queue_name="mail")
+    for call in calls:
         if call["call"] == "cancel":
-            [(task,)] = await asked("select task_id::text from absurd.r_mail where run_id = %s::uuid", call["job"])
+            [(task,)] = await query("select task_id::text from absurd.r_mail where run_id = %s::uuid", call["job"])
             await absurd.cancel_task(task)
         else:
             # Each claim first fails one run whose claim has expired.
-            assert not await asked("select * from absurd.claim_task('mail', 'next')")
+            assert not await query("select * from absurd.claim_task('mail', 'next')")
     await absurd.close()
-    return {}
+
+
+async def handle_as_first_run(job, context):
+    """Each attempt is a run with an id of its own."""
+    sql = "select run_id::text from absurd.r_mail where task_id = %s and attempt = 1"
+    [(first,)] = await query(sql, context.task_id)
+    await handle({"id": first, **job}, context)
 
 
 async def drain():
     async def none_due():
-        return not await asked(
+        return not await query(
             "select 1 from absurd.r_mail where state in ('pending', 'running', 'sleeping') and available_at <= now()"
         )
 
-    await worker_until(none_due)
-    return {}
+    await work_until(none_due, work(CASE_WORKER, handle_as_first_run))
 
 
 if __name__ == "__main__":
-    main({f.__name__: f for f in (arrange, operate, drain)})
+    main(arrange, operate, drain)

@@ -1,13 +1,21 @@
 // BullMQ on PostgreSQL: cases that compare pgwake's actions with the library's own. See ../actions.rs.
 
 import { FlowProducer } from "bullmq";
-import { breaks, connection, ended, openQueue, reached, send, shown, startWorker } from "./library.mjs";
-import { main, until } from "./peer_kit.mjs";
+import { install, openQueue, shown, startWorker } from "./driver.mjs";
+import { main, server, until } from "./kit.mjs";
 
+await install();
 const queues = {};
 for (const name of ["mail", "flow", "stopped", "resumed"]) queues[name] = await openQueue(name);
 const add = (options, queue = "mail") => queues[queue].add("send", {}, options);
 const never = () => new Promise(() => {});
+const breaks = () => Promise.reject(new Error("it does not work"));
+const PATIENT = { patient: true };
+const reached = (jobs, state) =>
+  until(`the jobs are ${state}`, async () => {
+    const found = await Promise.all(jobs.map((job) => job.getState()));
+    return found.every((each) => each === state);
+  });
 const wakes = (payload) => [{ channel: "bullmq_jobs", payload }];
 
 // Makes cases for one action of pgwake, and the library's call that it's compared with.
@@ -23,14 +31,14 @@ async function retries() {
   const retry = cases(["retry"], "retry");
   const [plain, lifo] = [await add({ attempts: 2 }), await add({ lifo: true })];
   const named = await add({ jobId: "orders/17" });
-  const flow = await new FlowProducer({ connection }).add({
+  const flow = await new FlowProducer({ connection: server }).add({
     name: "parent",
     queueName: "flow",
     children: [{ name: "child", queueName: "mail" }],
   });
   const child = flow.children[0].job;
-  const worker = startWorker("mail", breaks);
-  await ended([plain, lifo, named, child]);
+  const worker = await startWorker("mail", PATIENT, breaks);
+  await reached([plain, lifo, named, child], "failed");
   await worker.close();
   return [
     retry("attempts used", plain, 1, { wakes: wakes("mail") }),
@@ -43,7 +51,7 @@ async function retries() {
 async function releases() {
   const release = cases(["release", "--live"], "release");
   const [plain, urgent] = [await add(), await add({ priority: 3 })];
-  startWorker("mail", never, { concurrency: 2 });
+  await startWorker("mail", { ...PATIENT, concurrency: 2 }, never);
   await reached([plain, urgent], "active");
   return [release("plain", plain, 1, { wakes: wakes("mail") }), release("with a priority", urgent, 1)];
 }
@@ -83,17 +91,15 @@ await main({
     };
   },
   async operate(calls) {
-    for (const { call, queue, id } of JSON.parse(calls)) await operations[call](queues[queue], id);
-    return {};
+    for (const { call, queue, id } of calls) await operations[call](queues[queue], id);
   },
   // One queue after the other, so that both copies number their events alike.
   async drain() {
     for (const [name, queue] of Object.entries(queues)) {
-      const worker = startWorker(name, send);
+      const worker = await startWorker(name, PATIENT);
       const left = () => queue.getJobCountByTypes("waiting", "prioritized", "active");
       await until("no job is due", async () => (await queue.isPaused()) || (await left()) === 0);
       await worker.close();
     }
-    return {};
   },
 });

@@ -1,15 +1,12 @@
 """Chancy: the cases in which pgwake's actions are compared with the library's own. See ../actions.rs."""
 
 import datetime
-import json
-import os
 import sys
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from chancy import Chancy, QueuedJob, Reference, Worker, job
+from chancy import QueuedJob, Reference, Worker, job
 from chancy.plugins.recovery import Recovery
-from peer import MAIL, asked, migrate
-from peer_kit import URL, case, main, run_send, until
+from driver import connect, install, start_worker
+from kit import CASE_WORKER, case, main, query, run_job, until
 from psycopg.errors import UniqueViolation
 from psycopg.rows import dict_row
 
@@ -18,24 +15,23 @@ from psycopg.rows import dict_row
 async def send(*, context: QueuedJob):
     if sys.argv[1] == "arrange":
         raise RuntimeError("it does not work")
-    await run_send(context.id)
+    await run_job({"id": context.id})
 
 
 async def drain():
     async def none_due():
-        return not await asked(
+        return not await query(
             "select 1 from chancy_jobs where state not in ('succeeded', 'failed') and scheduled_at <= now()"
         )
 
-    async with Chancy(URL) as chancy, Worker(chancy):
+    async with start_worker(CASE_WORKER):
         await until("no job is due", none_due)
-    return {}
 
 
 async def arrange(_version):
-    await migrate()
+    await install({"kinds": ["mail"]})
     later = send.job.with_scheduled_at(datetime.datetime.now(datetime.UTC) + datetime.timedelta(hours=1))
-    async with Chancy(URL) as chancy:
+    async with connect() as chancy:
 
         async def push(which=send.job):
             return str((await chancy.push(which)).identifier)
@@ -45,7 +41,7 @@ async def arrange(_version):
         await push(later.with_unique_key("taken"))
         running = await push()
         async with chancy.pool.connection() as connection:
-            await Worker(chancy).fetch_jobs(MAIL, connection)
+            await Worker(chancy).fetch_jobs(await chancy.get_queue("mail"), connection)
         cancelled = await push()
         await chancy.cancel_job(Reference(cancelled))
         stops = [{"channel": "chancy_events", "payload": "job.recovered"}]
@@ -66,8 +62,8 @@ async def arrange(_version):
 
 
 async def operate(calls):
-    async with Chancy(URL) as chancy:
-        for call in json.loads(calls):
+    async with connect() as chancy:
+        for call in calls:
             if call["call"] == "recover":
                 async with chancy.pool.connection() as connection, connection.cursor(row_factory=dict_row) as cursor:
                     await Recovery.recover(Worker(chancy), chancy, cursor)
@@ -79,8 +75,7 @@ async def operate(calls):
                 except UniqueViolation:
                     if not call["refused"]:
                         raise
-    return {}
 
 
 if __name__ == "__main__":
-    main({f.__name__: f for f in (arrange, operate, drain)})
+    main(arrange, operate, drain)

@@ -1,25 +1,44 @@
 """DBOS: the cases in which pgwake's actions are compared with the library's own. See ../actions.rs."""
 
-import json
 import os
 import sys
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from dbos import DBOS
-from peer import ACTIVE, client, enqueue, launch, main, until
-from peer_kit import case, note
+from driver import VERSION, connect, install, launch
+from kit import case, main, note
+
+ACTIVE = ["ENQUEUED", "PENDING"]
 
 
 @DBOS.workflow(name="hang")
 def hang():
     if sys.argv[1] == "arrange":
         time.sleep(3600)
-    note(DBOS.workflow_id, "start")
+    note("began", {"id": DBOS.workflow_id})
+
+
+@DBOS.workflow(name="send")
+def send():
+    note("began", {"id": DBOS.workflow_id})
+
+
+@DBOS.workflow(name="fail")
+def fail():
+    raise RuntimeError("it does not work")
+
+
+def until(what, probe):
+    end = time.monotonic() + 60
+    while not probe():
+        if time.monotonic() > end:
+            raise TimeoutError(f"not within 60 s: {what}")
+        time.sleep(0.1)
 
 
 def one(name, **options):
-    return enqueue(name, **options)[0]
+    options = {"workflow_name": name, "queue_name": "mail", "app_version": VERSION, **options}
+    return connect().enqueue(options).get_workflow_id()
 
 
 def release(name, job):
@@ -27,14 +46,15 @@ def release(name, job):
 
 
 def arrange(_version):
-    launch("killed")
+    install({"kinds": ["mail"], "eager": True})
+    launch(["mail"], "killed")
     failed = one("fail")
     queued, lost = one("hang"), one("hang", deduplication_id="lost", workflow_timeout=3600)
     direct = DBOS.start_workflow(hang).get_workflow_id()
     until("three run", lambda: len(DBOS.list_workflows(status="PENDING")) == 3)
     until("one has failed", lambda: DBOS.list_workflows(status="ERROR"))
     # An executor makes this call when it takes a workflow that has no recovery attempts left.
-    client()._sys_db.dead_letter_workflows([lost], min_recovery_attempts=1)
+    connect()._sys_db.dead_letter_workflows([lost], min_recovery_attempts=1)
     cancelled, later, unwanted = (one("send", delay_seconds=3600) for _ in range(3))
     DBOS.cancel_workflow(cancelled)
     # No executor serves this queue.
@@ -58,7 +78,7 @@ def arrange(_version):
 
 
 def operate(calls):
-    own = client()
+    own = connect()
     operations = {
         # The call that an executor makes at its start, and on Conductor's behalf.
         "recover": lambda job: own._sys_db.reenqueue_for_recovery(job, ["killed"], "_dbos_internal_queue"),
@@ -66,19 +86,19 @@ def operate(calls):
         "cancel": own.cancel_workflow,
         "delay": lambda job: own.set_workflow_delay(job, delay_seconds=0),
     }
-    for call in json.loads(calls):
+    for call in calls:
         operations[call["call"]](call["job"])
-    return {}
 
 
 def drain():
     def is_due(workflow):
         return workflow.status in ACTIVE or workflow.delay_until_epoch_ms < time.time() * 1000
 
-    launch("second")
+    launch(["mail"], "second")
     until("no workflow is due", lambda: not any(map(is_due, DBOS.list_workflows(status=[*ACTIVE, "DELAYED"]))))
-    return {}
 
 
 if __name__ == "__main__":
     main(arrange, operate, drain)
+    # The workflows that hang would keep the process alive.
+    os._exit(0)

@@ -1,6 +1,22 @@
 # delayed_job: the cases in which pgwake's actions are compared with the library's own. See ../actions.rs.
 
-require_relative "app"
+require_relative "driver"
+
+Delayed::Worker.destroy_failed_jobs = false
+Delayed::Worker.default_queue_name = "mail"
+
+# A retry gives a job a new id, so these jobs have labels. They fail while the cases are arranged.
+Send = Struct.new(:label, :max_attempts) do
+  def perform
+    raise "it does not work" if ARGV[0] == "arrange"
+
+    Kit.note("began", "id" => label)
+  end
+end
+
+def enqueue(...) = Delayed::Job.enqueue(...)
+
+def worker(name = "peer") = Delayed::Worker.new(quiet: true).tap { |worker| worker.name = name }
 
 def action_case(action, call, job, runs, differs = {}, flags: [])
   label = job.payload_object.label
@@ -19,10 +35,10 @@ def claimed(label)
 end
 
 def arrange(_version)
-  migrate
+  Driver.install({})
   failed = enqueue(Send.new("failed", 1))
   backing_off = enqueue(Send.new("backing-off"))
-  work
+  drain
   backing_off.reload.update!(run_at: 1.hour.from_now)
   live, expired = claimed("live"), claimed("expired")
   expired.update!(locked_at: 5.hours.ago)
@@ -43,7 +59,7 @@ def arrange(_version)
 end
 
 def operate(calls)
-  JSON.parse(calls).each do |call, id|
+  calls.each do |call, id|
     job = Delayed::Job.find(id)
     case call
     when "clear_locks" then Delayed::Job.clear_locks!(job.locked_by)
@@ -52,9 +68,8 @@ def operate(calls)
     when "reschedule" then worker.reschedule(job, Delayed::Job.db_time_now)
     end
   end
-  {}
 end
 
-def drain = work
+def drain = worker.work_off
 
-main
+Kit.main(self)

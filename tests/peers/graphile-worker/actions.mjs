@@ -1,17 +1,11 @@
 // Graphile Worker: cases that compare pgwake's actions with the library's own. See ../actions.rs.
 
-import { Logger, makeWorkerUtils, run, runOnce } from "graphile-worker";
-import pg from "pg";
-import { isBefore, main, runSend, until, URL } from "./peer_kit.mjs";
+import { makeWorkerUtils, run, runOnce } from "graphile-worker";
+import { install, JOBS, options, PREFIX } from "./driver.mjs";
+import { isBefore, main, rows, runJob, until } from "./kit.mjs";
 
-const logger = new Logger(() => (level, message) => process.stderr.write(`${level} ${message}\n`));
-const options = { connectionString: URL, noHandleSignals: true, logger };
 const utils = await makeWorkerUtils(options);
-const pool = new pg.Pool({ connectionString: URL });
-const rows = async (sql, params) => (await pool.query(sql, params)).rows;
 
-const PREFIX = isBefore("0.16") ? "" : "_private_";
-const JOBS = `graphile_worker.${PREFIX}jobs`;
 const QUEUES = `graphile_worker.${PREFIX}job_queues`;
 const WAKEUP = { channel: "jobs:insert", payload: isBefore("0.16") ? "" : "count" };
 const later = () => new Date(Date.now() + 3_600_000);
@@ -139,7 +133,7 @@ const operations = {
 
 await main({
   async arrange() {
-    await utils.migrate();
+    await install();
     return {
       cases: [...(await retries()), ...(await releases()), ...(await liveReleases()), ...(await others())],
       owners: { [`${PREFIX}jobs`]: { job: "t.id", order: "t.id" } },
@@ -147,11 +141,10 @@ await main({
     };
   },
   async operate(calls) {
-    for (const { call, job } of JSON.parse(calls)) await operations[call](job);
-    return {};
+    for (const { call, job } of calls) await operations[call](job);
   },
   async drain() {
-    const send = (_payload, helpers) => runSend(helpers.job.id);
+    const send = (_payload, helpers) => runJob({ id: helpers.job.id });
     const fail = (payload, helpers) => send(payload, helpers).then(breaks);
     const worker = await run({
       ...options,
@@ -161,6 +154,5 @@ await main({
     const due = `select from ${JOBS} where locked_at is not null or is_available and run_at <= now()`;
     await until("no job is due", async () => (await rows(due)).length === 0);
     await worker.stop();
-    return {};
   },
 });

@@ -3,13 +3,38 @@
 
 namespace Peer;
 
+use Illuminate\Bus\Queueable;
+use Illuminate\Contracts\Queue\ShouldQueue;
+use Illuminate\Queue\InteractsWithQueue;
 use Illuminate\Queue\Jobs\DatabaseJob;
 use Illuminate\Queue\Jobs\DatabaseJobRecord;
 use Illuminate\Support\Carbon;
 use Illuminate\Support\Facades\DB;
 use Illuminate\Support\Facades\Queue;
+use Kit;
 
-require __DIR__.'/app.php';
+use function Kit\action_case;
+
+require __DIR__.'/driver.php';
+
+/** A retry gives a job a new id, so the ledger has its UUID. It fails while the cases are arranged. */
+class Send implements ShouldQueue
+{
+    use InteractsWithQueue;
+    use Queueable;
+
+    public function __construct(public int $tries = 3, public ?int $retryUntil = null)
+    {
+    }
+
+    public function handle(): void
+    {
+        if ($_SERVER['argv'][1] === 'arrange') {
+            throw new \RuntimeException('it does not work');
+        }
+        Kit\note('began', ['id' => $this->job->uuid()]);
+    }
+}
 
 /** Lets a job fail for good, and returns its UUID. */
 function failed(Send $job, string $connection = 'database'): string
@@ -48,7 +73,7 @@ function give_up_case(string $name, Send $job, array $more = []): array
 
 function arrange(): array
 {
-    migrate();
+    install();
     Carbon::setTestNow(Carbon::now()->subHour());
     [$once, $thrice] = [failed(new Send(tries: 1)), failed(new Send(tries: 3))];
     [$late, $elsewhere] = [failed(new Send(retryUntil: 1)), failed(new Send(), 'other')];
@@ -79,9 +104,9 @@ function arrange(): array
     ];
 }
 
-function operate(string $calls): void
+function operate(array $calls): void
 {
-    foreach (json_decode($calls) as [$call, $id]) {
+    foreach ($calls as [$call, $id]) {
         if ($call === 'retry') {
             artisan('queue:retry', ['id' => [$id]]);
             continue;
@@ -100,7 +125,7 @@ function operate(string $calls): void
 
 function drain(): void
 {
-    work();
+    artisan('queue:work', ['--stop-when-empty' => true, '--sleep' => 0, '--timeout' => 0]);
 }
 
-main();
+Kit\main(__FILE__);

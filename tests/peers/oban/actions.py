@@ -1,23 +1,24 @@
 """Oban's Python port: the cases in which pgwake's actions are compared with the library's own. See ../actions.rs."""
 
 import datetime
-import json
-import os
-import sys
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from peer import Send, asked, client, migrate, worker_until
-from peer_kit import case, main
+from driver import WORKERS, install, work
+from kit import CASE_WORKER, URL, case, main, query, work_until
+from oban import Oban
+
+
+async def client():
+    return Oban(pool=await Oban.create_pool(URL))
 
 
 async def arrange(_version):
-    await migrate()
+    await install({})
     oban = await client()
     later = datetime.datetime.now(datetime.UTC) + datetime.timedelta(hours=1)
 
     async def job(state, attempt=0, **options):
-        added = await oban.enqueue(Send.new({}, max_attempts=2, **options))
-        await asked(
+        added = await oban.enqueue(WORKERS["mail"].new({}, max_attempts=2, **options))
+        await query(
             "update oban_jobs set state = %s, attempt = %s, attempted_at = inserted_at - interval '2 hours'"
             " where id = %s returning id",
             state,
@@ -50,7 +51,7 @@ async def arrange(_version):
 
 async def operate(calls):
     oban = await client()
-    for call in json.loads(calls):
+    for call in calls:
         if call["call"] == "rescue":
             # what its Lifeline calls
             await oban._query.rescue_jobs(3600)
@@ -58,16 +59,14 @@ async def operate(calls):
             await oban.retry_job(int(call["job"]))
         else:
             await oban.cancel_job(int(call["job"]))
-    return {}
 
 
 async def drain():
     async def none_due():
-        return not await asked("select 1 from oban_jobs where state in ('available', 'executing')")
+        return not await query("select 1 from oban_jobs where state in ('available', 'executing')")
 
-    await worker_until(none_due)
-    return {}
+    await work_until(none_due, work(CASE_WORKER))
 
 
 if __name__ == "__main__":
-    main({f.__name__: f for f in (arrange, operate, drain)})
+    main(arrange, operate, drain)

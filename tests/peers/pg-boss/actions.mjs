@@ -1,19 +1,8 @@
 // pg-boss: cases that compare pgwake's actions with the library's own. See ../actions.rs.
 
 import { createHash } from "node:crypto";
-import { PgBoss } from "pg-boss";
-import pg from "pg";
-import { main, runSend, until, URL } from "./peer_kit.mjs";
-
-const pool = new pg.Pool({ connectionString: URL });
-const rows = async (sql, params) => (await pool.query(sql, params)).rows;
-
-async function started() {
-  const boss = new PgBoss({ connectionString: URL, supervise: false, schedule: false });
-  boss.on("error", (e) => process.stderr.write(`${e}\n`));
-  await boss.start();
-  return boss;
-}
+import { createQueue, NO_MAINTENANCE, serve, start } from "./driver.mjs";
+import { main, rows, runJob, until } from "./kit.mjs";
 
 let boss;
 const HOUR = 3600;
@@ -23,10 +12,7 @@ const UNIQUE_VIOLATION = "23505";
 const parts = (job) => job.split("/");
 const change = (job, set) => rows(`update pgboss.job set ${set} where name = $1 and id = $2`, parts(job));
 
-async function queue(name, options = {}) {
-  await boss.createQueue(name, { notify: true, ...options });
-  return name;
-}
+const queue = (name, options) => createQueue(boss, name, { notify: true, ...options });
 
 async function waiting(name, { breaks = false, ...options } = {}) {
   return `${name}/${await boss.send(name, { breaks }, options)}`;
@@ -194,14 +180,14 @@ const operations = {
   cancel: (name, id) => boss.cancel(name, id),
 };
 
-async function handle([job]) {
-  await runSend(job.sourceId ? `copy of ${job.sourceName}/${job.sourceId}` : `${job.name}/${job.id}`);
+async function handle(job) {
+  await runJob({ id: job.sourceId ? `copy of ${job.sourceName}/${job.sourceId}` : `${job.name}/${job.id}` });
   if (job.data?.breaks) throw "it does not work";
 }
 
 await main({
   async arrange() {
-    boss = await started();
+    boss = await start(NO_MAINTENANCE);
     const maintenance = "the library's maintenance keeps its counts and times there";
     return {
       cases: [...(await releases()), ...(await retries()), ...(await others())],
@@ -220,25 +206,23 @@ await main({
     };
   },
   async operate(calls) {
-    boss = await started();
-    for (const { call, job, refused } of JSON.parse(calls)) {
+    boss = await start(NO_MAINTENANCE);
+    for (const { call, job, refused } of calls) {
       try {
         await operations[call](...parts(job));
       } catch (e) {
         if (!refused || e.code !== UNIQUE_VIOLATION) throw e;
       }
     }
-    return {};
   },
   async drain() {
-    boss = await started();
+    boss = await start(NO_MAINTENANCE);
     // The clean-up comes first, as it may at any time.
     await boss.supervise();
     for (const { name } of await boss.getQueues()) {
-      await boss.work(name, { includeMetadata: true, pollingIntervalSeconds: 0.5 }, handle);
+      await serve(boss, name, { includeMetadata: true, pollingIntervalSeconds: 0.5 }, handle);
     }
     const due = "select from pgboss.job where state <= 'active' and not blocked and start_after <= now()";
     await until("no job is due", async () => (await rows(due)).length === 0);
-    return {};
   },
 });

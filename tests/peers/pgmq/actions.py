@@ -1,17 +1,12 @@
 """pgmq: the cases in which pgwake's actions are compared with the library's own. See ../actions.rs."""
 
-import json
-import os
-import sys
-
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from peer import handle, migrate, queue
-from peer_kit import case, main
+from driver import connect, install, work
+from kit import CASE_WORKER, case, main, work_until
 
 
 async def arrange(_version):
-    await migrate()
-    client = queue()
+    install({"kinds": ["mail"], "eager": True})
+    client = connect()
     read = str(client.send("mail", {}))
     held = str(client.send("mail", {"n": 2}))
     client.read("mail", vt=3600, qty=2)
@@ -26,20 +21,22 @@ async def arrange(_version):
 
 
 async def operate(calls):
-    client = queue()
-    for call in json.loads(calls):
+    client = connect()
+    for call in calls:
         if call["call"] == "archive":
             client.archive("mail", int(call["job"]))
         else:
             client.set_vt("mail", int(call["job"]), 0)
-    return {}
 
 
 async def drain():
-    client = queue()
-    await handle(client, lambda: client.metrics("mail").queue_visible_length == 0)
-    return {}
+    client = connect()
+
+    async def none_due():
+        return client.metrics("mail").queue_visible_length == 0
+
+    await work_until(none_due, work(CASE_WORKER))
 
 
 if __name__ == "__main__":
-    main({f.__name__: f for f in (arrange, operate, drain)})
+    main(arrange, operate, drain)

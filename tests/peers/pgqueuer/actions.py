@@ -1,16 +1,11 @@
 """PgQueuer: cases that compare pgwake's actions with the library's own. See ../actions.rs."""
 
-import asyncio
 import datetime
-import json
-import os
-import sys
 import uuid
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import asyncpg
-from peer_kit import URL, case, main, run_send, until
-from pgqueuer import PgQueuer
+from driver import connect, install, work
+from kit import case, main, work_until
 from pgqueuer.db import AsyncpgDriver
 from pgqueuer.ports.repository import EntrypointExecutionParameter
 from pgqueuer.queries import Queries
@@ -104,8 +99,8 @@ async def others(jobs):
 
 
 async def arrange(_version):
-    jobs = Jobs(await asyncpg.connect(URL))
-    await jobs.queries.install()
+    await install({})
+    jobs = Jobs(await asyncpg.connect())
     statistics = "the worker sums up the log from time to time"
     return {
         "cases": [*await retries(jobs), *await releases(jobs), *await others(jobs)],
@@ -122,8 +117,8 @@ async def arrange(_version):
 
 
 async def operate(calls):
-    queries = Queries(AsyncpgDriver(await asyncpg.connect(URL)))
-    for call in json.loads(calls):
+    queries = Queries(await connect())
+    for call in calls:
         try:
             if call["call"] == "requeue":
                 await queries.requeue_jobs([call["job"]])
@@ -132,29 +127,17 @@ async def operate(calls):
         except asyncpg.UniqueViolationError:
             if not call["refused"]:
                 raise
-    return {}
 
 
 async def drain():
-    pgq = PgQueuer(AsyncpgDriver(await asyncpg.connect(URL)))
-
-    async def send(job):
-        await run_send(job.id)
-
-    for entrypoint, limit in LIMITS.items():
-        pgq.entrypoint(entrypoint, concurrency_limit=limit)(send)
-    connection = await asyncpg.connect(URL)
+    connection = await asyncpg.connect()
 
     async def none_due():
         due = "select from pgqueuer where status <> 'failed' and execute_after <= now()"
         return not await connection.fetch(due)
 
-    running = asyncio.create_task(pgq.run(dequeue_timeout=datetime.timedelta(seconds=0.2)))
-    await until("no job is due", none_due)
-    pgq.shutdown.set()
-    await running
-    return {}
+    await work_until(none_due, work({"kinds": list(LIMITS), "limits": LIMITS, "concurrency": 20, "fallback": 0.2}))
 
 
 if __name__ == "__main__":
-    main({f.__name__: f for f in (arrange, operate, drain)})
+    main(arrange, operate, drain)

@@ -2,18 +2,13 @@
 
 import datetime
 import itertools
-import json
-import os
-import sys
 
-sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 import procrastinate
-from peer_kit import URL, case, main, run_send, until
+from driver import app, install, manager
+from kit import case, main, run_job, until
 from procrastinate.jobs import Status
 from procrastinate.manager import get_channel_for_queues
 
-app = procrastinate.App(connector=procrastinate.PsycopgConnector(conninfo=URL))
-manager = app.job_manager
 sql = app.connector.execute_query_async
 queues = (f"queue{n}" for n in itertools.count())
 LATER = {"schedule_in": {"hours": 1}}
@@ -21,12 +16,12 @@ LATER = {"schedule_in": {"hours": 1}}
 
 @app.task(name="send", pass_context=True)
 async def send(context):
-    await run_send(context.job.id)
+    await run_job({"id": context.job.id})
 
 
 @app.task(name="break", pass_context=True, retry=2)
 async def fail(context):
-    await run_send(context.job.id)
+    await run_job({"id": context.job.id})
     raise RuntimeError("it does not work")
 
 
@@ -144,8 +139,8 @@ async def before_3_4():
 
 
 async def arrange(version):
+    await install({})
     async with app.open_async():
-        await app.schema_manager.apply_schema_async()
         if version == "current":
             cases = [*await releases("retry"), *await retries(), *await others()]
         else:
@@ -164,19 +159,18 @@ RETRY_V1 = "select procrastinate_retry_job_v1(%(id)s, now(), null, null, null)"
 OPERATIONS = {
     "retry": lambda job: manager.retry_job_by_id_async(job, now()),
     "retry_v1": lambda job: sql(RETRY_V1, id=job),
-    "cancel": manager.cancel_job_by_id_async,
+    "cancel": lambda job: manager.cancel_job_by_id_async(job),
 }
 
 
 async def operate(calls):
     async with app.open_async():
-        for call in json.loads(calls):
+        for call in calls:
             try:
                 await OPERATIONS[call["call"]](call["job"])
             except procrastinate.exceptions.ConnectorException:
                 if not call["refused"]:
                     raise
-    return {}
 
 
 async def drain():
@@ -197,8 +191,7 @@ async def drain():
             return not await app.connector.execute_query_all_async(due)
 
         await until("no job is due", work)
-    return {}
 
 
 if __name__ == "__main__":
-    main({f.__name__: f for f in (arrange, operate, drain)})
+    main(arrange, operate, drain)

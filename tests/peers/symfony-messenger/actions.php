@@ -3,24 +3,32 @@
 
 namespace Peer;
 
+use Kit;
+use Symfony\Component\EventDispatcher\EventDispatcher;
 use Symfony\Component\Messenger\Bridge\Doctrine\Transport\DoctrineReceivedStamp;
+use Symfony\Component\Messenger\Event\WorkerMessageReceivedEvent;
+use Symfony\Component\Messenger\Event\WorkerRunningEvent;
 
-require __DIR__.'/app.php';
+use function Kit\action_case;
+
+require __DIR__.'/driver.php';
+
+const JOB = ['id' => 'unnamed', 'kind' => 'mail', 'ms' => 0, 'fail' => 0, 'attempts' => 1];
 
 /** Sends a message, and lets the transport deliver it to a worker that never answers. */
-function delivered(object $message): string
+function delivered(): string
 {
-    $id = send($message);
+    $id = send(JOB);
     transport('mail')->get() or throw new \RuntimeException('no message');
     return $id;
 }
 
 function arrange(): array
 {
-    migrate();
-    [$expired, $live] = [delivered(new Send()), delivered(new Send())];
-    send(new Fail());
-    work();
+    install();
+    [$expired, $live] = [delivered(), delivered()];
+    send(['fail' => 1] + JOB);
+    drain();
     $failed = transport('failed')->all()->current()->last(DoctrineReceivedStamp::class)->getId();
     (new \PDO('pgsql:'))->exec(
         "update messenger_messages set delivered_at = delivered_at - interval '61 minutes' where id = $expired"
@@ -42,9 +50,15 @@ function operate(): void
 {
 }
 
+/** The cases know a message by its id, which only the worker's events have. */
 function drain(): void
 {
-    work();
+    $events = new EventDispatcher();
+    $events->addListener(WorkerMessageReceivedEvent::class, function ($event) {
+        Kit\note('began', ['id' => $event->getEnvelope()->last(DoctrineReceivedStamp::class)->getId()]);
+    });
+    $events->addListener(WorkerRunningEvent::class, fn ($e) => $e->isWorkerIdle() && $e->getWorker()->stop());
+    consume(['mail'], $events);
 }
 
-main();
+Kit\main(__FILE__);
