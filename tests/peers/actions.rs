@@ -103,7 +103,7 @@ impl Side {
     }
 
     /// Runs pgwake's action, and checks its exit code, output and wake-ups.
-    async fn act(&mut self, case: &Case) -> Result<(), String> {
+    async fn act(&mut self, case: &Case, role: &str) -> Result<(), String> {
         let listen: Vec<String> = case.wakes.iter().map(|w| format!("listen \"{}\";", w.channel)).collect();
         let listen = format!("unlisten *; {}", listen.concat());
         self.client.batch_execute(&listen).await.map_err(|e| e.to_string())?;
@@ -111,7 +111,7 @@ impl Side {
 
         let mut args = vec!["job"];
         args.extend(case.pgwake.iter().map(String::as_str));
-        args.extend(["--yes", "-d", &self.database.conninfo]);
+        args.extend(["--yes", "-U", role, "-d", &self.database.conninfo]);
         let ran = program::run(&args, &[], "");
         let output = format!("{}{}", ran.out, ran.err);
         if ran.code != case.code || !output.contains(&case.says) {
@@ -211,11 +211,12 @@ pub async fn compare(driver: &Driver, databases: &Databases<'_>, version: &str) 
     let (theirs, mut ours) = (Side::open(driver, original).await?, Side::open(driver, copy).await?);
     let mut judge = Judge { scene: &scene, faults: Vec::new(), occurred: BTreeSet::new() };
 
+    let role = crate::doctor::make_operator(&ours.database).await?;
     let began = now();
     let calls: Value = scene.cases.iter().flat_map(|case| case.library.clone()).collect();
     theirs.driver.run("operate", &[calls])?;
     for case in &scene.cases {
-        if let Err(fault) = ours.act(case).await {
+        if let Err(fault) = ours.act(case, &role).await {
             judge.faults.push(format!("{}: {fault}", case.name));
         }
     }

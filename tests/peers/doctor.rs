@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::database::Databases;
+use crate::database::{Database, Databases};
 use crate::driver::Driver;
 use crate::million::execute;
 use crate::{advice, jobs, program, wakeups};
@@ -45,4 +45,20 @@ pub async fn follow(
     jobs::finish(&driver)?;
     let heard = wakeups::heard(&database.conninfo, || jobs::add_waiting(&driver).map(drop)).await?;
     Ok(format!("its worker runs jobs after {}; wake-ups: {heard}", statements.join(" ")))
+}
+
+/// Makes a new role, and gives it the two lists of rights that `doctor` prints for it. Returns its name.
+pub async fn make_operator(database: &Database) -> Result<String, String> {
+    let role = format!("{}_operator", database.name);
+    execute(&database.conninfo, &format!("create role {role} login in role pg_monitor")).await?;
+    for _ in ["to watch", "to act"] {
+        let ran = program::run(&["doctor", "--json", "-U", &role, &database.conninfo], &[], "");
+        let report: Value = serde_json::from_str(&ran.out).map_err(|e| format!("{e}: {ran:?}"))?;
+        for sql in advice::statements(&report) {
+            if sql.starts_with("grant ") || sql.starts_with("create policy ") {
+                execute(&database.conninfo, &sql).await.map_err(|e| format!("{sql}: {e}"))?;
+            }
+        }
+    }
+    Ok(role)
 }
