@@ -1,7 +1,6 @@
 //! Samples as plain text, for `pgwake status` and `pgwake job leases`.
 
 use std::collections::BTreeSet;
-use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use chrono::{DateTime, Utc};
