@@ -194,7 +194,10 @@ class Node(Runtime):
         run_step(self.home, "npm", "install", "--no-audit", "--no-fund", "--silent", "--force")
 
     def list_packages(self) -> str:
-        return run_step(self.home, "npm", "ls", "--depth=0")
+        """`npm ls` would fail, because it takes the version `latest` for invalid."""
+        names = json.loads(self.manifest())["dependencies"]
+        files = {name: self.home / "node_modules" / name / "package.json" for name in names}
+        return " ".join(f"{name}@{json.loads(file.read_text())['version']}" for name, file in files.items())
 
 
 class Php(Runtime):
