@@ -105,12 +105,6 @@ impl Producer {
         self.add(&self.jobs, &short_jobs(n), muted).await.map(drop)
     }
 
-    /// Adds jobs that take long enough to be seen on the screen.
-    pub(super) async fn add_visible_jobs(&self, n: usize, muted: bool) -> Result<(), DemoError> {
-        let jobs: Vec<NewJob> = (0..n).map(|_| new_job("mail", 300, 0.0)).collect();
-        self.add(&self.jobs, &jobs, muted).await.map(drop)
-    }
-
     /// Adds short jobs that become due after a while, without a wake-up.
     pub(super) async fn add_later(&self, n: usize, after: TimeDelta) -> Result<(), DemoError> {
         let mut jobs = short_jobs(n);

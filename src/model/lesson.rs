@@ -4,7 +4,7 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::text_enum::text_enum;
-use super::{Fault, Injection, InjectionStage};
+use super::{Fault, Injection, InjectionStage, LessonScript};
 
 text_enum! {
     name:
@@ -18,12 +18,32 @@ text_enum! {
         NobodyListens = "nobody-listens",
         ListenerInTransaction = "listener-in-transaction",
         WakeUpsLost = "wake-ups-lost",
+        StartRace = "start-race",
+        PooledConnection = "pooled-connection",
     }
 }
 
 impl Lesson {
     /// The name of the listener that stays in a transaction.
     pub(crate) const SESSION: &str = "a session";
+    pub(crate) const SCANS_FIRST: &str = "scans first";
+    pub(crate) const LISTENS_FIRST: &str = "listens first";
+    pub(crate) const POOL: [&str; 2] = ["session 1", "session 2"];
+
+    /// The lesson's own sessions that have a timeline, apart from the producer.
+    pub(crate) fn sessions(self) -> &'static [&'static str] {
+        match self {
+            Self::ListenerInTransaction => &[Self::SESSION],
+            Self::StartRace => &[Self::SCANS_FIRST, Self::LISTENS_FIRST],
+            Self::PooledConnection => &Self::POOL,
+            _ => &[],
+        }
+    }
+
+    /// Whether the demo's workers take part. They can't show a mistake that pgwake's worker doesn't make.
+    pub(crate) fn has_workers(self) -> bool {
+        !matches!(self, Self::StartRace | Self::PooledConnection)
+    }
 
     /// The conclusion of the lesson.
     pub fn title(self) -> &'static str {
@@ -34,6 +54,8 @@ impl Lesson {
             Self::NobodyListens => "a wake-up that nobody hears is gone, but the job is found",
             Self::ListenerInTransaction => "a listener in a transaction hears nothing until it ends",
             Self::WakeUpsLost => "without wake-ups, the timer finds every job: late, not lost",
+            Self::StartRace => "in the race at the start, a scan before LISTEN misses a job",
+            Self::PooledConnection => "a pooled connection keeps the LISTEN, and the worker hears nothing",
         }
     }
 
@@ -56,6 +78,12 @@ impl Lesson {
             Self::WakeUpsLost => {
                 "The table is the truth, and wake-ups only make it fast. So workers also scan on a timer."
             }
+            Self::StartRace => {
+                "Run LISTEN, commit it, and only then scan. Do the same after every reconnect. Otherwise a job can wait for the timer."
+            }
+            Self::PooledConnection => {
+                "LISTEN belongs to the server's session. Give it a connection of its own, outside your pool and past PgBouncer's transaction mode."
+            }
         }
     }
 }
@@ -76,6 +104,9 @@ pub struct Guide {
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub injection: Option<Injection>,
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "LessonScript::is_empty")]
+    pub script: LessonScript,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

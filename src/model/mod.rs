@@ -22,6 +22,7 @@ mod last_hour;
 mod last_jobs;
 mod lease;
 mod lesson;
+mod lesson_script;
 mod libpq_keyword;
 mod moment;
 mod operation;
@@ -69,6 +70,7 @@ pub use last_jobs::*;
 pub use lease::*;
 #[doc(hidden)]
 pub use lesson::*;
+pub use lesson_script::*;
 #[doc(hidden)]
 pub use libpq_keyword::*;
 #[doc(hidden)]

@@ -2,8 +2,10 @@
 
 use super::light::{self, Running};
 use crate::support::figures::report_time;
+use crate::support::queue::number;
 use crate::support::{DEADLINE, connect, wait_until};
-use pgwake::model::{Lesson, Step};
+use pgwake::demo::DemoOptions;
+use pgwake::model::{Lesson, Moments, Step, Who};
 
 async fn teach(lesson: Lesson) -> Running {
     let demo = Running::start(light::options()).await;
@@ -54,4 +56,71 @@ async fn a_listener_in_a_transaction_hears_everything_at_its_end() {
 #[tokio::test]
 async fn without_wakeups_the_timer_finds_the_jobs() {
     teach(Lesson::WakeUpsLost).await;
+}
+
+/// The lesson words these steps after the server's answers.
+fn actions_of(name: &str, steps: &[Moments]) -> Vec<String> {
+    let mut texts = Vec::new();
+    for moments in steps.iter().filter(|moments| moments.who == Who::Worker(name.to_owned())) {
+        for moment in &moments.moments {
+            if let Step::Did(text) = &moment.step {
+                texts.push(text.clone());
+            }
+        }
+    }
+    texts
+}
+
+/// Both jobs are done, and the lesson's worker isn't left to count as dead.
+async fn assert_nothing_is_left(demo: &Running) {
+    let client = connect(&demo.server(|s| s.conninfo("demo")).unwrap()).await;
+    assert_eq!(number(&client, "select count(*) from pgwake.jobs where status = 'done'").await, 2);
+    assert_eq!(number(&client, "select count(*) from pgwake.workers where version = 'SQL'").await, 0);
+}
+
+async fn without_load() -> Running {
+    Running::start(DemoOptions { rate: 0.0, ..light::options() }).await
+}
+
+#[tokio::test]
+async fn a_worker_that_scans_before_it_listens_misses_a_job() {
+    let demo = without_load().await;
+    let (guide, steps) = demo.teach(Lesson::StartRace).await.unwrap();
+    assert_eq!(
+        actions_of("scans first", &steps),
+        [
+            "starts, scans, and finds no job",
+            "LISTEN, and waits for a wake-up",
+            "has heard 0 wake-ups, with 1 job waiting",
+            "stops"
+        ]
+    );
+    assert_eq!(
+        actions_of("listens first", &steps),
+        ["starts with LISTEN", "hears 1 wake-up", "scans, and claims 2 jobs", "finishes 2 jobs"]
+    );
+    assert!(guide.is_proven(), "{guide:#?}");
+    assert_nothing_is_left(&demo).await;
+}
+
+#[tokio::test]
+async fn listen_stays_with_the_session_that_goes_back_to_the_pool() {
+    let demo = without_load().await;
+    let (guide, steps) = demo.teach(Lesson::PooledConnection).await.unwrap();
+    assert_eq!(
+        actions_of("session 1", &steps)[1..],
+        [
+            "hears 1 wake-up for the worker",
+            "scans, and claims 1 job",
+            "finishes 1 job",
+            "goes back to the pool, listening on 1 channel",
+            "hears 1 wake-up in the pool, where nobody looks"
+        ]
+    );
+    assert_eq!(
+        actions_of("session 2", &steps)[..2],
+        ["is lent to the worker, listening on 0 channels", "has heard 0 wake-ups, with 1 job waiting"]
+    );
+    assert!(guide.is_proven(), "{guide:#?}");
+    assert_nothing_is_left(&demo).await;
 }

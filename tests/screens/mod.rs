@@ -15,6 +15,7 @@ mod fixtures;
 mod health;
 mod help;
 mod incidents;
+mod lessons;
 mod lists;
 mod mouse;
 mod operation;

@@ -1,27 +1,21 @@
-//! The Wake-ups screen under load, and after a lesson.
-
-use std::fs::File;
-use std::io::BufReader;
-use std::time::Duration;
+//! The Wake-ups screen under load.
 
 use chrono::TimeDelta;
 use pgwake::config::keys::Key;
 use pgwake::model::*;
-use pgwake::recording;
-use pgwake::tui::state::playback::Playback;
-use pgwake::tui::state::{App, Msg, Setup, update};
+use pgwake::tui::state::{App, Msg, update};
 use pgwake::tui::{Theme, screenshot};
 
 use super::fixtures::*;
 
-fn rows(app: &App, size: (u16, u16), now: Now) -> Vec<String> {
+pub fn rows(app: &App, size: (u16, u16), now: Now) -> Vec<String> {
     let mut app = app.clone();
     update(&mut app, Msg::Resize(size.0, size.1), now);
     let buf = screenshot::screen(&mut app, size, now, &Theme::load("dark").unwrap());
     (0..size.1).map(|y| (0..size.0).map(|x| buf[(x, y)].symbol()).collect()).collect()
 }
 
-fn row<'a>(rows: &'a [String], part: &str) -> &'a str {
+pub fn row<'a>(rows: &'a [String], part: &str) -> &'a str {
     rows.iter().find(|row| row.contains(part)).unwrap_or_else(|| panic!("no {part}:\n{}", rows.join("\n")))
 }
 
@@ -80,30 +74,4 @@ fn a_commit_is_one_mark_whatever_its_size_and_a_workers_bar_is_as_high_as_its_lo
     assert!(row(&shown, "│ commits ").contains("·◆··◆··◆·"), "{shown:#?}");
     let bars = row(&shown, "│ mail-worker-3 ");
     assert!(bars.contains("▆▆▆") && bars.contains("▂▂▂") && !bars.contains('█'), "{bars}");
-}
-
-#[test]
-fn a_lesson_keeps_its_statements_and_timelines_on_a_small_screen_long_after_its_end() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/recordings/lesson-at-commit.jsonl");
-    let events = recording::read(BufReader::new(File::open(path).unwrap())).unwrap().events;
-    let mut playback = Playback::new(Setup::new("demo"), events);
-    let mut app = playback.app();
-    playback.go(&mut app, playback.end());
-    let end = playback.now();
-    let later = Now { mono: end.mono + Duration::from_secs(4), wall: end.wall + TimeDelta::seconds(4) };
-    let body = |height, now| rows(&app, (80, height), now).split_off(3);
-    // A verdict with trouble takes up to two more rows.
-    for height in [22, 23, 24] {
-        let shown = body(height, later);
-        for part in ["BEGIN, adds a job, NOTIFY …", "COMMIT of 1 job", "NOTIFY, ROLLBACK", "hear 1 wake-up"]
-        {
-            row(&shown, part);
-        }
-        let producer = row(&shown, "│ producer ");
-        assert!(["BEGIN", "◆COMMIT", "ROLLBACK"].iter().all(|word| producer.contains(word)), "{producer}");
-        assert!(row(&shown, "│ steady-1 ").contains('◉'), "{shown:#?}");
-    }
-    let sooner =
-        Now { mono: later.mono - Duration::from_secs(2), wall: later.wall - TimeDelta::seconds(2) };
-    assert_eq!(body(24, sooner), body(24, later), "nothing scrolls away");
 }

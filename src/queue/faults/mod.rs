@@ -1,5 +1,7 @@
 //! Creates trouble on throwaway servers, for drills and the demo. Never use it on a database that matters.
 
+pub(crate) mod lesson_sql;
+
 use std::time::Duration;
 
 use tokio_postgres::types::Type;
@@ -123,9 +125,7 @@ pub async fn start_deaf_listener(
 
 /// Pages of the notification queue that can't be reused yet.
 pub async fn notification_pages(session: &Session) -> Result<i64, Error> {
-    // The queue has 2^20 pages of 8 kB.
-    let sql = "select ceil(pg_notification_queue_usage() * 1048576)::int8";
-    session.query_one(sql, &[]).await?.field(0)
+    session.query_one(lesson_sql::NOTIFICATION_PAGES, &[]).await?.field(0)
 }
 
 /// Listens on a channel. [`Session::count_wakeups`] returns what arrived.
@@ -162,9 +162,7 @@ pub async fn postpone_jobs(session: &Session, back: bool) -> Result<(), Error> {
 /// Fills the server's notification queue: sends `n` notifications of almost the maximum length in one transaction. Each
 /// takes most of a page.
 pub async fn fill_queue(session: &Session, n: i64) -> Result<(), Error> {
-    let sql =
-        "select count(pg_notify('drill_ballast', rpad(i::text, 7900, '.'))) from generate_series(1, $1) i";
-    session.query(sql, &[(&n, Type::INT8)]).await.map(drop)
+    session.query(&lesson_sql::send_ballast(n), &[]).await.map(drop)
 }
 
 /// Adds jobs to `pgwake.jobs` one at a time, in one transaction, each with its own wake-up. Payloads are JSON text.

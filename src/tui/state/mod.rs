@@ -37,6 +37,7 @@ pub(super) use dialogs::drain_view::{DrainStage, DrainView};
 pub use dialogs::{command_palette, dialog, operation_popup, outcome, start_operation, table_view};
 pub(super) use embedded_worker::can_work_here;
 pub use jobs::JobsView;
+pub(super) use lessons::story::Story;
 pub(super) use listing::alert_list::{AlertList, FOLD};
 pub(super) use listing::board::Board;
 pub(super) use listing::queue_lines::QueueLine;
@@ -151,6 +152,8 @@ pub struct App {
     pace: Option<u64>,
     /// Demo only: the evidence for the fault whose guide is open.
     checklist: Option<lessons::checklist::Checklist>,
+    /// Demo only: the step of the lesson that a person has selected. Until then, the cursor is on the newest action.
+    lesson_step: Option<usize>,
     /// Demo only: whether a fault or a lesson was chosen.
     has_had_guide: bool,
     pub theme: usize,

@@ -14,6 +14,7 @@ use super::jobs::{
     LIST_EVERY, follow_counts, on_answer, open_job, open_selected_job, refresh_job, search_jobs,
 };
 use super::lessons::guide::{close_guide, follow_fault, note_evidence, on_guide};
+use super::lessons::story;
 use super::listing::lists::{List, arrange};
 use super::listing::{alert_list, board};
 use super::log::on_record::{on_audited, on_last_hour};
@@ -89,6 +90,9 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
                 notice(app, "pasted text was ignored; only search fields take it", now);
             }
         }
+        Msg::Scroll(rows) if app.dialog.is_none() && app.shows_lesson() => {
+            story::move_cursor(app, isize::from(rows), now);
+        }
         Msg::Scroll(rows) => match &mut app.dialog {
             None => move_cursor(app, isize::from(rows)),
             // the wheel only scrolls text; it must never confirm a dialog
@@ -145,6 +149,10 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
             Palette::refresh_queue(app, &sample.queue);
         }
         Event::Wake(wake) => on_wake(world, &wake, now),
+        // A lesson can begin before the dashboard has connected.
+        Event::Moments(moments) if world.server.is_none() => {
+            world.queue_or_insert(&moments.queue).steps.add(moments);
+        }
         Event::Moments(moments) => {
             if let Some(queue) = world.queues.iter_mut().find(|q| q.name == moments.queue) {
                 queue.steps.add(moments);
@@ -432,6 +440,12 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         }
         Action::NextScreen => switch_screen(app, 1),
         Action::PreviousScreen => switch_screen(app, Screen::ALL.len() - 1),
+        Action::Up if app.shows_lesson() => story::move_cursor(app, -1, now),
+        Action::Down if app.shows_lesson() => story::move_cursor(app, 1, now),
+        Action::PageUp | Action::Top if app.shows_lesson() => story::move_cursor(app, isize::MIN, now),
+        Action::PageDown | Action::Bottom if app.shows_lesson() => story::move_cursor(app, isize::MAX, now),
+        Action::Open if app.shows_lesson() => story::open_step(app, now),
+        Action::Copy if app.shows_lesson() => return story::copy_sql(app, now),
         Action::Up => move_cursor(app, -1),
         Action::Down => move_cursor(app, 1),
         Action::PageUp => move_cursor(app, -page_height(app)),

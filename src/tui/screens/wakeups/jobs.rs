@@ -59,7 +59,9 @@ fn paths(ui: Ui<'_>, rows: usize) -> Vec<Vec<Line>> {
     loop {
         let mut path = queue.steps.path(until);
         if paths.is_empty() {
-            shorten(&mut path, rows, |step| matches!(step, Step::Finished { .. } | Step::Claimed { .. }));
+            shorten(&mut path, rows, |line| {
+                matches!(line.step, Step::Finished { .. } | Step::Claimed { .. })
+            });
         } else if used + path.len() > rows || paths.last() == Some(&path) {
             return paths;
         }
@@ -73,7 +75,7 @@ fn paths(ui: Ui<'_>, rows: usize) -> Vec<Vec<Line>> {
 }
 
 /// Drops the steps that matter least, until `rows` are left. Those that `must_stay` are never dropped.
-pub(super) fn shorten(lines: &mut Vec<Line>, rows: usize, must_stay: fn(&Step) -> bool) {
+pub(super) fn shorten(lines: &mut Vec<Line>, rows: usize, must_stay: impl Fn(&Line) -> bool) {
     let weight = |step: &Step| match step {
         Step::FoundNothing => 0,
         Step::Claimed { .. } => 1,
@@ -82,7 +84,7 @@ pub(super) fn shorten(lines: &mut Vec<Line>, rows: usize, must_stay: fn(&Step) -
         Step::Committed { .. } | Step::Did(_) => 4,
     };
     while lines.len() > rows {
-        let others = lines.iter().enumerate().rev().filter(|(_, line)| !must_stay(&line.step));
+        let others = lines.iter().enumerate().rev().filter(|(_, line)| !must_stay(line));
         let Some((at, _)) = others.min_by_key(|(_, line)| weight(&line.step)) else { return };
         lines.remove(at);
     }

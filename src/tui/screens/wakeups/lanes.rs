@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 
 use super::NAME;
 use crate::diagnosis::series::Curve;
-use crate::model::{Lesson, Step, Who};
+use crate::model::{Guide, Lesson, LessonAction, SessionStage, Step, Who};
 use crate::text::{count, counted, fit_middle, rate};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::QueueState;
@@ -85,6 +85,11 @@ impl Window {
         self.edges.len() - 1
     }
 
+    /// A time after the last column gives the number of columns.
+    fn column_of(&self, at: DateTime<Utc>) -> usize {
+        self.edges.partition_point(|edge| *edge <= at).saturating_sub(1)
+    }
+
     fn end(&self) -> DateTime<Utc> {
         self.edges[self.columns()]
     }
@@ -108,6 +113,7 @@ pub(super) struct Lanes<'a> {
     /// Only the demo's producers report their commits.
     has_commits: bool,
     lesson: Option<Lesson>,
+    actions: &'a [LessonAction],
 }
 
 impl<'a> Lanes<'a> {
@@ -124,15 +130,18 @@ impl<'a> Lanes<'a> {
         let workers = ui.app.workers().into_iter().filter(is_shown).collect();
         let queue = ui.app.queue();
         let has_commits = queue.is_some_and(|queue| queue.steps.knows(&Who::Producer));
-        Self { queue, workers, window, has_commits, lesson: None }
+        Self { queue, workers, window, has_commits, lesson: None, actions: &[] }
     }
 
-    pub(super) fn of_lesson(ui: Ui<'a>, window: Window) -> Self {
+    pub(super) fn of_lesson(ui: Ui<'a>, guide: &'a Guide, window: Window) -> Self {
         let now = ui.app.server_now(ui.now);
         let takes_part = |worker: &&WorkerLine| worker.row.as_ref().is_some_and(|row| row.is_alive(now));
-        let workers = ui.app.workers().into_iter().filter(takes_part).collect();
-        let lesson = ui.app.world().guide.as_ref().and_then(|(guide, _)| guide.lesson);
-        Self { queue: ui.app.queue(), workers, window, has_commits: true, lesson }
+        let mut workers = Vec::new();
+        if guide.lesson.is_none_or(Lesson::has_workers) {
+            workers.extend(ui.app.workers().into_iter().filter(takes_part));
+        }
+        let actions = &guide.script.actions;
+        Self { queue: ui.app.queue(), workers, window, has_commits: true, lesson: guide.lesson, actions }
     }
 
     /// Rows if each of `workers` is `tall` rows high.
@@ -140,12 +149,12 @@ impl<'a> Lanes<'a> {
         let workers = u16::try_from(workers).unwrap_or(u16::MAX).saturating_mul(tall);
         let wakeups_and_waiting = if self.window.is_live { 1 + waiting_rows(tall) } else { 0 };
         workers.saturating_add(
-            u16::from(self.has_commits) + u16::from(self.has_session()) + wakeups_and_waiting,
+            u16::from(self.has_commits) + self.sessions().len() as u16 + wakeups_and_waiting,
         )
     }
 
-    fn has_session(&self) -> bool {
-        self.lesson == Some(Lesson::ListenerInTransaction)
+    fn sessions(&self) -> &'static [&'static str] {
+        self.lesson.map_or(&[], Lesson::sessions)
     }
 
     pub(super) fn least_rows(&self) -> u16 {
@@ -166,7 +175,7 @@ impl<'a> Lanes<'a> {
         let Some(queue) = self.queue else { return };
         let tall = self.tall(area.height);
         let mut lanes: Vec<Lane> = self.has_commits.then(|| self.commits(queue)).into_iter().collect();
-        lanes.extend(self.has_session().then(|| self.session(queue)));
+        lanes.extend(self.sessions().iter().map(|name| self.session(name)));
         lanes.extend(self.window.is_live.then(|| self.wakeups(queue)));
         let room = usize::from(area.height.saturating_sub(self.rows(0, tall)) / tall).max(1);
         let selected = ui.app.table(List::Workers).selection.row();
@@ -243,24 +252,38 @@ impl<'a> Lanes<'a> {
         Lane { name: name.to_owned(), rows: vec![row], total: counted(jobs.iter().sum(), "job") }
     }
 
-    /// The listener in a transaction. Its steps are BEGIN, COMMIT, and hearing what it has missed.
-    fn session(&self, queue: &QueueState) -> Lane {
-        let who = Who::Worker(Lesson::SESSION.to_owned());
-        let mut row = labelled("in a transaction ", '─', Role::Warn, self.column_of_step(queue, &who, 1));
-        if self.column_of_step(queue, &who, 2) < self.window.columns() {
-            let (symbol, role, _) = legend_entry(Cell::Woken);
-            row.push((symbol, role));
+    /// One of a lesson's own sessions. Each stage lasts until the next one begins.
+    fn session(&self, name: &str) -> Lane {
+        let who = Who::Worker(name.to_owned());
+        let columns = self.window.columns();
+        let mut row = vec![(' ', Role::Dim); columns];
+        let mut wakeups = Vec::new();
+        for action in self.actions.iter().filter(|action| action.who == who) {
+            let Some(stage) = action.stage else { continue };
+            let at = self.window.column_of(action.at);
+            let (text, fill, role) = match stage {
+                SessionStage::FoundNothing => ("○ scan ", '·', Role::Text),
+                SessionStage::Listening => ("LISTEN ", '─', Role::Accent),
+                SessionStage::InTransaction => ("in a transaction ", '─', Role::Warn),
+                SessionStage::Working => ("", '▄', Role::Ok),
+                SessionStage::Lent => ("with the worker ", '·', Role::Text),
+                SessionStage::InPool => ("in the pool ", '─', Role::Warn),
+                SessionStage::Idle => ("", ' ', Role::Dim),
+                SessionStage::Woken => {
+                    wakeups.push(at);
+                    continue;
+                }
+            };
+            row.truncate(at);
+            row.extend(labelled(text, fill, role, columns - at));
         }
-        Lane { name: Lesson::SESSION.to_owned(), rows: vec![row], total: String::new() }
-    }
-
-    /// The column of step number `n` of `who`, or the end if it hasn't come yet.
-    fn column_of_step(&self, queue: &QueueState, who: &Who, n: usize) -> usize {
-        let edges = &self.window.edges;
-        match queue.steps.of(who, edges[0], self.window.end()).nth(n) {
-            Some(step) => edges.partition_point(|edge| *edge <= step.at).saturating_sub(1),
-            None => self.window.columns(),
+        let (symbol, role, _) = legend_entry(Cell::Woken);
+        for at in wakeups {
+            if let Some(cell) = row.get_mut(at) {
+                *cell = (symbol, role);
+            }
         }
+        Lane { name: name.to_owned(), rows: vec![row], total: String::new() }
     }
 
     fn wakeups(&self, queue: &QueueState) -> Lane {
@@ -297,7 +320,8 @@ impl<'a> Lanes<'a> {
         let total = if most > 0 { format!("up to {}", counted(most, "job")) } else { String::new() };
         let mut rows: Vec<Row> = (0..tall).rev().map(line).collect();
         if self.lesson == Some(Lesson::NobodyListens) {
-            let started = self.column_of_step(queue, &who, 0);
+            let first = queue.steps.of(&who, edges[0], self.window.end()).next();
+            let started = first.map_or(self.window.columns(), |step| self.window.column_of(step.at));
             for row in &mut rows {
                 row[..started].fill((' ', Role::Dim));
             }

@@ -1,54 +1,114 @@
-//! What happened in a lesson, as steps and as timelines. Both stay when the lesson is over.
+//! What happened in a lesson: timelines, steps, and the SQL of the selected step. All stay when the lesson is over.
 
-use chrono::{DateTime, Utc};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use super::NAME;
 use super::jobs::{shorten, step};
 use super::lanes::{Lanes, Window, draw_legend};
-use crate::model::Step;
-use crate::tui::{Role, Ui, paint};
+use crate::config::keys::Action;
+use crate::tui::paint::{self, Piece};
+use crate::tui::state::Story;
+use crate::tui::state::timeline::Line;
+use crate::tui::{Role, Ui};
 
-/// The timelines give way, unless this many steps fit beside them.
-const FEWEST_STEPS: usize = 4;
+/// The timelines give way only if there would be no room for one step and its SQL.
+const FEWEST_ROWS: u16 = 2;
+const SQL_LABEL: &str = "SQL ";
+const MOST_SQL_ROWS: usize = 2;
+/// Cells for what a step says, if its SQL follows.
+const TEXT: usize = 52;
+/// Cells before that SQL: time, who, mark and text.
+const BEFORE_SQL: usize = 11 + NAME + 3 + TEXT;
+const NARROWEST_SQL: usize = 30;
 
-/// What the lesson itself did, such as BEGIN and COMMIT.
-fn is_action(step: &Step) -> bool {
-    matches!(step, Step::Did(_) | Step::Committed { .. })
-}
-
-pub(super) fn draw(
-    ui: Ui<'_>,
-    buf: &mut Buffer,
-    area: Rect,
-    since: DateTime<Utc>,
-    until: Option<DateTime<Utc>>,
-) {
-    let Some(queue) = ui.app.queue() else { return };
-    let newest = ui.app.steps_until(ui.now);
-    let mut story = queue.steps.story(since, until.map_or(newest, |until| until.min(newest)));
-    let window = Window::of_lesson(since, until, newest, area.width);
-    let mut title = vec![ui.piece("What happened", Role::Title), ui.piece(window.scale(), Role::Dim)];
-    let lanes = Lanes::of_lesson(ui, window);
-    let rows = usize::from(area.height.saturating_sub(2));
-    let needed = story.iter().filter(|line| is_action(&line.step)).count().max(FEWEST_STEPS);
-    let least = usize::from(lanes.least_rows());
-    let lane_rows = if rows < least + needed {
-        title.pop();
-        0
-    } else {
-        let room = rows.saturating_sub(story.len().max(needed) + 1).max(least);
-        lanes.rows_within(u16::try_from(room).unwrap_or(u16::MAX))
-    };
-    shorten(&mut story, rows - usize::from(lane_rows), is_action);
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, story: &Story<'_>) {
+    let window = Window::of_lesson(story.since, story.guide.until, ui.app.steps_until(ui.now), area.width);
+    let mut title = title(ui, story);
+    let scale = ui.piece(window.scale(), Role::Dim);
+    let lanes = Lanes::of_lesson(ui, story.guide, window);
+    let rows = area.height.saturating_sub(2);
+    let sql_cells = usize::from(area.width).saturating_sub(4 + SQL_LABEL.len());
+    let sql = story.selected_sql();
+    let sql_rows =
+        if sql.is_empty() { 0 } else { paint::wrap(&sql, sql_cells).len().min(MOST_SQL_ROWS) as u16 };
+    let mut lane_rows = 0;
+    if rows >= lanes.least_rows() + FEWEST_ROWS {
+        let wanted =
+            u16::try_from(story.lines.len()).unwrap_or(u16::MAX).saturating_add(MOST_SQL_ROWS as u16 + 2);
+        lane_rows = lanes.rows_within(rows.saturating_sub(wanted).max(lanes.least_rows()));
+        title.push(scale);
+    }
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
-    let steps: Vec<_> = story.iter().map(|line| step(ui, line, None)).collect();
-    let lane_rows = lane_rows.min(inner.height);
-    let gap = u16::from(lane_rows > 0 && usize::from(lane_rows) + steps.len() < usize::from(inner.height));
-    let below = Rect { y: inner.y + lane_rows + gap, height: inner.height - lane_rows - gap, ..inner };
-    paint::draw_lines(buf, below, &steps);
     if lane_rows > 0 {
         lanes.draw(ui, buf, Rect { height: lane_rows, ..inner });
         draw_legend(ui, buf, area);
+    }
+    let below = inner.height.saturating_sub(lane_rows);
+    let sql_rows = sql_rows.min(below.saturating_sub(1));
+    let gap = u16::from(lane_rows > 0 && story.lines.len() + MOST_SQL_ROWS < usize::from(below));
+    let steps = Rect { y: inner.y + lane_rows + gap, height: below - sql_rows - gap, ..inner };
+    draw_steps(ui, buf, steps, story);
+    draw_sql(ui, buf, Rect { y: steps.bottom(), height: sql_rows, ..inner }, &sql);
+}
+
+fn title(ui: Ui<'_>, story: &Story<'_>) -> Vec<Piece> {
+    let mut title = vec![ui.piece("What happened", Role::Title)];
+    if story.lines.is_empty() {
+        return title;
+    }
+    let key = |action| ui.app.keys().key_text(action);
+    let dot = || ui.piece(" · ", Role::Dim);
+    let place = format!(" step {} of {}", story.selected + 1, story.lines.len());
+    title.extend([
+        dot(),
+        ui.piece(key(Action::Up) + &key(Action::Down), Role::Key),
+        ui.piece(place, Role::Dim),
+    ]);
+    if !story.guide.script.is_empty() && !key(Action::Copy).is_empty() {
+        title.extend([dot(), ui.piece(key(Action::Copy), Role::Key), ui.piece(" copy SQL", Role::Dim)]);
+    }
+    title
+}
+
+/// Leaves out the workers' steps that matter least. If there are still too many, it scrolls to the selected one.
+fn draw_steps(ui: Ui<'_>, buf: &mut Buffer, area: Rect, story: &Story<'_>) {
+    let Some(selected) = story.lines.get(story.selected) else { return };
+    let rows = usize::from(area.height);
+    let mut lines = story.lines.clone();
+    shorten(&mut lines, rows, |line| Story::is_action(line) || line == selected);
+    let cursor = lines.iter().position(|line| line == selected).unwrap_or(0);
+    let first = cursor.saturating_sub(rows / 2).min(lines.len().saturating_sub(rows));
+    for (y, line) in (area.y..area.bottom()).zip(&lines[first..]) {
+        paint::draw_line(buf, area.x, y, area.width, &row(ui, story, line, area.width));
+        if line == selected {
+            paint::draw_text(buf, area.x - 1, y, 1, "▶", ui.style(Role::Accent));
+            paint::select(ui, buf, Rect { y, height: 1, ..area });
+        }
+    }
+}
+
+/// A wide screen has each step's SQL beside it.
+fn row(ui: Ui<'_>, story: &Story<'_>, line: &Line, width: u16) -> Vec<Piece> {
+    if usize::from(width) < BEFORE_SQL + NARROWEST_SQL {
+        return step(ui, line, None);
+    }
+    let mut row = step(ui, line, Some(TEXT));
+    row.push(ui.piece(format!(" {}", story.sql_of(line)), Role::Dim));
+    row
+}
+
+fn draw_sql(ui: Ui<'_>, buf: &mut Buffer, area: Rect, sql: &str) {
+    if area.height == 0 {
+        return;
+    }
+    let left = paint::draw_text(buf, area.x, area.y, area.width, SQL_LABEL, ui.style(Role::Dim));
+    let cells = area.right() - left;
+    let mut parts = paint::wrap(sql, usize::from(cells));
+    // The last row gets the rest, so that a cut shows.
+    let rest = parts.split_off(parts.len().min(usize::from(area.height) - 1));
+    parts.push(rest.join(" "));
+    for (y, part) in (area.y..).zip(&parts) {
+        paint::draw_text(buf, left, y, cells, part, ui.style(Role::Accent));
     }
 }

@@ -22,9 +22,8 @@ const NO_STEPS: u16 = FRAME + 2;
 const CHART: u16 = 9;
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let guide = ui.app.world().guide.as_ref().map(|(guide, _)| guide);
-    if let Some((since, until)) = guide.and_then(|guide| Some((guide.since?, guide.until))) {
-        return lesson::draw(ui, buf, area, since, until);
+    if let Some(story) = ui.app.story(ui.now) {
+        return lesson::draw(ui, buf, area, &story);
     }
     let area = draw_chain(ui, buf, area);
     let lanes = Lanes::live(ui, Window::live(ui, area.width));

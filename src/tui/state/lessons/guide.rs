@@ -46,6 +46,7 @@ pub(in crate::tui::state) fn on_guide(app: &mut App, guide: Guide, now: Now) {
         old => {
             if guide.lesson.is_some() {
                 (app.screen, app.slow, app.frozen) = (Screen::WakeUps, None, None);
+                app.lesson_step = None;
             }
             *old = Some((guide, now.mono));
         }

@@ -1,4 +1,5 @@
-//! The demo's guide and its checklists.
+//! The demo's guide and its checklists, and the steps of a lesson.
 
 pub(super) mod checklist;
 pub(super) mod guide;
+pub(super) mod story;

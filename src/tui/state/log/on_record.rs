@@ -5,6 +5,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 
 use super::events::Tone;
+use crate::config::keys::Scope;
 use crate::export::happenings::{
     self, Happening, describe_audited, describe_past, describe_pause, paused_jobs,
 };
@@ -22,6 +23,11 @@ fn moment(at: DateTime<Utc>, server_now: DateTime<Utc>, now: Now) -> Now {
     Now { mono: now.mono.saturating_sub(ago), wall: now.wall - ago }
 }
 
+/// The demo's server starts together with its dashboard.
+fn has_past(app: &App) -> bool {
+    !app.offers(Scope::Demo)
+}
+
 fn log_all(
     app: &mut App,
     queue: &str,
@@ -37,11 +43,13 @@ fn log_all(
 }
 
 pub(in crate::tui::state) fn on_last_hour(app: &mut App, LastHour { queue, rebuilt }: LastHour, now: Now) {
-    if let Some(text) = describe_past(&rebuilt) {
-        app.world.log.push(now, Tone::Info, format!("{queue}: {text}"));
+    if has_past(app) {
+        if let Some(text) = describe_past(&rebuilt) {
+            app.world.log.push(now, Tone::Info, format!("{queue}: {text}"));
+        }
+        let read_at = rebuilt.at().unwrap_or(now.wall);
+        log_all(app, &queue, happenings::turning_points(&rebuilt), FROM_TABLE, read_at, now);
     }
-    let read_at = rebuilt.at().unwrap_or(now.wall);
-    log_all(app, &queue, happenings::turning_points(&rebuilt), FROM_TABLE, read_at, now);
     app.world.add_last_hour(LastHour { queue, rebuilt }, now.mono);
 }
 
@@ -60,7 +68,11 @@ pub(in crate::tui::state) fn log_changes(
     if before.is_none() {
         new.extend(happenings::starts(sample));
     }
-    log_all(app, &sample.queue, new, if before.is_none() { FROM_TABLE } else { "" }, sample.taken_at, now);
+    if before.is_some() {
+        log_all(app, &sample.queue, new, "", sample.taken_at, now);
+    } else if has_past(app) {
+        log_all(app, &sample.queue, new, FROM_TABLE, sample.taken_at, now);
+    }
     log_pauses(app, before, sample, now);
 }
 

@@ -45,6 +45,8 @@ pub enum Cell {
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Line {
+    /// By the server's clock.
+    pub at: DateTime<Utc>,
     /// Time since the first line.
     pub after_ms: f64,
     pub who: String,
@@ -343,6 +345,7 @@ fn to_lines<'a>(steps: impl Iterator<Item = (&'a Who, &'a TimedStep)>) -> Vec<Li
     groups.sort_by_key(Group::at);
     let start = groups.first().map(Group::at).unwrap_or_default();
     let line = |group: Group<'_>| Line {
+        at: group.at(),
         after_ms: (group.at() - start).num_microseconds().unwrap_or(i64::MAX) as f64 / 1e3,
         who: match group.who[..] {
             [Who::Worker(name)] => name.clone(),

@@ -1,0 +1,46 @@
+//! The statements of the demo's lessons. They're shown as they run, so they have no parameters, and work in psql.
+
+/// The channel of `pgwake.jobs`.
+pub(crate) const JOBS_CHANNEL: &str = "pgwake_work";
+pub(crate) const LISTEN: &str = "listen pgwake_work";
+pub(crate) const UNLISTEN: &str = "unlisten *";
+pub(crate) const SHOW_CHANNELS: &str = "select pg_listening_channels()";
+/// The server sends the wake-ups that it has for a session before it ends the answer.
+pub(crate) const FETCH_WAKEUPS: &str = "select 1 /* lets psql print the wake-ups */";
+/// Since PostgreSQL 19, a listener holds back only notifications on its own channels.
+pub(crate) const LISTEN_TO_BALLAST: &str = "listen drill_ballast";
+/// A session in psql has no such limit.
+pub(crate) const ALLOW_LONG_TRANSACTION: &str = "set idle_in_transaction_session_timeout = 0";
+
+pub(crate) const BEGIN: &str = "begin";
+pub(crate) const COMMIT: &str = "commit";
+pub(crate) const ROLLBACK: &str = "rollback";
+
+/// The job runs long enough to be seen on the screen.
+pub(crate) const ADD_JOB: &str = r#"select pgwake.enqueue('mail', '{"ms": 300}')"#;
+pub(crate) const ADD_1000_JOBS: &str =
+    r#"select count(pgwake.enqueue('mail', '{"ms": 15}')) from generate_series(1, 1000)"#;
+pub(crate) const ADD_3_JOBS_QUIETLY: &str = r#"insert into pgwake.jobs (job_type, payload) select 'mail', '{"ms": 300}' from generate_series(1, 3)"#;
+
+pub(crate) const SHOW_WAITING: &str =
+    "select id from pgwake.jobs where status = 'ready' and run_at <= now()";
+pub(crate) const CLAIM: &str = "select * from pgwake.claim('me')";
+pub(crate) const FINISH: &str =
+    "select pgwake.finish(id, lease_token) from pgwake.jobs where locked_by = 'me'";
+/// A claim registers its worker, which would later count as dead.
+pub(crate) const FORGET_WORKER: &str = "delete from pgwake.workers where name = 'me'";
+
+/// Pages of the notification queue that can't be reused yet. The queue has 2^20 pages of 8 kB.
+pub(crate) const NOTIFICATION_PAGES: &str = "select ceil(pg_notification_queue_usage() * 1048576)::int8";
+
+/// Sends `n` notifications that each take most of a page.
+pub(crate) fn send_ballast(n: i64) -> String {
+    format!(
+        "select count(pg_notify('drill_ballast', rpad(i::text, 7900, '.'))) from generate_series(1, {n}) i"
+    )
+}
+
+/// The statements as one line for psql.
+pub(crate) fn for_psql(statements: &[&str]) -> String {
+    format!("{};", statements.join("; "))
+}
