@@ -151,7 +151,7 @@ impl Demo {
             runtime: Handle::current(),
             second_listener: Arc::default(),
             deploy: deploy::Deploy::default(),
-            is_for_lesson: false,
+            lesson: None,
         };
         let workers = Workers::start(&worker_config, true);
         let sink = worker_config.options.sink.clone();

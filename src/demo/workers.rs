@@ -13,7 +13,7 @@ use super::deploy::Deploy;
 use super::producers::{Producer, is_topic};
 use super::{DemoError, DemoOptions};
 use crate::config;
-use crate::model::{Event, LOST_LISTEN, Listen, Note, Sink};
+use crate::model::{Event, LOST_LISTEN, Lesson, Listen, Note, Sink};
 use crate::postgres::{Conninfo, ListenConfig, ListenState, Listener, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Job, Leased};
@@ -45,7 +45,7 @@ pub(super) struct WorkerConfig {
     /// Backend pid of the LISTEN session of [`SECOND`].
     pub second_listener: Arc<AtomicI32>,
     pub deploy: Deploy,
-    pub is_for_lesson: bool,
+    pub lesson: Option<Lesson>,
 }
 
 impl WorkerConfig {
@@ -54,11 +54,16 @@ impl WorkerConfig {
         self.options.doomed_lease.min(SHORT_LEASE)
     }
 
+    /// Where a lesson brings its own workers for the jobs, these serve only the outbox.
+    fn served(&self) -> &[Profile] {
+        if self.lesson.is_none_or(Lesson::has_workers) { &self.profiles } else { &self.profiles[1..] }
+    }
+
     fn setup(&self, name: &str) -> Setup {
         Setup {
             name: name.to_owned(),
             conninfo: self.conninfo.clone(),
-            profiles: self.profiles.to_vec(),
+            profiles: self.served().to_vec(),
             settings: self.settings,
             until_empty: false,
         }
@@ -81,11 +86,9 @@ impl WorkerConfig {
     /// In a lesson, a worker listens before its first scan, and waits for a slow server. Otherwise it could miss the
     /// wake-up that the lesson is about. `None` outside of lessons, where a worker opens its own listener.
     async fn lesson_listener(&self, name: &str) -> Option<Arc<Listener>> {
-        if !self.is_for_lesson {
-            return None;
-        }
+        self.lesson?;
         let channels: Vec<String> =
-            self.profiles.iter().filter_map(|profile| profile.channel.clone()).collect();
+            self.served().iter().filter_map(|profile| profile.channel.clone()).collect();
         let mut config = ListenConfig::of_valid(self.conninfo.clone(), &channels);
         config.deadline = config.deadline.max(self.options.lesson_patience);
         let listener = Listener::start(config, self.worker_sink(name));

@@ -40,7 +40,7 @@ impl Lesson {
         }
     }
 
-    /// Whether the demo's workers take part. They can't show a mistake that pgwake's worker doesn't make.
+    /// Whether the demo's workers take jobs. They can't show a mistake that pgwake's worker doesn't make.
     pub(crate) fn has_workers(self) -> bool {
         !matches!(self, Self::StartRace | Self::PooledConnection)
     }

@@ -98,6 +98,10 @@ impl Demo {
         queue::release_all_jobs(&session).await?;
         queue::postpone_jobs(&session, false).await?;
         let mut stage = Stage::new(self, session, guide).await?;
+        if !lesson.has_workers() {
+            // Without them, messages in the outbox would become late.
+            stage.start_workers().await;
+        }
         match lesson {
             Lesson::AtCommit => with_workers::at_commit(&mut stage).await?,
             Lesson::Folding => with_workers::folding(&mut stage).await?,

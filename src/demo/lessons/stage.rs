@@ -6,14 +6,17 @@ use std::time::{Duration, Instant};
 use chrono::{DateTime, SubsecRound, Utc};
 use tokio::time::sleep;
 
+use crate::demo::workers::Workers;
 use crate::demo::{Demo, DemoError};
-use crate::model::{Event, Guide, LessonAction, Moments, SessionStage, Step, TimedStep, Who};
+use crate::model::{Event, Guide, Lesson, LessonAction, Moments, SessionStage, Step, TimedStep, Who};
 use crate::postgres::{DEADLINE, Purpose, Session};
 use crate::queue::lesson_sql as sql;
 use crate::queue::{self, StepReader};
 
 /// How long to wait before concluding that something won't happen. Worker reports take half a second to arrive.
 pub(super) const QUIET: Duration = Duration::from_secs(2);
+/// The workers' fallback interval in the lesson about lost wake-ups.
+const SHORT_TIMER: Duration = Duration::from_secs(6);
 /// Tolerance for a busy worker's estimate of the server's clock.
 const CLOCK_ERROR: Duration = Duration::from_millis(100);
 
@@ -60,6 +63,16 @@ impl<'a> Stage<'a> {
         queue::watch_workers(&session).await?;
         let reader = StepReader::default();
         Ok(Self { demo, guide, steps: Vec::new(), acted: Utc::now(), session, reader, until: None })
+    }
+
+    pub(super) async fn start_workers(&self) {
+        let mut config = self.demo.worker_config.clone();
+        config.lesson = self.guide.lesson;
+        if config.lesson == Some(Lesson::WakeUpsLost) {
+            config.settings.fallback = SHORT_TIMER;
+        }
+        let mut workers = self.demo.stop_workers().await;
+        *workers = Some(Workers::start(&config, false));
     }
 
     pub(super) async fn actor(&self, name: &str) -> Result<Actor, DemoError> {

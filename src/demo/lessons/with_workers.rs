@@ -6,32 +6,19 @@ use tokio::time::sleep;
 
 use super::stage::{QUIET, Stage, did};
 use crate::demo::DemoError;
-use crate::demo::workers::Workers;
 use crate::model::{Lesson, ScanReason, SessionStage, Step, Who};
 use crate::queue::{self, lesson_sql as sql};
 use crate::text::counted;
 
 /// Number of workers in a lesson. The crashing worker doesn't take part.
 const WORKERS: usize = 3;
-/// The workers' fallback interval in the lesson about lost wake-ups.
-const SHORT_TIMER: Duration = Duration::from_secs(6);
 /// Notifications of 8 kB each, so that the notification queue visibly grows.
 const BALLAST: i64 = 100;
 const BURST: u64 = 1000;
 
-async fn start_workers(stage: &Stage<'_>) {
-    let mut config = stage.demo.worker_config.clone();
-    config.is_for_lesson = true;
-    if stage.guide.lesson == Some(Lesson::WakeUpsLost) {
-        config.settings.fallback = SHORT_TIMER;
-    }
-    let mut workers = stage.demo.stop_workers().await;
-    *workers = Some(Workers::start(&config, false));
-}
-
 /// Starts the workers, and waits until each has found the queue empty.
 async fn start_idle_workers(stage: &mut Stage<'_>) -> Result<(), DemoError> {
-    start_workers(stage).await;
+    stage.start_workers().await;
     stage.wait_until(|s| s.count(|step| u64::from(*step == Step::FoundNothing)).len() >= WORKERS).await?;
     stage.steps.clear();
     Ok(())
@@ -77,7 +64,7 @@ pub(super) async fn nobody_listens(stage: &mut Stage<'_>) -> Result<(), DemoErro
     stage.commit_job(&producer).await?;
     sleep(QUIET).await;
     stage.record(&workers, did("are started"), &[sql::LISTEN], None);
-    start_workers(stage).await;
+    stage.start_workers().await;
     let is_found = |step: &Step| matches!(step, Step::Claimed { reason: ScanReason::Startup, .. });
     stage.expect(|s| !s.count(|step| u64::from(is_found(step))).is_empty()).await?;
     stage.expect(|s| s.done() == 1).await?;
