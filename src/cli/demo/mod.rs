@@ -184,7 +184,7 @@ fn lesson_text(guide: &Guide, moments: Vec<Moments>) -> String {
     let mut text = format!("{}\n\n", guide.title);
     for line in steps.story(guide.since.unwrap_or_default(), guide.until.unwrap_or_default()) {
         text += &format!("{:>9}  {:13}  {}\n", line.after(), line.who, line.text);
-        text += &format!("{:28}{}\n", "", guide.script.sql_of(line.at, &line.step));
+        text += &format!("{:26}{}\n", "", guide.script.sql_of(line.at, &line.step));
     }
     text.push('\n');
     for expected in &guide.expected {

@@ -73,8 +73,8 @@ impl Demo {
             script: LessonScript {
                 actions: Vec::new(),
                 listen: sql::for_psql(&[sql::LISTEN]),
-                claim: sql::for_psql(&[sql::CLAIM]),
-                finish: sql::for_psql(&[sql::FINISH]),
+                claim: sql::for_psql(&[sql::CLAIM_JOBS]),
+                finish: sql::for_psql(&[sql::FINISH_JOBS]),
             },
             ..Guide::default()
         };

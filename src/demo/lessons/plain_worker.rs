@@ -21,18 +21,18 @@ pub(super) async fn count_rows(actor: &Actor, statement: &str) -> Result<u64, De
 
 /// Claims the due jobs, runs them and finishes them. Returns their number.
 pub(super) async fn scan(stage: &mut Stage<'_>, worker: &Actor, how: &str) -> Result<u64, DemoError> {
-    let jobs = count_rows(worker, sql::CLAIM).await?;
+    let jobs = count_rows(worker, sql::CLAIM_JOBS).await?;
     if jobs == 0 {
         let finds = did(format!("{how}, and finds no job"));
-        stage.record(&worker.who, finds, &[sql::CLAIM], Some(SessionStage::FoundNothing));
+        stage.record(&worker.who, finds, &[sql::CLAIM_JOBS], Some(SessionStage::FoundNothing));
         return Ok(0);
     }
     let claims = did(format!("{how}, and claims {}", counted(jobs, "job")));
-    stage.record(&worker.who, claims, &[sql::CLAIM], Some(SessionStage::Working));
+    stage.record(&worker.who, claims, &[sql::CLAIM_JOBS], Some(SessionStage::Working));
     sleep(JOB_TAKES).await;
-    let done = count_rows(worker, sql::FINISH).await?;
+    let done = count_rows(worker, sql::FINISH_JOBS).await?;
     let finishes = did(format!("finishes {}", counted(done, "job")));
-    stage.record(&worker.who, finishes, &[sql::FINISH], None);
+    stage.record(&worker.who, finishes, &[sql::FINISH_JOBS], None);
     Ok(done)
 }
 

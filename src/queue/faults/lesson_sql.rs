@@ -24,8 +24,8 @@ pub(crate) const ADD_3_JOBS_QUIETLY: &str = r#"insert into pgwake.jobs (job_type
 
 pub(crate) const SHOW_WAITING: &str =
     "select id from pgwake.jobs where status = 'ready' and run_at <= now()";
-pub(crate) const CLAIM: &str = "select * from pgwake.claim('me')";
-pub(crate) const FINISH: &str =
+pub(crate) const CLAIM_JOBS: &str = "select * from pgwake.claim('me')";
+pub(crate) const FINISH_JOBS: &str =
     "select pgwake.finish(id, lease_token) from pgwake.jobs where locked_by = 'me'";
 /// A claim registers its worker, which would later count as dead.
 pub(crate) const FORGET_WORKER: &str = "delete from pgwake.workers where name = 'me'";
