@@ -20,8 +20,9 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+mod estimated;
 mod far;
-#[path = "../../tests/support/fixtures.rs"]
+#[path = "../../tests/screens/fixtures.rs"]
 mod fixtures;
 mod fleet;
 mod frame;
@@ -29,6 +30,8 @@ mod hour;
 mod key;
 mod library;
 mod program;
+#[path = "../../tests/support/fixtures.rs"]
+mod readings;
 mod relay;
 mod server;
 mod site;

@@ -1,4 +1,4 @@
-//! The verdict on recordings of real workers. `benches/incidents/run.sh --record` makes them.
+//! The verdict on recordings of real workers. `benches/run.sh incidents --record` makes them.
 
 use pgwake::config::Thresholds;
 use pgwake::diagnosis::{Level, Tracker};

@@ -160,7 +160,7 @@ fn draw_jobs(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
         let more = if is_cut { " shown, more match" } else { "" };
         title.push(ui.piece(format!(" · {}{more}", counted(jobs.len() as u64, "job")), Role::Dim));
         let searched = format!("the first {} jobs of each state", format_cap(answer.searched));
-        if may_hold_more(ui, answer.searched) {
+        if jobs.iter().any(|job| job.state == Some(JobState::Done)) || may_hold_more(ui, answer.searched) {
             title.push(ui.piece(format!(" · searched {searched}"), Role::Dim));
         }
         let old = ui.now.mono.saturating_sub(*at).as_secs_f64();
@@ -232,7 +232,7 @@ fn row(ui: Ui<'_>, job: &JobRow, w: &[usize]) -> Vec<Vec<Piece>> {
     ]
 }
 
-/// Whether a state may have more jobs than a search reads. Done jobs aren't counted.
+/// Whether a state that's counted may have more jobs than a search reads.
 fn may_hold_more(ui: Ui<'_>, searched: u64) -> bool {
     let Some(counts) = ui.app.sample().map(|sample| &sample.counts) else { return true };
     let is_filtered = ui.app.jobs_view().is_some_and(|view| view.query.text.is_some());
