@@ -22,6 +22,7 @@
 
 mod estimated;
 mod far;
+#[allow(dead_code, reason = "the benchmark needs only a few scenes")]
 #[path = "../../tests/screens/fixtures.rs"]
 mod fixtures;
 mod fleet;
