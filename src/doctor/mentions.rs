@@ -40,7 +40,9 @@ pub(super) fn mentions(sql: &str, usual_schema: Option<&str>) -> BTreeSet<Mentio
             continue;
         }
         let Some((first, after)) = name_at(rest) else { continue };
-        let words = last_words(before);
+        // To draw from a sequence counts as an insert into it.
+        let words =
+            if before.ends_with("nextval('") { "insert into".to_owned() } else { last_words(before) };
         let (schema, name) = match (after.strip_prefix('.').and_then(name_at), usual_schema) {
             (Some((name, _)), _) => (first, name),
             (None, Some(schema)) if is_before_table(&words) || after.trim_start().starts_with('(') => {
@@ -118,9 +120,10 @@ mod tests {
 
     #[test]
     fn the_body_of_a_function_needs_no_schema() {
-        let body = "select id into job from jobs; INSERT INTO events(id) values (job); perform wake (job)";
+        let body = "select id into job from jobs; INSERT INTO events(id) values (job); perform wake (job, nextval('seq'))";
         assert_eq!(on(body, Some("s"), "s", "events"), ["select", "insert"]);
         assert_eq!(on(body, Some("s"), "s", "job"), ["select"]);
         assert_eq!(on(body, Some("s"), "s", "wake"), ["select"]);
+        assert_eq!(on(body, Some("s"), "s", "seq"), ["select", "insert"]);
     }
 }

@@ -3,7 +3,7 @@
 select c.oid, format('%I.%I', n.nspname, c.relname) as name, m.privilege,
        n.nspname = $4 and c.relname = $5 as is_job_table,
        case when not has_schema_privilege(n.oid, 'usage') then quote_ident(n.nspname) end as closed_schema,
-       has_table_privilege(c.oid, m.privilege) as is_granted,
+       c.relkind = 'S' or has_table_privilege(c.oid, m.privilege) as is_granted,
        case when m.privilege = 'update' and n.nspname = $4 and c.relname = $5 and $6::text[] is not null then array(
          select quote_ident(a.attname) from pg_attribute a
          where a.attrelid = c.oid and a.attnum > 0 and a.attname = any ($6) and not has_column_privilege(c.oid, a.attnum, 'update')
@@ -13,6 +13,8 @@ select c.oid, format('%I.%I', n.nspname, c.relname) as name, m.privilege,
              from pg_class s join pg_namespace sn on sn.oid = s.relnamespace
              where s.oid in (select d.refobjid from pg_attrdef f join pg_depend d on d.classid = 'pg_attrdef'::regclass and d.objid = f.oid
                              where m.privilege = 'insert' and f.adrelid = c.oid and d.refclassid = 'pg_class'::regclass
+                             union all
+                             select c.oid
                              union all
                              select d.objid from pg_depend d
                              where m.privilege = 'select' and d.classid = 'pg_class'::regclass and d.deptype in ('a', 'i')
@@ -28,6 +30,7 @@ select c.oid, format('%I.%I', n.nspname, c.relname) as name, m.privilege,
          select from pg_policy p where {applies} and not p.polpermissive and p.polcmd in ('r', '*')) as is_restricted
 from unnest($1::text[], $2::text[], $3::text[]) m(schema, name, privilege)
 join pg_namespace n on n.nspname = m.schema
-join pg_class c on c.relnamespace = n.oid and c.relname = m.name and c.relkind in ('r', 'p', 'v', 'f')
+join pg_class c on c.relnamespace = n.oid and c.relname = m.name
+  and (c.relkind in ('r', 'p', 'v', 'f') or c.relkind = 'S' and m.privilege = 'insert')
 order by 4 desc, 2, array_position('{select,insert,update,delete}', m.privilege)
 limit 1000

@@ -49,7 +49,7 @@ pub async fn follow(
 
 /// Makes a new role, and gives it the two lists of rights that `doctor` prints for it. Returns its name.
 pub async fn make_operator(database: &Database) -> Result<String, String> {
-    let role = format!("{}_operator", database.name);
+    let role = format!("operator_of_{}", database.name);
     execute(&database.conninfo, &format!("create role {role} login in role pg_monitor")).await?;
     for _ in ["to watch", "to act"] {
         let ran = program::run(&["doctor", "--json", "-U", &role, &database.conninfo], &[], "");
