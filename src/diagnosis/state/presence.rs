@@ -45,7 +45,8 @@ impl<'a> Facts<'a> {
         if has_heartbeats && alive == 0 && is_deserted(*self, last) {
             return gone("none is registered");
         }
-        if is_leaderless(*self) {
+        // A worker that has just started sends heartbeats before it's elected.
+        if alive == 0 && is_leaderless(*self) {
             let why = "there is no leader, which any running worker would become".to_owned();
             return Presence::Gone { last: None, why };
         }
