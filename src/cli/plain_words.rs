@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use super::args::meant_command;
 use super::{Cli, Failure, Options, run_to_end};
-use crate::postgres::{Purpose, Session};
+use crate::postgres::{Purpose, Session, Setting, Source};
 
-/// The help waits this long for a server to say whether it has such a database.
+/// The help waits this long for a server to say whether it has such a database, unless the user has set `connect_timeout`.
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// The option that `help` or `version` stands for, unless the dashboard can open a database of that name.
@@ -28,8 +28,12 @@ fn is_database(cli: &Cli) -> bool {
     let found =
         Options::load(&cli.connect, cli.conninfo.clone()).and_then(|options| options.quiet_conninfo());
     let Ok(conninfo) = found else { return false };
+    let is_own_limit =
+        |setting: &Setting| setting.keyword == "connect_timeout" && setting.source != Source::Default;
+    let patience =
+        if conninfo.settings().iter().any(is_own_limit) { conninfo.connect_timeout } else { PATIENCE };
     let connects = async {
-        match tokio::time::timeout(PATIENCE, Session::connect(&conninfo, Purpose::Command)).await {
+        match tokio::time::timeout(patience, Session::connect(&conninfo, Purpose::Command)).await {
             Ok(Ok(session)) => {
                 session.close().await;
                 true

@@ -191,7 +191,8 @@ pub(super) async fn list_sessions(
         .collect()
 }
 
-const HOLDS_LOCKS: &str = "a.pid in (select pid from pg_locks where locktype = 'advisory' and granted and database = (select oid from here))";
+const HOLDS_LOCKS: &str = "a.pid in (select pid from pg_locks \
+     where locktype = 'advisory' and granted and database = (select oid from here))";
 
 fn sessions_sql(with_waits: bool, with_advisory_locks: bool) -> String {
     let holds_locks = if with_advisory_locks { HOLDS_LOCKS } else { "false" };

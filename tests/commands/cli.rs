@@ -695,7 +695,12 @@ async fn help_and_version_are_commands_unless_a_database_has_that_name() {
     assert_eq!(run(&["version"], &[], "").out, run(&["--version"], &[], "").out);
     let server = crate::support::on_tcp(Default::default());
     let conninfo = server.conninfo("postgres");
-    let env = [("PGHOST", "127.0.0.1"), ("PGUSER", "postgres"), ("PGPASSWORD", &crate::support::PASSWORD)];
+    let env = [
+        ("PGHOST", "127.0.0.1"),
+        ("PGUSER", "postgres"),
+        ("PGPASSWORD", &crate::support::PASSWORD),
+        ("PGCONNECT_TIMEOUT", "120"),
+    ];
     let port = server.port().to_string();
     let start = |word: &str| crate::program::Screen::start(&[word, "-p", &port], &env, (140, 150));
     start("help").wait_for("Usage:");

@@ -22,7 +22,7 @@ end $$";
 const ACTIONS: [&[&str]; 7] = [
     &["pause", "default"],
     &["resume", "default"],
-    &["release", "--all", "--live"],
+    &["release", "--live", "--type", "{type}"],
     &["retry", "--all"],
     &["run-now", "--all"],
     &["give-up", "--type", "{type}"],
@@ -100,6 +100,7 @@ async fn assert_doctor_suffices(name: &str) {
 
     for (ran, as_admin) in act(&table).iter().zip(act(&for_admin)) {
         assert_eq!(ran.code, as_admin.code, "{name}: {ran:?}");
+        assert!(ran.code != 2 || table.types.is_empty(), "{name}: wrong usage: {ran:?}");
         assert!(!ran.err.contains("permission denied"), "{name}: {ran:?}");
     }
     assert_eq!(figures(&table), figures(&for_admin), "{name}");
