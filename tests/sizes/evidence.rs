@@ -129,7 +129,7 @@ async fn a_claim_that_runs_long_is_the_cause_of_a_backlog() {
         "select 1 from pg_stat_activity where pid = {pid} and query_start < now() - interval '20 s'"
     );
     wait_until("the claim is old", DEADLINE, async || ask(&table.client, &is_old).await).await;
-    assert_check(&table, 2, &format!("claims are slow, the claim of pid {pid} has run for"));
+    assert_check(&table, 2, &format!("claims are slow, pid {pid} has run what looks like a claim for"));
     table.sql(&format!("select pg_terminate_backend({pid})")).await;
     running.await.unwrap().unwrap_err();
 }

@@ -77,6 +77,7 @@ pub(in crate::diagnosis) fn ignored(facts: Facts<'_>) -> Vec<(&'static Finding, 
 }
 
 /// Higher levels come first, and within a level what holds now. Then comes what can't be checked, and last what's pending.
+/// A finding that acts as a cause comes before its symptoms of the same level.
 fn sort(found: &mut [(&'static Finding, Judged)]) {
     found.sort_by_key(|(finding, judged)| {
         let is_harm = finding.is_harm();
@@ -95,4 +96,64 @@ fn sort(found: &mut [(&'static Finding, Judged)]) {
             is_harm,
         )
     });
+    for at in 0..found.len() {
+        let (finding, judged) = &found[at];
+        let Some(cause) = judged.acts_as else { continue };
+        let level = finding.level_for(judged);
+        let first_symptom = found[..at].iter().position(|(other, judged)| {
+            other.level_for(judged) == level
+                && matches!(other.folds, Folds::Under(is_cause) if is_cause(cause))
+        });
+        if let Some(symptom) = first_symptom {
+            found[symptom..=at].rotate_right(1);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::{DateTime, Utc};
+
+    use super::*;
+    use crate::config::Thresholds;
+    use crate::diagnosis::findings::{calm, claim_slow, job_runs_long, no_worker, oldest_ready};
+    use crate::model::{Reading, Sample, SlowClaims};
+
+    const AT: DateTime<Utc> = DateTime::UNIX_EPOCH;
+
+    fn with_slow_claim(oldest_s: f64) -> Sample {
+        let mut sample = calm("jobs");
+        sample.ways.is_foreign = true;
+        sample.counts.ready = Reading::exact(50, AT);
+        sample.vitals.oldest_ready = Reading::exact(Some(oldest_s), AT);
+        sample.activity.slow_claims = Reading::exact(SlowClaims { sessions: 1, pid: 7, seconds: 25.0 }, AT);
+        sample
+    }
+
+    #[test]
+    fn a_slow_claim_leads_at_every_level() {
+        let limits = Thresholds::default();
+        for (oldest_s, level) in [(25.0, Level::Ok), (100.0, Level::Warn), (3600.0, Level::Critical)] {
+            let sample = with_slow_claim(oldest_s);
+            let facts = Facts::new(&sample, None, &limits, 30.0);
+            let found = problems_among(facts, &QueueAlerts::default(), |_| true);
+            let (first, judged) = &found[0];
+            assert_eq!((first.name, first.level_for(judged)), ("claim-slow", level), "after {oldest_s} s");
+        }
+    }
+
+    #[test]
+    fn a_pending_cause_warns_with_its_symptom_and_not_with_another_problem() {
+        for (other, level) in [(&oldest_ready::FINDING, Level::Warn), (&claim_slow::FINDING, Level::Ok)] {
+            let pending = || Judged::bad("1").pending_until(false);
+            let mut found = [
+                (&no_worker::FINDING, pending()),
+                (&job_runs_long::FINDING, pending()),
+                (other, Judged::bad("1")),
+            ];
+            lift_pending_causes(&mut found);
+            assert_eq!(found[0].1.level, Some(level), "beside {}", other.name);
+            assert!(found[1].1.is_pending(), "a long job doesn't stop claims");
+        }
+    }
 }

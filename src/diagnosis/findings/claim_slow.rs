@@ -1,12 +1,12 @@
 //! The statement that claims jobs is slow.
 
-use super::{Culprit, Facts, Judged, figures, finding};
+use super::{Culprit, Facts, Judged, Verdict, figures, finding};
 use crate::text::{age, counted, millis};
 
 finding! {
     name: "claim-slow",
     title: "claims are slow",
-    fires_when: "1 in 100 claims takes more than 100 ms, or one has run for 20 s while jobs wait",
+    fires_when: "1 in 100 claims takes more than 100 ms, or one has run for 20 s while jobs are late",
     gauge: Gauge::Compares(figures::CLAIM_P99),
     level: Level::Warn,
     lasts: Lasts::Value,
@@ -23,23 +23,24 @@ finding! {
 fn judge(facts: Facts<'_>) -> Judged {
     let snapshot = facts.sample.evidence.old_snapshot.current().and_then(Option::as_ref);
     let blocker = snapshot.map(|old| Culprit::of_blocker(&old.blocker));
-    if let Some(slow) = facts.sample.activity.slow_claims.current() {
-        let others = match slow.sessions.saturating_sub(1) {
-            0 => String::new(),
-            others => format!(", and {} as slow", counted(others, "other")),
-        };
-        let detail = format!(
-            "the claim of pid {} has run for {}{others} · {}",
-            slow.pid,
-            age(slow.seconds),
-            facts.waiting()
-        );
-        let judged = Judged::bad(age(slow.seconds))
-            .blaming([Culprit::Session(slow.pid)])
-            .blaming(blocker)
-            .because(detail);
-        return super::as_cause_if(facts.is_any_late(), judged);
-    }
     let text = |ms| millis(Some(ms));
-    Judged::above(&facts.sample.vitals.claim_p99_ms, facts.limits.claim_p99_ms, text).blaming(blocker)
+    let reported = Judged::above(&facts.sample.vitals.claim_p99_ms, facts.limits.claim_p99_ms, text);
+    let Some(slow) = facts.sample.activity.slow_claims.current() else { return reported.blaming(blocker) };
+    let others = match slow.sessions.saturating_sub(1) {
+        0 => String::new(),
+        others => format!(", and {} as slow", counted(others, "other")),
+    };
+    // Only the statement's text says that it's a claim.
+    let detail = format!(
+        "pid {} has run what looks like a claim for {}{others} · {}",
+        slow.pid,
+        age(slow.seconds),
+        facts.waiting()
+    );
+    let judged = Judged::bad(age(slow.seconds))
+        .pending_until(facts.is_any_late() || reported.verdict == Verdict::Bad)
+        .blaming([Culprit::Session(slow.pid)])
+        .blaming(blocker)
+        .because(detail);
+    super::as_cause_if(true, judged)
 }

@@ -26,7 +26,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::not_applicable("the age of the oldest ready job is unknown");
     }
     // Then another finding says more.
-    if facts.at_work() > Some(0) || facts.is_none_ready_to_claim() || s.activity.slow_claims.is_current() {
+    if facts.at_work() > Some(0) || facts.is_none_ready_to_claim() {
         return Judged::good("no");
     }
     let Some(still) = facts.standstill().filter(|still| still.is_proven) else {
