@@ -208,6 +208,15 @@ const OBAN_PYTHON: &str = "
     alter table oban_jobs alter errors drop default, alter errors type jsonb using to_jsonb(errors);
     create table oban_producers (node text, queue text, meta jsonb, started_at timestamp, updated_at timestamp);";
 
+#[tokio::test]
+async fn a_worker_that_sends_heartbeats_is_there_before_it_is_elected() {
+    let started = "delete from oban_jobs where id > 5;
+         insert into oban_peers values ('Oban', 'old', now() - interval '1 h', now() - interval '20 min');
+         insert into oban_producers values ('app-1', 'default', '{}', now(), now() + interval '1 h')";
+    let status = Scene::new(fixture("oban"), &format!("{OBAN_PYTHON} {started}")).await.status();
+    assert_eq!(status["diagnosis"]["name"], "nothing-starts", "{:#}", status["diagnosis"]);
+}
+
 /// For each library with a table of workers: five jobs of the queue `mail` that have been ready for nine minutes, and
 /// one worker. Its queue and its heartbeat are `{queue}` and `{seen}`.
 const ONE_WORKER: [(&str, &str); 6] = [
