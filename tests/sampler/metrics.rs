@@ -90,7 +90,7 @@ async fn scrapes_cause_no_extra_database_queries() {
     let mut before = ask(&client, statements).await.unwrap();
     assert!(before.starts_with("2: "), "fast lane and slow lane: {before}");
     let mut with_statements = 0;
-    for _ in 0..40 {
+    for _ in 0..200 {
         std::thread::scope(|scrapers| {
             for _ in 0..2 {
                 scrapers.spawn(|| assert!(exporter.page().contains("pgwake_up 1")));
@@ -100,9 +100,10 @@ async fn scrapes_cause_no_extra_database_queries() {
         with_statements += u64::from(after != before);
         before = after;
     }
-    // The exporter looks for new queues every 5 s, with a few statements. A slow machine only raises the limit.
-    let most = 3 * (1 + began.elapsed().as_secs() / 5);
-    assert!(with_statements <= most, "statements ran during {with_statements} of 40 rounds of scrapes");
+    // The slow lane ends its first pass after it has sent the table's size, with fewer than 50 statements. Then the exporter
+    // only looks for new queues every 5 s. A slow machine only raises the limit.
+    let most = 50 + 3 * (began.elapsed().as_secs() / 5);
+    assert!(with_statements <= most, "statements ran during {with_statements} of 200 rounds of scrapes");
     assert_eq!(value(&exporter.page(), "pgwake_samples_total"), Some(1.0));
 }
 
