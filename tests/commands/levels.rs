@@ -118,7 +118,7 @@ async fn any_number_of_very_old_jobs_and_leases_hides_no_outage() {
 }
 
 #[tokio::test]
-async fn a_gap_between_workers_is_pending_unless_broken_for_is_set() {
+async fn a_gap_between_workers_is_pending_until_it_has_lasted_for_broken_for() {
     let own = Own { db: migrated().await };
     own.execute("select pgwake.enqueue('mail', '{}')").await;
     assert_eq!(own.drain("jobs", "true").0.code, 0);
@@ -133,6 +133,9 @@ async fn a_gap_between_workers_is_pending_unless_broken_for_is_set() {
     assert_eq!(queue["problems"], serde_json::json!([]));
     let check = [&["check", "--timeout", "60s"], &options[..]].concat();
     assert!(own.ok(&check).starts_with("PGWAKE OK - jobs: no worker alive"));
+    own.profile(&patient_config("[thresholds]\noldest_ready = '1h'\n[alerts]\nbroken_for = '30m'"));
+    assert_eq!(own.run(&check).code, 0);
+    own.execute("update pgwake.jobs set run_at = run_at - interval '10 s' where status = 'ready'").await;
     own.profile(&patient_config("[thresholds]\noldest_ready = '1h'\n[alerts]\nbroken_for = '5s'"));
     assert_eq!(own.run(&check).code, 2);
 }

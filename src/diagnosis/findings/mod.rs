@@ -101,15 +101,16 @@ impl Finding {
 }
 
 /// The level of a cause that keeps all jobs waiting: pending until one is late, then a warning, and critical with a harm.
-/// The user's own `broken_for` replaces that.
+/// It's critical, too, once work has been owed for the user's own `broken_for`.
 fn level_of_cause(facts: Facts<'_>) -> Level {
     let harms = [&stopped::FINDING, &very_late::FINDING];
-    if facts.limits.has_own_broken_for()
-        || harms.iter().any(|harm| harm.judge(facts).verdict == Verdict::Bad)
-    {
+    let work = &facts.work().queue;
+    let limits = facts.limits;
+    let is_beyond_own_limit =
+        limits.has_own_broken_for() && work.owed_for_s.is_none_or(|seconds| seconds >= limits.broken_for_s);
+    if is_beyond_own_limit || harms.iter().any(|harm| harm.judge(facts).verdict == Verdict::Bad) {
         return Level::Critical;
     }
-    let work = &facts.work().queue;
     if work.owed_for_s.is_none_or(|seconds| seconds > work.wait_limit_s) { Level::Warn } else { Level::Ok }
 }
 
