@@ -47,7 +47,9 @@ fn judge(facts: Facts<'_>) -> Judged {
         Some(running @ 1..) if facts.awaited_ready() == Some(0) => format!("{} running", count(*running)),
         _ => facts.waiting(),
     };
-    Judged::bad(time.clone())
+    // A hint doesn't end the harm, but the words mustn't contradict it.
+    let title = facts.probably_moves().then_some("no job is seen to succeed");
+    Judged { title, ..Judged::bad(time.clone()) }
         .because(format!("no sign of work for {time} · {owed} · {}", facts.about_workers(),))
         .advising(facts.on_demand_advice().filter(|_| facts.at_work() <= Some(0)))
 }

@@ -179,3 +179,39 @@ fn patience(facts: Facts<'_>, job_type: &str) -> f64 {
         None => facts.patience(Some(job_type), usual).max(facts.shortest_patience(Some(job_type)) * 2.0),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use chrono::{DateTime, Utc};
+
+    use super::*;
+    use crate::config::Thresholds;
+    use crate::diagnosis::findings::calm;
+    use crate::model::{Attempts, Backlog, ByType, Pace, Reading, TypeOutcomes};
+
+    const AT: DateTime<Utc> = DateTime::UNIX_EPOCH;
+
+    #[test]
+    fn a_job_that_leaves_is_of_another_type_only_if_the_table_has_one() {
+        for (ended_type, verdict) in [("mail", Verdict::Good), ("report", Verdict::Bad)] {
+            let mut sample = calm("jobs");
+            sample.counts.ready = Reading::exact(390, AT);
+            sample.vitals.oldest_ready = Reading::exact(Some(390.0), AT);
+            sample.activity.pace = Some(Pace { last_progress: Some(AT), ..Pace::default() });
+            let types = vec![TypeOutcomes { job_type: ended_type.to_owned(), ..TypeOutcomes::default() }];
+            sample.activity.attempts =
+                Reading::exact(Attempts { has_successes: true, types, ..Attempts::default() }, AT);
+            let mail = TypeCount {
+                job_type: "mail".to_owned(),
+                jobs: 390,
+                edge: Some(390.0),
+                ..TypeCount::default()
+            };
+            let ready = Reading::exact(ByType { types: vec![mail], ..ByType::default() }, AT);
+            let backlog = Backlog { taken_at: AT, ready, ..Backlog::default() };
+            let limits = Thresholds::default();
+            let judged = FINDING.judge(Facts::new(&sample, Some(&backlog), &limits, 30.0));
+            assert_eq!(judged.verdict, verdict, "{ended_type}: {}", judged.detail);
+        }
+    }
+}

@@ -84,9 +84,10 @@ impl<'a> Facts<'a> {
         does_other_work.then_some(queue)
     }
 
-    /// In a large backlog, the jobs that were seen to leave may all be of this type.
+    /// The jobs that were seen to leave may all be of this type: in a large backlog, or where no other type is on record.
     pub(in crate::diagnosis) fn may_all_work_be_of(&self, job_type: &str) -> bool {
-        self.sample.survey.is_some()
+        let has_successes = self.sample.activity.attempts.value().is_some_and(|all| all.has_successes);
+        (self.sample.survey.is_some() || has_successes && !self.recorded_types().is_empty())
             && self.recorded_types().iter().all(|of| of.job_type == job_type)
             && self.seen_types().iter().all(|of| of.job_type == job_type)
     }
