@@ -17,6 +17,7 @@ impl Figure {
 
 // Names of the figures that findings and the screen refer to.
 pub(crate) const OLDEST: &str = "oldest_ready_job_age";
+pub(in crate::diagnosis) const WORKERS: &str = "workers";
 pub(crate) const QUEUE_USAGE: &str = "queue_usage";
 pub(crate) const CLAIM_SUCCESS: &str = "claim_success_rate";
 pub(crate) const CLAIM_P99: &str = "claim_p99";
@@ -60,7 +61,7 @@ pub(crate) const TABLE: &[Row] = &[
     row!(Jobs(|s| Some(&s.counts.failed))).of_state("failed").in_check(5, "failed", "failed", no_limits),
     row!(Count(|s| s.workers_alive().map(|alive| i64::try_from(*alive).unwrap_or(i64::MAX))))
         .in_status("workers_alive", "workers alive")
-        .in_check(2, "workers", "workers alive", no_limits)
+        .in_check(2, WORKERS, "workers alive", no_limits)
         .in_metrics("pgwake_workers_alive", "Workers with a heartbeat in the last 15 s, or 60 s if they use the SQL functions. A library's own limit counts for its workers."),
     row!(Share(|s| s.vitals.queue_usage.map(|share| Some(*share)))).of_server()
         .in_status("queue_usage", "NOTIFY queue")

@@ -12,7 +12,7 @@ use crate::diagnosis::assessment::health::Answer;
 use crate::diagnosis::assessment::ranking::{ignored, problems_among};
 use crate::diagnosis::findings::oldest_ready;
 use crate::diagnosis::findings::{FINDINGS, is_of_all_databases, is_server_wide};
-use crate::diagnosis::rule::figures::{CLAIM_P99, FIGURES, Figure, OLDEST, UNATTENDED, Unit};
+use crate::diagnosis::rule::figures::{CLAIM_P99, FIGURES, Figure, OLDEST, UNATTENDED, Unit, WORKERS};
 use crate::diagnosis::rule::finding::{Finding, Gap, Gauge, Judged, Level, Needs, Verdict};
 use crate::diagnosis::rule::range::Range;
 use crate::diagnosis::state::facts::{Facts, quantity};
@@ -171,6 +171,15 @@ fn is_about_reports(trouble: &Trouble) -> bool {
     matches!(trouble, Trouble::NotApplicable(why) if reasons.contains(&why.as_str()))
 }
 
+/// Whether a figure may be missing because the workers don't report. A library has its own words for that.
+fn lacks_workers(sample: &Sample, figure: &Figure) -> bool {
+    match sample.workers.trouble() {
+        Some(why) if is_about_reports(why) => true,
+        Some(Trouble::NotApplicable(why)) => figure.name == WORKERS && why != Trouble::ONLY_PRIMARY,
+        _ => false,
+    }
+}
+
 fn check_findings(
     sample: &Sample,
     is_wanted: &dyn Fn(&Finding) -> bool,
@@ -192,7 +201,7 @@ fn check_findings(
             problems.pending.push(format!("{text} (pending)"));
         } else if place > 0 && finding.is_harm() {
             // Its cause has the figures.
-            problems.all.push((finding.level, format!("{}: {}", sample.queue, finding.title)));
+            problems.all.push((finding.level, format!("{}: {}", sample.queue, finding.title_for(judged))));
         } else {
             let text = describe_problem(sample, finding, judged, &mut problems.said);
             problems.all.push((finding.level_for(judged), text));
@@ -305,10 +314,7 @@ fn check_figure(
             }
         }
         // A limit that a person has set must not pass unseen.
-        (None, Some(why))
-            if has_own_range
-                && (reading.is_skipped() || sample.workers.trouble().is_some_and(is_about_reports)) =>
-        {
+        (None, Some(why)) if has_own_range && (reading.is_skipped() || lacks_workers(sample, figure)) => {
             problems.add_unknown(name.clone(), &why.to_string());
         }
         (None, Some(Trouble::NoPrivilege)) if !has_own_range && figure.needs_sessions => {
@@ -316,6 +322,9 @@ fn check_figure(
         }
         (None, Some(why)) if !why.is_unasked() && (warning, critical) != (None, None) => {
             problems.add_unknown(name.clone(), &why.to_string());
+        }
+        (None, Some(Trouble::NotApplicable(why))) if has_own_range && why != Trouble::ONLY_PRIMARY => {
+            problems.unseen.insert(figure.name);
         }
         _ => {}
     }
@@ -462,6 +471,18 @@ mod tests {
             line.starts_with("PGWAKE CRITICAL - jobs workers 0 (1:), jobs failed 3 (~:0) | "),
             "{line}"
         );
+    }
+
+    #[test]
+    fn a_range_for_a_figure_that_the_table_lacks_does_not_pass_unseen() {
+        let mut s = calm("oban");
+        s.workers = Reading::unknown(Trouble::NotApplicable("not reported by Oban".to_owned()));
+        s.vitals.claim_p99_ms = Reading::unknown(Trouble::NotApplicable("not reported".to_owned()));
+        let with = |range| Ranges { critical: vec![parse_range(range).unwrap()], ..Ranges::default() };
+        let (level, line) = checked(s.clone(), &with("workers=2:"));
+        assert!(level == Level::Unknown && line.contains("oban workers not reported by Oban"), "{line}");
+        let (level, line) = checked(s, &with("claim_p99=50"));
+        assert!(level == Level::Ok && line.contains("can't see claim_p99"), "{line}");
     }
 
     #[test]
