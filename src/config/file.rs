@@ -88,7 +88,7 @@ impl Settings {
                 b.keys.iter().map(|k| Value::String(k.to_string()).to_string()).collect();
             let _ = writeln!(out, "{} = [{}] # {}", b.action.name(), keys.join(", "), b.help);
         }
-        out += limits::EXAMPLE;
+        out += &limits::to_toml(&self.limits);
         out += TARGETS;
         out
     }

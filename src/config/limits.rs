@@ -1,6 +1,7 @@
 //! `[limits.QUEUE]` and `[limits.QUEUE.TYPE]` of the configuration file.
 
 use super::reader::{Mistake, Section};
+use super::settings_table::{show, show_seconds};
 use super::validate::{switch, time, words, zone};
 use crate::model::Limits;
 use crate::text::did_you_mean;
@@ -9,7 +10,7 @@ const KEYS: [&str; 7] =
     ["oldest_ready", "expect_every", "ignore", "longest_run", "on_demand", "rescue_after", "zone"];
 
 /// There are no such limits by default, so the example shows some as a comment.
-pub(super) const EXAMPLE: &str = r#"
+const EXAMPLE: &str = r#"
 # Limits of one queue, by the name that pgwake shows. Below it: those of a type, or of one of a library's queues.
 # [limits.oban]
 # oldest_ready = "5m"      # how long a due job may wait
@@ -24,6 +25,44 @@ pub(super) const EXAMPLE: &str = r#"
 # expect_every = "26h"     # warns if no such job has succeeded for this long
 # ignore = ["job-repeats"] # these findings stay visible, but set no level
 "#;
+
+/// The limits as tables of the configuration file, or the example if there are none.
+pub(super) fn to_toml(all: &[Limits]) -> String {
+    if all.is_empty() {
+        return EXAMPLE.to_owned();
+    }
+    let mut out = String::new();
+    for limits in all {
+        out += &format!("\n[limits.{}", key(&limits.queue));
+        if let Some(job_type) = &limits.job_type {
+            out += &format!(".{}", key(job_type));
+        }
+        out += "]\n";
+        let values = [
+            ("oldest_ready", limits.oldest_ready_s.as_ref().map(show_seconds)),
+            ("longest_run", limits.longest_run_s.as_ref().map(show_seconds)),
+            ("expect_every", limits.expect_every_s.as_ref().map(show_seconds)),
+            ("rescue_after", limits.rescue_after_s.as_ref().map(show_seconds)),
+            ("on_demand", limits.on_demand.as_ref().map(show)),
+            ("zone", limits.zone.as_ref().map(show)),
+            ("ignore", (!limits.ignore.is_empty()).then(|| show(&limits.ignore))),
+        ];
+        for (name, value) in values {
+            if let Some(value) = value {
+                out += &format!("{name} = {value}\n");
+            }
+        }
+    }
+    out
+}
+
+/// A name as a key of TOML, in quotes if it needs them.
+fn key(name: &str) -> String {
+    let is_bare =
+        !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '-');
+    // TOML's own printer may choose a string of several lines, which can't be a key.
+    if is_bare { name.to_owned() } else { serde_json::Value::from(name).to_string() }
+}
 
 pub(super) fn read(section: &Section) -> Result<Vec<Limits>, Mistake> {
     if let Some(entry) = section.entries.first() {

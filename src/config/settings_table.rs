@@ -31,7 +31,7 @@ pub(super) const SECTIONS: &[(&str, &str)] = &[
     ("worker", "Workers: the one in the dashboard, and `pgwake work`."),
 ];
 
-fn show<T: Serialize + ?Sized>(value: &T) -> String {
+pub(super) fn show<T: Serialize + ?Sized>(value: &T) -> String {
     Value::try_from(value).map(|value| value.to_string()).unwrap_or_default()
 }
 
@@ -60,7 +60,7 @@ fn milliseconds(value: &Value) -> Result<f64, String> {
     seconds(value).map(|s| s * 1e3)
 }
 
-fn show_seconds(s: &f64) -> String {
+pub(super) fn show_seconds(s: &f64) -> String {
     show_time(&Duration::from_secs_f64(*s))
 }
 
@@ -144,7 +144,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     row!("sampling", "probe_timeout", "Cancel a query that takes longer, 10ms to 8s.",
         sampling.probe_timeout, |v| time(v, "10ms", "8s"), show_time),
     row!("sampling", "slow", "Interval between the expensive queries: why jobs failed, sizes of tables.", sampling.slow_interval, interval, show_time),
-    row!("sampling", "by_type", "For a list or a search, read at most this many jobs of each state.", sampling.by_type, count, show),
+    row!("sampling", "by_type", "For a list or a search, read at most this many jobs of each state, or 2000 payloads.", sampling.by_type, count, show),
     row!("sampling", "budget", "Share of the time that sampling may take. Above it, the interval gets longer.", sampling.budget, share, show),
     row!("sampling", "pages", "Pages a second to read of a large table, for figures that no index gives.",
         sampling.pages, count, show),

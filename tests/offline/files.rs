@@ -398,3 +398,26 @@ fn a_profile_that_others_can_change_is_refused() {
         assert!(ran.code == 2 && ran.err.contains("its SQL") && ran.err.contains("mine.toml"), "{ran:?}");
     }
 }
+
+#[test]
+fn config_prints_the_limits_in_force() {
+    let limits = r#"
+[limits."oban:shop"]
+oldest_ready = "5m"
+on_demand = true
+
+[limits.oban]
+rescue_after = "2h"
+zone = "Europe/Berlin"
+
+[limits.oban."reports/App.\"Monthly\""]
+longest_run = "45m"
+expect_every = "20h"
+ignore = ["job-repeats"]
+"#;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, limits).unwrap();
+    let ran = run(&["config", "--config", file.path().to_str().unwrap()], &[], "");
+    let printed: toml::Table = ran.out.parse().unwrap();
+    assert_eq!(printed.get("limits"), limits.parse::<toml::Table>().unwrap().get("limits"), "{ran:?}");
+}
