@@ -5,6 +5,8 @@
 # prints it.
 groups:
   - name: pgwake
+    # Prometheus's default of a minute would delay a page by up to that.
+    interval: 15s
     rules:
       - alert: PgwakeDown
         # The database is away, or one exporter is gone, or all are.
