@@ -401,7 +401,7 @@ pub const KEYS: &[Binding] = &[
         Action::Filter,
         &[Key::Char('/')],
         ("find", 1),
-        "filter the list; Enter searches all jobs if no row matches",
+        "filter the list; Enter searches the table if no row matches",
     ),
     everywhere(Action::Sort, &[Key::Char('s')], ("sort", 8), "sort the list by the next column"),
     everywhere(Action::Reverse, &[Key::Char('S')], HELP_ONLY, "reverse the order of the list"),

@@ -254,7 +254,7 @@ impl Queue {
             ));
         }
         (!self.may_write())
-            .then(|| format!("this role may not update {relation}; run pgwake doctor for the grants"))
+            .then(|| format!("pgwake doctor prints the missing grant: this role may not update {relation}"))
     }
 
     pub fn facts(&self) -> QueueFacts {

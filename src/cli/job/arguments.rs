@@ -34,7 +34,7 @@ pub struct OperationArgs {
     /// Only jobs that failed because of this, as `pgwake job failures` prints it.
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub cause: Option<String>,
-    /// Only jobs that the dashboard's search finds: by a state, a part of the type or error, or field=value in the payload.
+    /// Only jobs that match a search, as with / in the dashboard: a state, a part of the type or error, or field=value in the payload.
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub search: Option<String>,
     /// Only jobs that were added since then: 15m (ago), 03:14 (this machine's time), or a date and time.

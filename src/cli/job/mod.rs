@@ -129,7 +129,9 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
         let backlogs = samples.iter().filter_map(|sample| watch.facts(sample).backlog);
         let lists = backlogs.flat_map(|b| [&b.ready, &b.scheduled, &b.running, &b.failed, &b.done]);
         let types = lists.filter_map(|list| list.value()).flat_map(|list| &list.types);
-        let near = did_you_mean(wanted, types.map(|of_type| of_type.job_type.as_str()));
+        let commands = Below::augment_subcommands(clap::Command::new("job"));
+        let commands = commands.get_subcommands().map(clap::Command::get_name);
+        let near = did_you_mean(wanted, types.map(|of_type| of_type.job_type.as_str()).chain(commands));
         return Err(Failure::failed(match unread.is_empty() {
             true => {
                 format!("no job has the id or the type {name}; it may be done and deleted{hidden}{near}")

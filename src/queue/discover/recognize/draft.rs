@@ -303,7 +303,7 @@ impl Draft {
                 Some("If producers send NOTIFY, add: channel = \"NAME\"".to_owned())
             }
             None if key == "usual_words" && !layout.usual_words.is_empty() => Some(
-                "Any usual word counts for these states. Remove those whose words are all under [states]."
+                "These states also take common words, such as 'processing'. Remove a state whose words are all under [states]."
                     .to_owned(),
             ),
             None if key == "fencing" && layout.fencing.is_some() => {

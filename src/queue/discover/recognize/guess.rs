@@ -140,11 +140,11 @@ impl<'a> Guesser<'a> {
         if let Some(word) = unseen_ready {
             // The first rows will show whether this is right: others are counted under their own word.
             layout.set_word(&word, Some(JobState::Ready));
-            why_word.insert(word, "the usual word; no job waits");
+            why_word.insert(word, "assumed; no job waits");
         }
         for (state, word) in missing_usual_words(layout, status) {
             layout.set_word(&word, Some(state));
-            why_word.insert(word.clone(), "the usual word; no row has it yet");
+            why_word.insert(word.clone(), "assumed; no row has it yet");
             known.push(word);
         }
         self.found.words = known;

@@ -6,7 +6,7 @@ use super::answers::{ANSWERED, Topic};
 use super::draft::Draft;
 use crate::model::{Counted, JobState, ReadingLine, WriteNeed};
 use crate::queue::profile::{Basis, Clock, Column, LayoutSql, Role, Rule, STATES, Unknown};
-use crate::text::{clean, quote_ident, sql_name};
+use crate::text::{clean, quote_ident, quote_literal, sql_name};
 
 struct Line {
     shown: ReadingLine,
@@ -145,11 +145,17 @@ impl Draft {
                     let why = self.reading.why_word.get(&word).unwrap_or(&"");
                     line(state.word(), &text, why, Some(Topic::Word(word)))
                 }
-                Basis::UsualWords if !can_have_word => {
-                    line(state.word(), "any other usual word for it", "", None)
-                }
                 Basis::UsualWords => {
-                    line(state.word(), "any usual word for it", "no row has one", wordless.clone())
+                    let words = self.layout().unlisted_words(state);
+                    let text = format!(
+                        "words like {}",
+                        quote_literal(words.first().map_or(state.word(), String::as_str))
+                    );
+                    if can_have_word {
+                        line(state.word(), &text, "no row has one", wordless.clone())
+                    } else {
+                        line(state.word(), &text, "", None)
+                    }
                 }
                 Basis::Column(_) => line(state.word(), &text, "", wordless.clone()),
                 Basis::Rest if self.layout().every_row_waits => {
