@@ -20,7 +20,7 @@ const STEPS: &[Step] = &[
     step(17, 26, "1", "Somebody forgets a transaction that has locked waiting jobs. Watch the top."),
     step(28, 33, "5", "5 lists the sessions. The one that blocks the jobs comes first."),
     step(33, 39, "5K", "K ends it. pgwake says what will happen, and asks first."),
-    step(55, 61, "1", "The session is gone, and the workers take the waiting jobs."),
+    step(55, 61, "1", "The session is gone, and jobs start again. The warning looks back a minute."),
     step(120, 127, "1", "Fixed. q quits. Run `pgwake demo` to break a real queue yourself."),
 ];
 
@@ -32,8 +32,34 @@ pub(in crate::cli) fn run(connect: &Connect, appearance: &Appearance) -> Outcome
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::keys::Key;
     use crate::diagnosis::Level;
+    use crate::model::{Intent, Now, Play};
+    use crate::tui::state::{App, Msg, update};
     use crate::tui::{Theme, screenshot};
+
+    fn state_at(second: u64) -> (App, Now) {
+        let mut player = Player::new(recording::read(RECORDING).unwrap(), STEPS, Instant::now()).unwrap();
+        let mut app = player.playback.app();
+        player.control(&Intent::Play(Play::PauseOrGoOn)).unwrap();
+        player.jump(player.playback.begin() + Duration::from_secs(second));
+        let now = player.sync(&mut app);
+        (app, now)
+    }
+
+    #[test]
+    fn a_cause_that_only_warned_is_in_the_list_of_alerts_and_in_the_report() {
+        let (mut app, now) = state_at(32);
+        update(&mut app, Msg::Key(Key::Char('!')), now);
+        let screen = screenshot::screen(&mut app, (100, 30), now, &Theme::load("dark").unwrap());
+        let text: String = screen.content().iter().map(|cell| cell.symbol()).collect();
+        assert!(!text.contains("s of 5s"), "an alert seems to be overdue: {text}");
+        let (mut app, now) = state_at(125);
+        let Some(Intent::Report(report)) = update(&mut app, Msg::Key(Key::Char('H')), now).pop() else {
+            panic!("no report");
+        };
+        assert!(report.contains("Over: `ready rows are locked`"), "{report}");
+    }
 
     #[test]
     fn the_tour_begins_and_ends_without_a_warning_on_the_screen() {

@@ -162,6 +162,16 @@ impl QueueAlerts {
         self.all().find(|(alert, _)| *alert == finding).map_or(Phase::Ok, |(_, state)| state.phase)
     }
 
+    /// Whether an alert fires, or only waits for its finding to reach the alert's level.
+    pub(in crate::diagnosis) fn has_lasted(&self, finding: &Finding, facts: Facts<'_>) -> bool {
+        let Some((_, state)) = self.all().find(|(alert, _)| *alert == finding) else { return false };
+        match state.phase {
+            Phase::Ok => false,
+            Phase::Pending { .. } => state.seen_s >= finding.fires_after_s(facts),
+            Phase::Firing { .. } => true,
+        }
+    }
+
     /// Firing alerts, the critical ones first.
     pub fn firing(&self) -> Vec<&'static Finding> {
         let mut firing: Vec<_> =

@@ -41,7 +41,7 @@ impl ProblemLog {
         }
         for row in open {
             // A brief lock or the like isn't worth a place in the report.
-            if inputs.alerts.phase_of(row.finding).is_firing()
+            if inputs.alerts.has_lasted(row.finding, facts)
                 || row.summary.jobs > 0
                 || row.summary.error.is_some()
             {

@@ -4,7 +4,7 @@ use chrono::{DateTime, Utc};
 
 use super::reading::whole_seconds;
 use super::rows::{Rows, key_hints, push_wrapped, scroll};
-use crate::diagnosis::{FINDINGS, Facts, Finding, Judged, Phase, State, Verdict, is_server_wide};
+use crate::diagnosis::{FINDINGS, Facts, Finding, Judged, Level, Phase, State, Verdict, is_server_wide};
 use crate::text::{ago, counted, fit, hang, width, wrap};
 use crate::tui::paint::{Piece, level_symbol};
 use crate::tui::state::{AlertList, FOLD, QueueState};
@@ -108,6 +108,10 @@ fn line(
         Phase::Firing { since: at } => (level_symbol(alert.level), Role::for_level(alert.level), since(at)),
         Phase::Pending { .. } if judged.is_some_and(Judged::is_pending) => {
             ("○", Role::Warn, "pending".to_owned())
+        }
+        // The alert waits for a harm.
+        Phase::Pending { .. } if judged.is_some_and(|judged| alert.level_for(judged) < alert.level) => {
+            (level_symbol(Level::Warn), Role::Warn, "only a warning".to_owned())
         }
         Phase::Pending { .. } => {
             let (seen, of) = (state.seen_s, facts.map_or(0.0, |f| alert.fires_after_s(f)));
