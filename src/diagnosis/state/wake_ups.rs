@@ -89,7 +89,11 @@ impl<'a> Facts<'a> {
                 why: format!("{}, so {effect} · {}{hint}", missing.sign(), missing.next_step()),
             }
         };
-        if reports_idle_listener(*self, is_silent) {
+        // Between two fallback scans, there are moments when no job waits.
+        let share = self.sample.vitals.fallback_share.current().copied().flatten();
+        let is_found_by_scans =
+            is_silent && !self.reports_no_workers() && share > Some(self.limits.fallback_share);
+        if is_found_by_scans || reports_idle_listener(*self, is_silent) {
             return missed(
                 missing,
                 format!("workers find jobs by their fallback scan within {}", age(self.fallback_s)),
