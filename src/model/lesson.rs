@@ -82,7 +82,8 @@ impl Lesson {
                 "Run LISTEN, commit it, and only then scan. Do the same after every reconnect. Otherwise a job can wait for the timer."
             }
             Self::PooledConnection => {
-                "LISTEN belongs to the server's session. Give it a connection of its own, outside your pool and past PgBouncer's transaction mode."
+                "LISTEN belongs to the server's session. Give it a connection of its own, \
+                 and bypass your pool and PgBouncer."
             }
         }
     }

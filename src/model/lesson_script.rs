@@ -61,7 +61,7 @@ impl LessonScript {
                 let action = self.actions.iter().find(|action| action.at == at);
                 action.map(|action| action.sql.clone()).unwrap_or_default()
             }
-            Step::Heard(_) => self.listen.clone(),
+            Step::Heard(_) => format!("/* before the COMMIT */ {}", self.listen),
             Step::Looked(ScanReason::Startup | ScanReason::Reconnect) => {
                 format!("{} {}", self.listen, self.claim)
             }

@@ -117,6 +117,16 @@ fn a_wide_screen_has_the_sql_beside_each_step_and_enter_opens_a_step() {
     assert!(row(&shown, "claims job").contains("pgwake.claim("), "{shown:#?}");
     played.press(Key::Enter);
     row(&played.rows((60, 18)), "select pgwake.enqueue(");
+    assert!(matches!(&played.press(Key::Char('y'))[..], [Intent::Copy(sql)] if sql.contains("enqueue")));
+}
+
+#[test]
+fn no_lesson_starts_beside_the_dashboards_own_worker() {
+    let mut played = Played::new(events(Lesson::Broadcast));
+    let started = Event::Worker(WorkerEvent::Started { name: "me".to_owned() });
+    update(&mut played.app, Msg::Event(Box::new(started)), played.now);
+    assert_eq!(played.press(Key::Char('o')), []);
+    row(&played.rows(SMALL), "your worker would take the lesson's jobs");
 }
 
 #[test]

@@ -20,7 +20,10 @@ pub(crate) const ROLLBACK: &str = "rollback";
 pub(crate) const ADD_JOB: &str = r#"select pgwake.enqueue('mail', '{"ms": 300}')"#;
 pub(crate) const ADD_1000_JOBS: &str =
     r#"select count(pgwake.enqueue('mail', '{"ms": 15}')) from generate_series(1, 1000)"#;
-pub(crate) const ADD_3_JOBS_QUIETLY: &str = r#"insert into pgwake.jobs (job_type, payload) select 'mail', '{"ms": 300}' from generate_series(1, 3)"#;
+pub(crate) const ADD_3_JOBS_QUIETLY: &str = concat!(
+    "insert into pgwake.jobs (job_type, payload) ",
+    r#"select 'mail', '{"ms": 300}' from generate_series(1, 3)"#
+);
 
 pub(crate) const SHOW_WAITING: &str =
     "select id from pgwake.jobs where status = 'ready' and run_at <= now()";

@@ -491,6 +491,10 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::Suspend => return Some(Intent::Suspend),
         Action::Help => app.dialog = Some(Dialog::Help { top: 0 }),
         Action::Faults => app.dialog = Some(Dialog::of_faults(&app.setup.faults)),
+        Action::Lessons | Action::LessonAgain if app.live().worker.is_on() => {
+            let key = app.keys().key_text(Action::Worker);
+            notice(app, format!("your worker would take the lesson's jobs; {key} stops it"), now);
+        }
         Action::Lessons => app.dialog = Some(Dialog::of_lessons()),
         Action::LessonAgain => match app.world.guide.as_ref().and_then(|(guide, _)| guide.lesson) {
             Some(lesson) => return Some(Intent::Lesson(Some(lesson))),

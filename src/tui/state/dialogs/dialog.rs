@@ -166,6 +166,8 @@ impl Dialog {
                 Key::Esc | Key::Char('n' | 'q') => Outcome::Close,
                 _ => Outcome::Unused,
             },
+            // The text is about the selected row, such as a lesson's step.
+            Self::Text { .. } if is(Action::Copy) => Outcome::CloseAndHandle,
             Self::Help { .. } | Self::Session(_) | Self::Text { .. } => close_on_any_leave(key),
             Self::Alerts { at } => match key {
                 Key::Enter if *at < FINDINGS.len() => {

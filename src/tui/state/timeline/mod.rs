@@ -327,12 +327,17 @@ fn to_lines<'a>(steps: impl Iterator<Item = (&'a Who, &'a TimedStep)>) -> Vec<Li
     let mut steps: Vec<_> = steps.collect();
     steps.sort_by_key(|(_, m)| m.at);
     let mut groups: Vec<Group<'_>> = Vec::new();
+    // A line has the time of its first step, so it takes none after a commit. It would seem to claim an uncommitted job.
+    let mut first_open = 0;
     for (who, moment) in steps {
         // A scan after a wake-up gets no line of its own. Only its result is shown.
         if moment.step == Step::Looked(ScanReason::Notify) {
             continue;
         }
-        if let Some(group) = groups.iter_mut().rev().find(|g| g.takes(who, moment)) {
+        if matches!(moment.step, Step::Committed { .. }) {
+            first_open = groups.len();
+        }
+        if let Some(group) = groups[first_open..].iter_mut().rev().find(|g| g.takes(who, moment)) {
             group.add(moment);
             if !group.who.contains(&who) {
                 group.who.push(who);
@@ -456,6 +461,26 @@ mod tests {
         let moments = vec![TimedStep { at: at(2_500), step: claimed("7") }];
         retried.add(Moments { queue: "jobs".to_owned(), who: worker("a"), moments });
         assert_eq!(retried.path(at(2_000)), one_job().path(at(2_000)), "a later claim doesn't matter");
+    }
+
+    #[test]
+    fn no_job_seems_to_be_claimed_before_its_commit() {
+        let mut steps = Steps::default();
+        let commit = Step::Committed { jobs: 1, wakeups: 1 };
+        for (ms, who, step) in [
+            (0, Who::Producer, commit.clone()),
+            (210, worker("a"), claimed("1")),
+            (420, Who::Producer, commit),
+            (500, worker("a"), claimed("2")),
+        ] {
+            steps.add(Moments {
+                queue: "jobs".to_owned(),
+                who,
+                moments: vec![TimedStep { at: at(ms), step }],
+            });
+        }
+        let times: Vec<f64> = steps.story(at(0), at(1_000)).iter().map(|line| line.after_ms).collect();
+        assert_eq!(times, [0.0, 210.0, 420.0, 500.0]);
     }
 
     #[test]
