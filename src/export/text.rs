@@ -10,7 +10,7 @@ use crate::diagnosis::figures::{Row, Source, TABLE};
 use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::{FINDINGS, Facts, ShownFacts, Since, Tracker, Verdict, is_server_wide};
 use crate::model::{Reading, Sample, Server, WorkerRow};
-use crate::text::{age, ago, count, counted, fit, fit_middle, pad_left, percent, rate};
+use crate::text::{age, ago, count, counted, fit, fit_middle, pad_left, percent, rate, width};
 
 pub(super) const DATE_AND_TIME: &str = "%Y-%m-%d %H:%M:%S UTC";
 
@@ -172,6 +172,8 @@ fn list_findings(out: &mut String, facts: Facts<'_>, verdict: &Diagnosis, is_fir
 
 /// A table of leases, expired ones first.
 pub fn leases(samples: &[Sample]) -> String {
+    // Other commands take the whole name.
+    let queue_cells = samples.iter().map(|s| width(&s.queue)).fold(10, usize::max);
     let mut out = String::new();
     for s in samples {
         let Some(leases) = s.leases.value() else {
@@ -185,7 +187,7 @@ pub fn leases(samples: &[Sample]) -> String {
         let _ = writeln!(
             out,
             "{}  {} {} {} {} expiry",
-            fit("queue", 10),
+            fit("queue", queue_cells),
             pad_left("id", 12),
             fit("type", 16),
             fit("holder", 28),
@@ -208,7 +210,7 @@ pub fn leases(samples: &[Sample]) -> String {
             let _ = writeln!(
                 out,
                 "{}  {} {} {} {} {expiry}",
-                fit(&s.queue, 10),
+                fit(&s.queue, queue_cells),
                 pad_left(&l.id, 12),
                 fit(&l.job_type, 16),
                 fit_middle(&l.holder, 28),

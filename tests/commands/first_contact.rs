@@ -26,6 +26,14 @@ async fn nobody_is_paged_on_a_guess() {
 }
 
 #[tokio::test]
+async fn the_leases_of_a_guessed_queue_are_listed_under_its_whole_name() {
+    let own = Own::new(&MAILS.replace("mail_queue", "outgoing_mail_queue")).await;
+    let listed = own.ok(&["job", "leases"]);
+    let first = listed.lines().nth(1).unwrap_or_default();
+    assert_eq!(Vec::from_iter(first.split_whitespace().take(2)), ["outgoing_mail_queue", "11"], "{listed}");
+}
+
+#[tokio::test]
 async fn a_guessed_queue_is_never_changed() {
     let own = Own::new(MAILS).await;
     let rows = "select string_agg(t::text, ' ' order by id) from mail_queue t";

@@ -4,7 +4,9 @@ use std::time::Instant;
 
 use clap::Args;
 
-use crate::cli::{Connect, Failure, Options, Outcome, connect_sampler, print, print_warnings};
+use crate::cli::{
+    Connect, Failure, Options, Outcome, connect_sampler, first_contact, print, print_warnings,
+};
 use crate::export;
 use crate::model::{Quality, Sample};
 use crate::queue::SECOND_LOOK;
@@ -23,7 +25,13 @@ pub(in crate::cli) async fn run(connect: &Connect, args: LeasesArgs) -> Outcome 
     let mut setup = Options::load(connect, args.conninfo)?.watch_setup()?;
     setup.sampling.be_patient();
     let limit = setup.sampling.leases.unsigned_abs();
-    let mut sampler = connect_sampler(setup).await?;
+    let mut sampler = match connect_sampler(setup.clone()).await {
+        Ok(sampler) => sampler,
+        Err(failure) => {
+            Box::pin(first_contact::add_guesses(connect, &mut setup, failure)).await?;
+            Box::pin(connect_sampler(setup)).await?
+        }
+    };
     let mut samples = sampler.sample().await?;
     let has_expired = |sample: &&Sample| sample.counts.expired.current().is_some_and(|leases| *leases > 0);
     let late: Vec<String> = samples.iter().filter(has_expired).map(|sample| sample.queue.clone()).collect();
