@@ -144,7 +144,7 @@ async fn describe_nothing(
         let (tables, first) = (list(sure.iter().map(Draft::table).collect()), quote_shell(&first.table()));
         notes.push(format!("tables that look like queues: {tables}"));
         notes.push(format!("this command doesn't guess, so name one with `--table {first}`"));
-        notes.push(format!("or check how it's read, and save a profile: run `pgwake{here}`, and press e"));
+        notes.push(format!("or check how it's read, and save a profile, which changing jobs needs: run `pgwake{here}`, and press e"));
     } else {
         if let Some(first) = close.first() {
             let with_doubt =

@@ -26,7 +26,7 @@ pub(super) async fn version(session: &Session) -> Result<Check, Error> {
     let row = session.query_one(HISTORY, &[]).await?;
     let (there, history): (bool, Option<bool>) = (row.field(0)?, row.field(1)?);
     if !there {
-        let text = "without the schema pgwake, only tables of your own or of libraries can be queues";
+        let text = "there is no schema pgwake, which only pgwake's own queues need";
         return Ok(Check::pass(VERSION, text));
     }
     if history == Some(false) {

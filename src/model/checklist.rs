@@ -131,7 +131,7 @@ impl Injection {
             Fault::BadDeploy => vec![
                 see(Sign::Finding("failing"), "pgwake names the type that fails, and its error"),
                 then(Sign::Undone, "you choose the fault again, which rolls the deploy back"),
-                then(Sign::NoProblem, "jobs succeed again; the top row retries any that failed"),
+                then(Sign::NoProblem, "jobs succeed again; if any stay failed, the top row offers a retry"),
             ],
             Fault::KillListener => vec![
                 see(Sign::OwnSessionLost, "pgwake loses its LISTEN session"),

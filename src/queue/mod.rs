@@ -246,7 +246,7 @@ impl Queue {
     pub fn why_read_only(&self) -> Option<String> {
         let relation = clean(&self.inner.profile.relation());
         if self.profile().is_guessed() {
-            return Some("guessed; save a profile with the key e, or pgwake profile suggest".to_owned());
+            return Some("the table is only guessed; save a profile with e in the dashboard, or with pgwake profile suggest".to_owned());
         }
         if self.inner.is_view {
             return Some(format!(

@@ -195,6 +195,7 @@ mod tests {
             ("stauts shop", "status"),
             ("stauts --json", "status"),
             ("help docter", "doctor"),
+            ("help job retyr", "job retry"),
             ("job relase 7", "job release"),
         ] {
             let error = read(&format!("pgwake {line}")).unwrap_err();

@@ -50,7 +50,7 @@ impl Cli {
         // `help` alone, or with options, may be a database.
         if args.get(1).is_some_and(|arg| arg == "help") && args.get(2).is_some_and(is_word) {
             args.remove(1);
-            if Self::command().find_subcommand(&args[1]).is_none() {
+            if Self::command().find_subcommand(&args[1]).is_none() || meant_command(&args).is_some() {
                 return Err(suggesting(
                     clap::Error::raw(ErrorKind::InvalidSubcommand, "there is no such command"),
                     &args,

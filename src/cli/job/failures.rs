@@ -91,7 +91,7 @@ fn how_to_retry(queue: &Queue, options: &str) -> String {
     }
     match queue.action_refusal(JobAction::Retry) {
         Some(refusal) => clean(&refusal),
-        None => format!("to retry one carefully: pgwake job retry --careful --cause TEXT{options}"),
+        None => format!("to retry one cause carefully: pgwake job retry --careful --cause TEXT{options}"),
     }
 }
 

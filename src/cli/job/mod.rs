@@ -35,6 +35,8 @@ pub struct JobArgs {
     pub json: bool,
 }
 
+const COMMANDS: &str = "pgwake help job lists the commands";
+
 /// A new command has no name at the top level, where it would hide a database of that name.
 #[derive(Debug, Subcommand)]
 enum Below {
@@ -90,7 +92,7 @@ pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
         (None, Some(job)) => {
             show(connect, crate::operations::plain_id(&job), args.payload, args.json).await
         }
-        _ => Err(Failure::usage("job: give the id or type of a job, or one command")),
+        _ => Err(Failure::usage(format!("job: give the id or type of a job, or one command; {COMMANDS}"))),
     }
 }
 
@@ -131,7 +133,10 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
         let types = lists.filter_map(|list| list.value()).flat_map(|list| &list.types);
         let commands = Below::augment_subcommands(clap::Command::new("job"));
         let commands = commands.get_subcommands().map(clap::Command::get_name);
-        let near = did_you_mean(wanted, types.map(|of_type| of_type.job_type.as_str()).chain(commands));
+        let mut near = did_you_mean(wanted, types.map(|of_type| of_type.job_type.as_str()).chain(commands));
+        if near.is_empty() && wanted.chars().all(char::is_alphabetic) {
+            near = format!("; {COMMANDS}");
+        }
         return Err(Failure::failed(match unread.is_empty() {
             true => {
                 format!("no job has the id or the type {name}; it may be done and deleted{hidden}{near}")

@@ -29,9 +29,9 @@ fn describe(name: &str, work: &WorkState) -> String {
     let mut parts = Vec::new();
     match work.owed_for_s {
         Some(seconds) if seconds > 0.0 => {
-            parts.push(format!("work owed for {}, limit {}", age(seconds), age(work.wait_limit_s)));
+            parts.push(format!("jobs due or stuck for {}, limit {}", age(seconds), age(work.wait_limit_s)));
         }
-        Some(_) => parts.push("no work owed".to_owned()),
+        Some(_) => parts.push("no job is due".to_owned()),
         None => {}
     }
     match (&work.job_type, work.last_success_s) {

@@ -83,7 +83,7 @@ pub(super) fn work(page: &mut Page<'_>) {
     if facts.age_s > facts.longest_pause_s() {
         return;
     }
-    page.heading("What decides a page");
+    page.heading("What decides the level");
     for line in describe_work(facts) {
         page.text(&line, Role::Text);
     }
