@@ -122,7 +122,7 @@ fn explain(error: &webpki::Error, host: &ServerName<'_>) -> String {
             // each name looks like DnsName("localhost") or IpAddress(127.0.0.1)
             let names = context.presented.join(", ").replace("DnsName(", "").replace("IpAddress(", "");
             let names = names.replace(['"', ')'], "");
-            if names.split(", ").any(|presented| presented == name.to_string()) {
+            if names.split(", ").any(|presented| presented == name) {
                 return format!("it has {name} as a DNS name; reissue it with subjectAltName=IP:{name}");
             }
             let only = if names.is_empty() { "" } else { ", only for " };
