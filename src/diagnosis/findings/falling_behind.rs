@@ -49,7 +49,7 @@ fn judge_growth(facts: Facts<'_>) -> Judged {
     }
     let late = facts.lateness();
     let usual = facts.usual_pause().unwrap_or(0.0);
-    let patience = facts.patience(late.job_type, Some(usual)).max(facts.poll_patience(late.job_type));
+    let patience = facts.patience_of_latest(Some(usual)).max(facts.poll_patience(late.job_type));
     let are_few = s.counts.ready.exact_value().is_some_and(|jobs| *jobs < SMALLEST_BACKLOG);
     if late.seconds.min(facts.oldest_free()) <= patience || are_few {
         return Judged::good("no");

@@ -120,6 +120,22 @@ mod tests {
     }
 
     #[test]
+    fn a_missing_worker_pages_only_beyond_every_limit_if_types_were_not_read() {
+        for (waited_s, level) in [(45.0, Level::Ok), (1_200.0, Level::Unknown), (30_000.0, Level::Critical)]
+        {
+            let mut sample = backlog(0, Reading::exact(Some(waited_s), DateTime::UNIX_EPOCH));
+            sample.ways.limits.push(Limits {
+                job_type: Some("low".to_owned()),
+                oldest_ready_s: Some(6.0 * 3_600.0),
+                ..Limits::default()
+            });
+            let (found, line) =
+                check(&[sample], &Tracker::new(Thresholds::default(), 30.0), &Ranges::default());
+            assert_eq!(found, level, "{line}");
+        }
+    }
+
+    #[test]
     fn alerts_keep_firing_when_the_age_goes_away() {
         for oldest in unknown_ages() {
             let mut tracker = Tracker::new(Thresholds::default(), 30.0);

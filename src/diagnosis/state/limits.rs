@@ -93,7 +93,16 @@ impl<'a> Facts<'a> {
 
     /// How long a due job may wait before that's unusual. `longest` is the longest such wait in the past.
     pub(in crate::diagnosis) fn patience(&self, job_type: Option<&str>, longest: Option<f64>) -> f64 {
-        let limit = self.wait_limit(job_type);
+        self.patience_within(self.wait_limit(job_type), job_type, longest)
+    }
+
+    /// The same for the job that's furthest beyond its limit. If its type wasn't read, it may have the longest limit.
+    pub(in crate::diagnosis) fn patience_of_latest(&self, longest: Option<f64>) -> f64 {
+        let late = self.lateness();
+        self.patience_within(late.limit_s, late.job_type, longest)
+    }
+
+    fn patience_within(&self, limit: f64, job_type: Option<&str>, longest: Option<f64>) -> f64 {
         match longest {
             _ if self.starts_on_demand(job_type) => limit,
             Some(longest) => (longest * 2.0 + 2.0).clamp(limit * SHORTEST_WAIT, limit),

@@ -144,7 +144,7 @@ fn waited_s(facts: Facts<'_>) -> f64 {
 /// Whether there is no leader, and work has stood still for longer than an election takes.
 fn is_leaderless(facts: Facts<'_>) -> bool {
     let still_s = facts.quiet_s().map_or(waited_s(facts), |quiet| quiet.min(waited_s(facts)));
-    let patience = facts.patience(facts.lateness().job_type, facts.usual_pause().or(Some(0.0)));
+    let patience = facts.patience_of_latest(facts.usual_pause().or(Some(0.0)));
     let has_session = facts.has_worker_session();
     facts.lacks_leader() && still_s >= patience && !has_session
 }

@@ -56,7 +56,7 @@ impl<'a> Facts<'a> {
         let pace = self.sample.activity.pace.as_ref()?;
         let seconds = self.quiet_s().map_or(waited, |quiet| quiet.min(waited));
         let job_type = self.lateness().job_type;
-        let patience = self.patience(job_type, pace.longest_pause_s).max(self.poll_patience(job_type));
+        let patience = self.patience_of_latest(pace.longest_pause_s).max(self.poll_patience(job_type));
         let known_s =
             pace.known_since.map_or(seconds, |since| (self.sample.taken_at - since).as_seconds_f64());
         let is_proven = known_s.min(seconds) >= patience;
