@@ -100,6 +100,15 @@ mod tests {
         assert!(line.contains("oban: ≥10000 ready (can't see how long jobs wait)"), "{line}");
     }
 
+    fn check_with_six_hours_for_one_type(mut sample: Sample) -> (Level, String) {
+        sample.ways.limits.push(Limits {
+            job_type: Some("low".to_owned()),
+            oldest_ready_s: Some(6.0 * 3_600.0),
+            ..Limits::default()
+        });
+        check(&[sample], &Tracker::new(Thresholds::default(), 30.0), &Ranges::default())
+    }
+
     #[test]
     fn a_limit_of_a_type_that_was_not_read_never_falls_back_to_a_stricter_one() {
         for (waited_s, level) in [(30.0, Level::Ok), (1_200.0, Level::Unknown), (30_000.0, Level::Warn)] {
@@ -108,13 +117,7 @@ mod tests {
             sample.vitals.oldest_ready = Reading::exact(Some(waited_s), sample.taken_at);
             sample.workers = Reading::unknown(Trouble::NotApplicable("not reported".to_owned()));
             sample.activity.pace.as_mut().unwrap().last_progress = Some(sample.taken_at);
-            sample.ways.limits.push(Limits {
-                job_type: Some("low".to_owned()),
-                oldest_ready_s: Some(6.0 * 3_600.0),
-                ..Limits::default()
-            });
-            let (found, line) =
-                check(&[sample], &Tracker::new(Thresholds::default(), 30.0), &Ranges::default());
+            let (found, line) = check_with_six_hours_for_one_type(sample);
             assert_eq!(found, level, "{line}");
         }
     }
@@ -123,14 +126,8 @@ mod tests {
     fn a_missing_worker_pages_only_beyond_every_limit_if_types_were_not_read() {
         for (waited_s, level) in [(45.0, Level::Ok), (1_200.0, Level::Unknown), (30_000.0, Level::Critical)]
         {
-            let mut sample = backlog(0, Reading::exact(Some(waited_s), DateTime::UNIX_EPOCH));
-            sample.ways.limits.push(Limits {
-                job_type: Some("low".to_owned()),
-                oldest_ready_s: Some(6.0 * 3_600.0),
-                ..Limits::default()
-            });
-            let (found, line) =
-                check(&[sample], &Tracker::new(Thresholds::default(), 30.0), &Ranges::default());
+            let sample = backlog(0, Reading::exact(Some(waited_s), DateTime::UNIX_EPOCH));
+            let (found, line) = check_with_six_hours_for_one_type(sample);
             assert_eq!(found, level, "{line}");
         }
     }
