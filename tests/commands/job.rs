@@ -85,7 +85,7 @@ async fn a_rare_type_is_found_in_a_backlog_with_its_position_and_its_lock() {
     .await;
     let why = || run(&["why", "rare", "--profile", "jobs", "-d", db.conninfo()], &[], "").out;
     let next = run(&["why", "1", "--profile", "jobs", "-d", db.conninfo()], &[], "").out;
-    assert!(next.contains("it's first in line, but no worker has taken it for 1h00m"), "{next}");
+    assert!(next.contains("no ready job was due earlier, but no worker has taken it for 1h00m"), "{next}");
     let text = why();
     assert!(
         text.contains("job 20001 of type rare") && text.contains("more than 10,000 jobs ready before it"),

@@ -310,7 +310,7 @@ fn describe_place(job: &JobFacts, facts: Facts<'_>) -> String {
     let Some(place) = &job.place else { return "it waits for its turn".to_owned() };
     let waited = job.row.due.map_or(0.0, |due| (facts.sample.taken_at - due).as_seconds_f64());
     if place.ahead == 0 && waited > facts.shortest_patience(Some(&job.row.job_type)) {
-        return format!("it's first in line, but no worker has taken it for {}", age(waited));
+        return format!("no ready job was due earlier, but no worker has taken it for {}", age(waited));
     }
     if place.ahead == 0 {
         return "it's next: no ready job was due earlier".to_owned();

@@ -31,7 +31,7 @@ fn describe(name: &str, work: &WorkState) -> String {
         Some(seconds) if seconds > 0.0 => {
             parts.push(format!("jobs due or stuck for {}, limit {}", age(seconds), age(work.wait_limit_s)));
         }
-        Some(_) => parts.push("no job is due".to_owned()),
+        Some(_) => parts.push("no job is due, or only paused ones and leftovers".to_owned()),
         None => {}
     }
     match (&work.job_type, work.last_success_s) {
