@@ -52,6 +52,44 @@ async fn the_database_of_202ce220_opens_whole() {
     assert_pauses_hold(&opens_whole("202ce220").await);
 }
 
+#[tokio::test]
+async fn the_database_of_c9d01924_opens_whole() {
+    assert_pauses_hold(&opens_whole("c9d01924").await);
+}
+
+/// A file of format 1 knows its rows by their server and transaction. A restored dump has others, so the copy gets those.
+#[tokio::test]
+async fn the_file_that_c9d01924_wrote_undoes_its_give_up() {
+    let printed = read("c9d01924", "undo.txt");
+    let mut args: Vec<&str> = printed.trim_end().strip_prefix("pgwake ").unwrap().split(' ').collect();
+    let stored = read("c9d01924", args[2].rsplit('/').next().unwrap());
+    let mut lines: Vec<Value> = stored.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+
+    let db = restore("c9d01924", server()).await;
+    let client = db.connect().await;
+    let server = ask(&client, "select system_identifier from pg_control_system()").await;
+    let written = "with written as (update pgwake.jobs set status = status where id > 13)
+                   select pg_current_xact_id()::text::int8";
+    lines[0]["server"] = server.into();
+    lines[0]["database"] = db.name.clone().into();
+    lines[1]["transaction"] = client.query_one(written, &[]).await.unwrap().get::<_, i64>(0).into();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, format!("{}\n{}\n", lines[0], lines[1])).unwrap();
+
+    args[2] = file.path().to_str().unwrap();
+    let ran = run(&[&args[..], &["-d", db.conninfo()]].concat(), &[], "");
+    assert_eq!(ran.code, 0, "{ran:?}");
+    let restored =
+        "select count(*) from pgwake.jobs where id > 13 and status = 'ready' and last_error is null";
+    assert_eq!(ask(&client, restored).await.unwrap(), "3");
+    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "14", "15"], "job 16 is scheduled");
+}
+
+#[tokio::test]
+async fn a_profile_with_an_assumed_limit_of_attempts_opens_its_table() {
+    open_saved_profile("c9d01924").await;
+}
+
 /// People keep this command in a ticket or a chat. It must work as it was printed, whatever pgwake prints today.
 #[tokio::test]
 async fn the_command_that_202ce220_printed_undoes_its_give_up() {

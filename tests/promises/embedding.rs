@@ -46,6 +46,11 @@ mod public_items;
 #[path = "stored/202ce220/items.rs"]
 mod later_public_items;
 
+#[allow(unused, clippy::all)]
+#[rustfmt::skip]
+#[path = "stored/c9d01924/items.rs"]
+mod newest_public_items;
+
 // The later commits have the same example, byte for byte.
 #[allow(non_local_definitions, clippy::all)]
 #[rustfmt::skip]
