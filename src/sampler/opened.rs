@@ -60,6 +60,15 @@ impl Opened {
         if in_other_zones.is_empty() { Ok(()) } else { Err(self.outdate(TIMES_CHANGED)) }
     }
 
+    /// Asks only every few seconds.
+    pub(super) async fn has_catalog_changed(&mut self) -> bool {
+        if Instant::now() < self.list_again_at {
+            return false;
+        }
+        self.list_again_at = Instant::now() + LIST_EVERY;
+        self.catalog.needs_search(CatalogStamp::read(&self.session).await.ok())
+    }
+
     fn outdate(&mut self, why: &'static str) -> Error {
         self.are_queues_outdated = true;
         Error::Changed(why)

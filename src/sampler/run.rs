@@ -204,7 +204,9 @@ impl Sampler {
         if self.passes.number > 1 && samples.iter().any(is_missing) {
             self.open.ensure_same_tables(true).await?;
         }
-        if self.open.catalog.is_due() {
+        // A lasting watch checks the catalog between its passes.
+        let has_changed = self.audience == Audience::Look && self.open.has_catalog_changed().await;
+        if has_changed || self.open.catalog.is_due() {
             Box::pin(self.open.ensure_same_queues()).await?;
         }
         Ok(samples)
