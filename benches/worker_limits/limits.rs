@@ -153,11 +153,6 @@ pub const SCENARIOS: &[Scenario] = &[
         "network_latency_does_not_lengthen",
         &[ms("the interval", 1_000.0), ms("the slow interval", 15_000.0), ms("a pass", 1_000.0)],
     ),
-    scenario(
-        "sampler",
-        "one_slow_statement",
-        &[at_most("passes that blame the transaction", 0.0, "passes")],
-    ),
     scenario("sampler", "a_type_that_changes_is", &[ms("new counts", 3_000.0)]),
     scenario("sampler", "causes_of_jobs_that_were", &[ms("new causes", 8_000.0)]),
     scenario("sampler", "the_slow_sampler_answers_requests", &[ms("exit", 5_000.0)]),

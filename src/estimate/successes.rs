@@ -1,5 +1,7 @@
 //! Remembers when each type last succeeded, and since when no success can have been missed.
 
+use std::collections::BTreeMap;
+
 use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::model::constants::JUST_NOW_S;
@@ -36,11 +38,9 @@ impl SuccessWatch {
             }
         }
         if let Some((attempts, at)) = read.filter(|(attempts, _)| attempts.all.last_success_s.is_some()) {
-            if attempts.types.len() < Attempts::MAX_TYPES as usize {
-                // Even a library that prunes its successes keeps them for a minute.
-                let kept_s = oldest_success_s.unwrap_or(0.0).max(60.0 + JUST_NOW_S);
-                self.cover(before(at, attempts.reach_s.unwrap_or(f64::INFINITY).min(kept_s)), at);
-            }
+            // Even a library that prunes its successes keeps them for a minute.
+            let kept_s = oldest_success_s.unwrap_or(0.0).max(60.0 + JUST_NOW_S);
+            self.cover(before(at, attempts.reach_s.unwrap_or(f64::INFINITY).min(kept_s)), at);
         } else {
             self.watch_deletions(sample, vanished);
         }
@@ -87,6 +87,9 @@ impl SuccessWatch {
             }
         } else if by_type.len() < Attempts::MAX_TYPES as usize * if is_expected { 2 } else { 1 } {
             by_type.insert(job_type.to_owned(), at);
+        } else if !is_expected && let Some(oldest) = oldest_without_limits(by_type, sample) {
+            by_type.remove(&oldest);
+            by_type.insert(job_type.to_owned(), at);
         } else {
             self.known.untyped = self.known.untyped.max(Some(at));
         }
@@ -103,4 +106,11 @@ impl SuccessWatch {
 fn recorded_or_watched_until(sample: &Sample) -> Option<DateTime<Utc>> {
     let attempts = &sample.activity.attempts;
     if attempts.is_current() { attempts.at() } else { Some(sample.taken_at) }
+}
+
+fn oldest_without_limits(by_type: &BTreeMap<String, DateTime<Utc>>, sample: &Sample) -> Option<String> {
+    let has_limits =
+        |name: &str| sample.ways.limits.iter().any(|own| own.job_type.is_some() && own.covers(Some(name)));
+    let others = by_type.iter().filter(|(name, _)| !has_limits(name));
+    others.min_by_key(|(_, at)| **at).map(|(name, _)| name.clone())
 }

@@ -5,7 +5,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{LastJobs, OtherStates, Reading, Successes, Trouble};
+use super::{LastJobs, OtherStates, Quality, Reading, Successes, Trouble};
 
 /// Evidence that's read every few seconds. A part that a queue doesn't have stays unread.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -106,6 +106,14 @@ impl Activity {
         self.attempts
             .trouble()
             .filter(|why| !why.is_unasked() && !matches!(why, Trouble::NotYet | Trouble::NoPrivilege))
+    }
+
+    /// The quality of the numbers in [`Outcomes::last_minute`].
+    pub(crate) fn quality_of_last_minute(&self) -> Quality {
+        const MINUTE_S: f64 = 60.0;
+        let of_record = self.attempts.value().and_then(|attempts| attempts.reach_s);
+        let of_failures = self.last_jobs.value().and_then(|last| last.reach_s);
+        Quality::of_list([of_record, of_failures].into_iter().flatten().any(|reach_s| reach_s < MINUTE_S))
     }
 
     pub(crate) fn is_unread(&self) -> bool {

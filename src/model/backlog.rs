@@ -95,7 +95,17 @@ pub struct ByType {
 impl ByType {
     /// Whether a type that isn't listed may still have jobs.
     pub(crate) fn may_miss_types(&self) -> bool {
-        self.is_cut || self.more && !self.has_all_types
+        self.is_cut || self.is_sampled()
+    }
+
+    /// Whether only some of the jobs were read for their types.
+    pub(crate) fn is_sampled(&self) -> bool {
+        self.more && !self.has_all_types
+    }
+
+    /// How exact the wait of each type's oldest job is.
+    pub(crate) fn quality_of_ages(&self) -> Quality {
+        Quality::of_list(self.is_sampled())
     }
 
     /// How exact the count of the type with this key is.
@@ -131,6 +141,9 @@ pub struct Cause {
     /// When the first and the last of these jobs failed, if the table has a column for it.
     pub first: Option<DateTime<Utc>>,
     pub last: Option<DateTime<Utc>>,
+    /// Whether jobs that weren't read may have failed before `first`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub began_earlier: bool,
     /// Whether `jobs` comes from a sample of the table, or from an earlier count.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_estimate: bool,

@@ -7,6 +7,7 @@ use super::{Reading, locker_name};
 /// Maximum lengths of the lists in a sample. A list that reaches its limit may be incomplete.
 pub mod bounds {
     pub const SESSIONS: usize = 100;
+    pub(crate) const WORKERS: usize = 1_000;
     /// Waiting sessions whose blockers are read, longest waits first.
     pub const WAITS: usize = 50;
     /// VACUUM blockers of each kind.

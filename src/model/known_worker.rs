@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Utc};
 
-use super::{LibraryWorker, Reading, Sample, WorkerRow};
+use super::{LibraryWorker, Reading, Sample, WorkerRow, bounds};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct KnownWorker<'a> {
@@ -85,8 +85,15 @@ impl Sample {
     pub(crate) fn workers_alive(&self) -> Reading<usize> {
         let at = self.taken_at;
         if self.library_workers.is_unread() {
-            return self.workers.map(|all| all.iter().filter(|w| w.is_alive(at)).count());
+            // Those that were seen last are read first.
+            let alive = self.workers.map(|all| all.iter().filter(|w| w.is_alive(at)).count());
+            let is_cut = alive.value().is_some_and(|alive| *alive >= bounds::WORKERS);
+            return alive.bound_if(is_cut);
         }
-        self.library_workers.map(|all| all.iter().filter(|w| w.role.is_none() && w.is_alive(at)).count())
+        let alive = self.library_workers.map(|all| all.iter().filter(|w| w.is_alive(at)).count());
+        let workers = self
+            .library_workers
+            .map(|all| all.iter().filter(|w| w.role.is_none() && w.is_alive(at)).count());
+        workers.bound_if(alive.value().is_some_and(|alive| *alive >= bounds::WORKERS))
     }
 }

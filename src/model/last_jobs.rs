@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+use super::Quality;
+
 /// A job counts once, also while it waits for a retry.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -14,6 +16,17 @@ pub struct LastJobs {
     pub types: BTreeMap<String, FailedJobs>,
     /// Whether the jobs that failed for good were read.
     pub has_failed_jobs: bool,
+    /// How far back every failure is known. `None`: all were read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reach_s: Option<f64>,
+}
+
+impl LastJobs {
+    /// The quality of a count of the failures in the last `seconds`. Before those that were read, there may be more.
+    pub(crate) fn quality_within(&self, seconds: f64) -> Quality {
+        const SAME_TIME_S: f64 = 1.0;
+        Quality::of_list(self.reach_s.is_some_and(|reach_s| reach_s <= seconds + SAME_TIME_S))
+    }
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]

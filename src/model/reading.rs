@@ -22,6 +22,11 @@ text_enum! {
 }
 
 impl Quality {
+    /// The quality of a number that was taken from a list.
+    pub(crate) fn of_list(is_cut: bool) -> Self {
+        if is_cut { Self::AtLeast } else { Self::Exact }
+    }
+
     /// The quality of one group's count, in a list that may have left out `more` jobs.
     pub(super) fn of_group(is_estimate: bool, more: bool) -> Self {
         match (is_estimate, more) {
@@ -133,6 +138,11 @@ impl<T> Reading<T> {
             }
             current => current,
         }
+    }
+
+    /// Makes the value a lower bound, if it comes from a list that was cut.
+    pub(crate) fn bound_if(self, is_cut: bool) -> Self {
+        if is_cut { Self { quality: Quality::AtLeast, ..self } } else { self }
     }
 
     /// The last known value, even if the latest read failed.

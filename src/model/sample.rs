@@ -3,9 +3,9 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{Activity, Attempts, LibraryWorker, Surveyed, TableRates, Trouble, Ways};
+use super::{Activity, Attempts, LibraryWorker, Surveyed, TableRates, Trouble, Ways, bounds};
 use super::{
-    Clients, Evidence, Holder, JobGroups, JobState, Lease, NotifyLock, Reading, Session, WorkerRow,
+    Clients, Evidence, Holder, JobGroups, JobState, Lease, NotifyLock, Quality, Reading, Session, WorkerRow,
 };
 
 /// Jobs by state: the sums of [`Sample::groups`].
@@ -51,6 +51,12 @@ impl Counts {
     pub(crate) fn has_earlier(&self, now: DateTime<Utc>) -> bool {
         let mut all = JobState::ALL.into_iter().filter_map(|state| self.of(state));
         all.any(|count| count.exact_value().is_some() && count.at() < Some(now))
+    }
+
+    /// Whether a state that was counted before has timed out in this sample.
+    pub(crate) fn has_just_timed_out(&self) -> bool {
+        let mut all = JobState::ALL.into_iter().filter_map(|state| self.of(state));
+        all.any(|count| count.value().is_some() && count.trouble() == Some(&Trouble::TimedOut))
     }
 
     /// `None` for done jobs, and for a state that the queue doesn't have.
@@ -251,6 +257,15 @@ impl Sample {
     pub(crate) fn failure_rate(&self) -> Option<f64> {
         let attempts = self.fresh_attempts()?;
         attempts.failure_rate().filter(|rate| *rate > 0.0 || attempts.has_successes)
+    }
+
+    pub(crate) fn are_sessions_cut(&self) -> bool {
+        self.sessions.value().is_some_and(|all| all.len() >= bounds::SESSIONS)
+    }
+
+    /// The quality of a number of jobs that's taken from `leases`.
+    pub(crate) fn quality_of_leases(&self) -> Quality {
+        Quality::of_list(self.leases.is_bound() || self.activity.are_leases_cut || !self.has_all_leases())
     }
 
     /// Whether `leases` has every lease that `holders` sums up. Of thousands, a dashboard lists only some.

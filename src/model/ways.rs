@@ -200,6 +200,11 @@ impl Limits {
         name.strip_prefix(&self.queue).is_some_and(|rest| rest.is_empty() || rest.starts_with(':'))
     }
 
+    /// The types and named queues of this queue that have limits of their own.
+    pub(crate) fn named_types(all: &[Self], queue: &str) -> Vec<String> {
+        all.iter().filter(|own| own.is_for_queue(queue)).filter_map(|own| own.job_type.clone()).collect()
+    }
+
     pub(crate) fn ignores(&self, finding: &str) -> bool {
         self.ignore.iter().any(|name| name == finding)
     }

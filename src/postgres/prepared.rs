@@ -210,11 +210,30 @@ impl Session {
         sql: &str,
         params: &[(&str, &str)],
     ) -> Result<Value, Error> {
+        self.explain_as("format json", settings, sql, params).await
+    }
+
+    /// Runs a statement that only reads, and returns its plan with the rows and pages that each node has read.
+    pub(crate) async fn explain_analyzed(
+        &self,
+        sql: &str,
+        params: &[(&str, &str)],
+    ) -> Result<Value, Error> {
+        self.explain_as("analyze, buffers, timing off, format json", &[], sql, params).await
+    }
+
+    async fn explain_as(
+        &self,
+        options: &str,
+        settings: &[(&str, &str)],
+        sql: &str,
+        params: &[(&str, &str)],
+    ) -> Result<Value, Error> {
         let args: Vec<Arg<'_>> = params.iter().map(|(of, value)| Arg::Sql(of, value)).collect();
         let guard = self.approve(sql, &types(&args)).await?.to_sql();
         let settings = as_sql("set local", settings.iter().copied()) + &guard;
-        let command = "explain (format json) execute";
-        let rows = self.prepare_and_run(&settings, command, sql, &args).await?;
+        let command = format!("explain ({options}) execute");
+        let rows = self.prepare_and_run(&settings, &command, sql, &args).await?;
         let plan = rows.first().and_then(|row| row.cell(0)).unwrap_or("null");
         serde_json::from_str(plan).map_err(|e| Error::Value(format!("the plan is not JSON: {e}")))
     }

@@ -38,9 +38,9 @@ pub(crate) use local_reports::{LocalReport, LocalReports};
 pub use mark::Mark;
 pub(crate) use observe::ReportedReconnect;
 pub(crate) use observe::{
-    ActivityPlan, AuditTrail, Bucket, Class, Connected, Detail, End, Ends, EndsOfType, Extent, FirstJob,
-    FoundJob, Group, Groups, HistoryPoint, HistoryWatch, LISTED_JOBS, LeaseLimits, OpenJobs, Outcome,
-    PageTally, Places, Question, Ranges, Rows, Scan, Share, Span, StatePlaces, Thinning, Wanted,
+    ActivityPlan, AuditTrail, Bucket, Class, Connected, DeadPages, Detail, End, Ends, EndsOfType, Extent,
+    FirstJob, FoundJob, Group, Groups, HistoryPoint, HistoryWatch, LISTED_JOBS, LeaseLimits, OpenJobs,
+    Outcome, PageTally, Places, Question, Ranges, Rows, Scan, Share, Span, StatePlaces, Thinning, Wanted,
     WorkerPast, read_pasts, sum_by_cause, sum_by_type, timings,
 };
 #[doc(hidden)]

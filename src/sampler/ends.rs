@@ -5,9 +5,10 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::estimate::History;
-use crate::model::{Limits, Sample};
+use crate::model::constants::FEW_FAILED;
+use crate::model::{JobState, Limits, Sample};
 use crate::postgres::{Error, Session};
-use crate::queue::{ActivityPlan, Ends, Queue, Span};
+use crate::queue::{ActivityPlan, Ends, LISTED_JOBS, Queue, Span};
 
 /// Rows of the record of attempts. Each further read happens only if the one before leaves a question open.
 const DEPTHS: [i64; 3] = [1_000, 6_000, 30_000];
@@ -20,6 +21,8 @@ const WHOLE_EVERY: Duration = Duration::from_secs(60);
 const WHOLE_WHILE_FAILING_EVERY: Duration = Duration::from_secs(10);
 /// A record with fewer rows is always read whole.
 const FEW_ROWS: i64 = 100;
+/// Retries are looked for among this many waiting jobs, if the counts say that there are several.
+const MANY_WAITING: i64 = 20_000;
 
 #[derive(Default)]
 pub(super) struct EndsReader {
@@ -66,8 +69,9 @@ impl EndsReader {
         let failed = counts.failed.exact_value().map(|jobs| jobs.saturating_sub(*given_up));
         let last = self.last.take();
         let newer_than_s = last.and_then(|last| last.newer_than_s(failed));
-        let Some(mut read) = queue.ends(session, plan, Span { rows: DEPTHS[0], newer_than_s }).await?
-        else {
+        let named_types = Limits::named_types(limits, queue.name());
+        let span = Span { rows: DEPTHS[0], newer_than_s, waiting: waiting_jobs_to_read(sample) };
+        let Some(mut read) = queue.ends(session, plan, span, &named_types).await? else {
             return Ok(None);
         };
         let has_few_rows = read.rows < FEW_ROWS;
@@ -84,7 +88,10 @@ impl EndsReader {
                 if read.is_cut {
                     self.further_at = Some(now);
                 }
-                match queue.ends(session, plan, Span::all_of(rows)).await {
+                match queue
+                    .ends(session, plan, Span { rows, newer_than_s: None, ..span }, &named_types)
+                    .await
+                {
                     Ok(further) => read = further.unwrap_or(read),
                     Err(e) if e.is_session_lost() => return Err(e),
                     Err(_) => {
@@ -97,6 +104,17 @@ impl EndsReader {
         self.last = Some(LastRead { at: now, whole_at: now, failed, has_few_rows });
         Ok(Some(read))
     }
+}
+
+/// Jobs that back off may wait behind many others.
+fn waiting_jobs_to_read(sample: &Sample) -> i64 {
+    let mut retrying = 0;
+    for state in [JobState::Ready, JobState::Scheduled] {
+        if let Some(by_type) = sample.groups.by_type.get(&state).and_then(|reading| reading.current()) {
+            retrying += by_type.types.iter().map(|of| of.retrying).sum::<u64>();
+        }
+    }
+    if retrying >= FEW_FAILED { MANY_WAITING } else { LISTED_JOBS as i64 }
 }
 
 fn leaves_question(read: &Ends, sample: &Sample, limits: &[Limits]) -> bool {

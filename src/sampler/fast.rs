@@ -13,7 +13,7 @@ use super::ask_server::{ServerAnswers, ServerQuestions, SharedFigures, ask_serve
 use super::clients::ClientWatch;
 use super::glimpses::Glimpses;
 use super::reading::{only_if, reading};
-use super::readings::{Answers, Audience, Budget, Context, JobFigures, Readings, Surveys};
+use super::readings::{Answers, Audience, Budget, Context, JobFigures, Readings, Sharers, Surveys};
 use super::server_figures;
 use super::standby;
 use super::vacuum_blockers::CATALOGS_ONLY;
@@ -21,7 +21,7 @@ use crate::config::{Sampling, Thresholds};
 use crate::diagnosis::Facts;
 use crate::estimate::{Counted, Estimator};
 use crate::model::{
-    Cost, Evidence, LockedRows, Reading, Sample, Trouble, VacuumBlocker, VacuumBlockerKind, Vitals,
+    Cost, Evidence, Limits, LockedRows, Reading, Sample, Trouble, VacuumBlocker, VacuumBlockerKind, Vitals,
     WorkerRow,
 };
 use crate::postgres::{Error, Session};
@@ -62,6 +62,7 @@ pub(super) type Histories = HashMap<String, History>;
 pub(super) struct Pass<'a> {
     pub sampling: &'a Sampling,
     pub thresholds: &'a Thresholds,
+    pub limits: &'a [Limits],
     pub surveys: &'a Surveys,
     pub audience: Audience,
     /// Whether to read the errors of the queue with this name.
@@ -102,6 +103,7 @@ impl History {
             sampling: pass.sampling,
             surveys: pass.surveys,
             budget,
+            limits: pass.limits,
             first_leases: pass.first_leases.filter(|_| !self.has_dead_holder),
             reads_errors: (pass.reads_errors)(queue.name()),
             has_rates: self.last.as_ref().and_then(Sample::table_rates).is_some_and(|rates| rates.is_whole),
@@ -163,8 +165,11 @@ pub(super) async fn run_pass(
     let locked = last.filter_map(|sample| sample.evidence.locked_rows.value());
     let lockers: Vec<i32> = locked.flat_map(|rows| &rows.by).filter_map(|by| by.pid).collect();
     let needs_blockers = histories.values().any(|history| history.readings.low_mark.needs_blockers());
-    let costly_queues = histories.values().filter(|history| history.readings.is_costly()).count();
-    let budget = Budget::new(pass.audience, sampling, costly_queues);
+    let mut sharers = Sharers::default();
+    for history in histories.values() {
+        history.readings.add_to(&mut sharers);
+    }
+    let budget = Budget::new(pass.audience, sampling).shared_by(sharers);
     let mut histories = histories_of(histories, opened);
     let mut queues = Vec::new();
     let mut contexts = Vec::new();

@@ -82,7 +82,7 @@ async fn rebuild(session: &Session, queue: &Queue) -> Result<Rebuilt, Error> {
     let plan = Box::pin(queue.plan_activity(session)).await?;
     let read = async |rows: i64| {
         let (ends, open) =
-            join!(queue.ends(session, &plan, Span::all_of(rows)), queue.open_jobs(session, rows));
+            join!(queue.ends(session, &plan, Span::all_of(rows), &[]), queue.open_jobs(session, rows));
         let open = open?;
         let rebuilt = match ends {
             Err(why) if why.trouble().is_unasked() => {

@@ -79,6 +79,7 @@ impl Passes {
         let pass = Pass {
             sampling,
             thresholds,
+            limits,
             surveys: &self.surveys,
             audience: extent.audience,
             reads_errors: extent.reads_errors,

@@ -256,7 +256,7 @@ impl SlowSampler {
             (self.surveys.clone(), self.setup.sampling, self.readings.is_none());
         let (session, queue) = self.find_queue(queue).await?;
         if !has_fast_pass && queue.needs_places() {
-            let budget = Budget::new(Audience::Look, &sampling, 0);
+            let budget = Budget::new(Audience::Look, &sampling);
             let context =
                 Context { reads_errors: false, ..context_alone(session, &sampling, &surveys, &budget) };
             let now = server_figures::clock(session).await?.now;
@@ -457,7 +457,7 @@ async fn read_queues(
                     .cloned()
                     .unwrap_or_else(|| Backlog::empty(queue.name(), clock.now));
                 if let Some(readings) = &mut readings {
-                    let budget = Budget::new(how.audience, sampling, 0);
+                    let budget = Budget::new(how.audience, sampling);
                     let context = context_alone(session, sampling, how.surveys, &budget);
                     let own = readings.entry(queue.name().to_owned()).or_default();
                     let figures = Box::pin(own.read_alone(context, queue, clock.now)).await;
@@ -508,6 +508,7 @@ fn context_alone<'a>(
         first_leases: Some(0),
         reads_errors: true,
         has_rates: true,
+        limits: &[],
     }
 }
 

@@ -34,6 +34,21 @@ pub(crate) fn replace_first_parameter(sql: &str, expression: &str) -> String {
     out
 }
 
+/// The columns of the row `t` that an expression reads, as it spells them.
+pub(crate) fn columns_of_row(expression: &str) -> Vec<&str> {
+    let mut columns = Vec::new();
+    let (mut alias, mut dot, mut rest) = ("", "", expression);
+    while !rest.is_empty() {
+        let (token, after) = next_own_token(rest, dot);
+        let is_column = (alias, dot) == ("t", ".") && token.starts_with(|c| c == '"' || is_name(c));
+        if is_column && !columns.contains(&token) {
+            columns.push(token);
+        }
+        (alias, dot, rest) = (dot, token, after);
+    }
+    columns
+}
+
 /// The names of the columns that the SET list of an UPDATE assigns to.
 pub(crate) fn assigned_columns(set: &str) -> Vec<String> {
     let mut columns = Vec::new();
@@ -148,5 +163,11 @@ mod tests {
         let set = r#"State = 'a, b = c', "Run ""At""" = f(1, x = 2), -- y = 3, z
             (tries, tags[1]) = (0, E'\', q = 1'), meta.note = array[1, 2], n = $$, m = 1$$"#;
         assert_eq!(assigned_columns(set), ["state", "Run \"At\"", "tries", "tags", "meta", "n"]);
+    }
+
+    #[test]
+    fn the_columns_of_an_expression_are_not_found_in_literals_or_other_rows() {
+        let expression = r#"coalesce(t.payload::json ->> ' t.x', t."job data", jt.kind, to_jsonb(t.*)::text, t.payload)"#;
+        assert_eq!(columns_of_row(expression), ["payload", "\"job data\""]);
     }
 }

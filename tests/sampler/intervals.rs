@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use crate::support::figures::{report, report_time};
+use crate::support::figures::report_time;
 use crate::support::proxy::far_away;
 use crate::support::queue::patient;
-use crate::support::queue::{conninfo, migrated, number, run};
+use crate::support::queue::{conninfo, migrated, run};
 use crate::support::{self, DEADLINE, server, wait_until};
 use pgwake::config::Sampling;
 use pgwake::model::{Backlog, Cost, Trouble};
@@ -202,40 +202,4 @@ async fn jobs_that_are_still_being_added_do_not_count_as_done() {
     assert_eq!(done().await, Some(0.0), "their ids are used, but nobody can see them yet");
     run(&producer, "commit; update pgwake.jobs set status = 'done', finished_at = now()").await;
     assert!(done().await > Some(0.0));
-}
-
-#[tokio::test]
-async fn one_slow_statement_isnt_blamed_on_an_open_transaction() {
-    let db = migrated().await;
-    let (client, open) = (db.connect().await, db.connect().await);
-    // A session's first read of this view stalls, as on a busy machine or with a cold cache. There are no dead rows.
-    run(
-        &client,
-        "insert into pgwake.jobs (job_type) values ('t');
-         create view public.stalls_once as select * from pgwake.jobs where (
-           select case when current_setting('test.stalled', true) is null
-                       then set_config('test.stalled', 'yes', false) || pg_sleep(0.1) else '' end) is not null",
-    )
-    .await;
-    run(&open, "begin isolation level repeatable read; select 1").await;
-    let is_old = "select count(*) from pg_stat_activity
-                  where datname = current_database() and xact_start < now() - interval '2.5 s'";
-    wait_until("the transaction is old", DEADLINE, async || {
-        (number(&client, is_old).await > 0).then_some(())
-    })
-    .await;
-    let mut profile = builtin("jobs").unwrap().unwrap();
-    (profile.schema, profile.table) = ("public".into(), "stalls_once".into());
-    let setup = Setup { profiles: vec![profile], ..patient(db.conninfo()) };
-    // A busy machine can stall a second statement, and two are evidence. So the benchmark judges the count, and a unit
-    // test of `LowMark` checks the rule with given times.
-    let mut sampler = Sampler::connect(setup).await.unwrap();
-    let mut blaming = 0;
-    for _ in 0..3 {
-        let sample = sampler.sample().await.unwrap().remove(0);
-        assert_eq!(sample.counts.ready.value(), Some(&1));
-        let blamed = sample.evidence.old_snapshot.current().expect("the pass has looked for old snapshots");
-        blaming += u32::from(blamed.is_some());
-    }
-    report("passes that blame the transaction", f64::from(blaming));
 }

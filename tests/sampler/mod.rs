@@ -1,5 +1,6 @@
 //! Sampling the database, and the output for monitoring systems.
 
+mod busy_server;
 mod check;
 mod claim_success;
 mod connection_limits;

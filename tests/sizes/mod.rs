@@ -6,6 +6,7 @@ mod every_profile;
 mod evidence;
 mod grants;
 mod library_advice;
+mod many_types;
 mod table;
 mod undo;
 mod watching;

@@ -8,7 +8,7 @@ use serde_json::json;
 use crate::cli::options::hints::same_queue;
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, print, print_warnings};
 use crate::diagnosis::why_job_waits::describe_cause;
-use crate::model::{Backlog, Cause, Causes, JobAction, Trouble};
+use crate::model::{Backlog, Cause, Causes, JobAction, Quality, Trouble};
 use crate::queue::Queue;
 use crate::sampler::SlowSampler;
 use crate::text::{clean, count, counted, quote_shell};
@@ -135,10 +135,15 @@ fn as_text(backlog: &Backlog, options: &str) -> String {
     };
     let given_up: u64 =
         backlog.failed.current().map_or(0, |failed| failed.types.iter().map(|of| of.given_up).sum());
+    let are_types_cut = backlog.failed.current().is_some_and(|failed| failed.is_cut);
     let retrying: u64 = found.causes.iter().map(|cause| cause.retrying).sum();
     let of = match (found.seen, retrying) {
-        (0, 1..) if !found.more => format!("{} to be retried", counted(retrying, "job")),
-        _ if given_up > 0 && !found.more => format!("{of}, {} of them given up", count(given_up)),
+        (0, 1..) if !found.more => {
+            format!("{} to be retried", Quality::of_list(found.is_cut).counted(retrying, "job"))
+        }
+        _ if given_up > 0 && !found.more => {
+            format!("{of}, {} of them given up", Quality::of_list(are_types_cut).count(given_up))
+        }
         _ => of,
     };
     let mut text = format!("{queue}: {of}{cancelled}\n");

@@ -203,7 +203,8 @@ fn succeeds(facts: Facts<'_>) -> Answer {
         };
     }
     if failed > 0 {
-        return Answer::Yes(format!("{} failed in the last minute", counted(failed, "job")));
+        let failed = sample.activity.quality_of_last_minute().counted(failed, "job");
+        return Answer::Yes(format!("{failed} failed in the last minute"));
     }
     let any_ends = facts.trend.now.done.is_some_and(|done| done > 0.0);
     let counts_failures = seen.is_some() && sample.counts.failed.exact_value().is_some();

@@ -48,7 +48,14 @@ fn judge_attempts(facts: Facts<'_>) -> Judged {
     let is_paused = |job: &Repeater| facts.pauses().iter().any(|pause| pause.covers(&job.job_type));
     let is_excused = |job: &Repeater| is_paused(job) || job.backs_off && facts.succeeds(&job.job_type);
     let named: Vec<&Repeater> = repeats.worst.iter().filter(|job| !is_excused(job)).collect();
-    let Some(first) = named.first() else { return Judged::good("none") };
+    let Some(first) = named.first() else {
+        let are_all_listed = repeats.jobs <= repeats.worst.len() as u64;
+        return Judged::good(if are_all_listed {
+            "none"
+        } else {
+            "none among those with the most attempts"
+        });
+    };
     let others: Vec<&str> = named[1..].iter().map(|job| job.id.as_str()).collect();
     // The jobs that back off come last.
     let unnamed = if repeats.worst.last().is_some_and(is_excused) {

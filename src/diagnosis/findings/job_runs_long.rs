@@ -5,7 +5,7 @@ use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use crate::model::Lease;
 use crate::model::constants::STOPPED_AFTER_S;
-use crate::text::{age, counted};
+use crate::text::age;
 
 finding! {
     name: "job-runs-long",
@@ -51,11 +51,12 @@ fn judge(facts: Facts<'_>) -> Judged {
     };
     let others = match long.len() - 1 {
         0 => String::new(),
-        others => format!(" · and {}", counted(others as u64, "other job")),
+        others => format!(" · and {}", s.quality_of_leases().counted(others as u64, "other job")),
     };
     let is_beyond_limit = long.iter().any(|(_, run)| !matches!(run.limit.basis, Basis::OwnPast { .. }));
     let is_ripe = is_beyond_limit || run.seconds >= STOPPED_AFTER_S || facts.is_any_late();
-    let mut judged = Judged::bad(counted(long.len() as u64, "job")).pending_until(is_ripe);
+    let mut judged =
+        Judged::bad(s.quality_of_leases().counted(long.len() as u64, "job")).pending_until(is_ripe);
     if run.dated_by == DatedBy::OtherTimes {
         judged.title = Some("a job probably takes far too long");
     }

@@ -2,8 +2,8 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::model::constants::{HANDOVER_S, VERY_LATE};
-use crate::model::{Blocked, Obstacle};
-use crate::text::{age, count, counted};
+use crate::model::{Blocked, Obstacle, Quality};
+use crate::text::age;
 
 finding! {
     name: "jobs-blocked",
@@ -29,16 +29,15 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::without(reading, "the profile doesn't describe it");
     };
     let stuck = stuck_groups(facts, &held.blocked);
+    let quality = Quality::of_list(held.more);
     let Some(first) = stuck.first() else {
-        return Judged::good(format!(
-            "{} blocked",
-            count(held.blocked.iter().map(|group| group.jobs).sum())
-        ));
+        let blocked = held.blocked.iter().map(|group| group.jobs).sum();
+        return Judged::good(format!("{} blocked", quality.count(blocked)));
     };
-    let jobs = format!("{}{}", if held.more { "≥" } else { "" }, counted(first.jobs, "job"));
+    let jobs = quality.counted(first.jobs, "job");
     let others = match stuck.iter().skip(1).map(|group| group.jobs).sum() {
         0 => String::new(),
-        others => format!(" · {} more behind other keys", count(others)),
+        others => format!(" · {} more behind other keys", quality.count(others)),
     };
     let waited = if is_very_late(facts, first) {
         format!(" · the first has waited {}", age(first.waited_s))

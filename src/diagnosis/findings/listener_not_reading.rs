@@ -28,6 +28,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let all: Vec<_> = listeners::not_reading(facts).collect();
     match all.first() {
+        None if facts.sample.are_sessions_cut() => Judged::good("0 among the sessions that were read"),
         None => Judged::good("0").unless_hidden(facts),
         Some(s) => Judged::bad(count(all.len() as u64))
             .blaming([Culprit::Session(s.pid)])

@@ -1,7 +1,7 @@
 //! Jobs look ready, but the library's claim passes over them.
 
 use super::{Facts, Judged, finding};
-use crate::text::counted;
+use crate::model::Quality;
 
 finding! {
     name: "never-claimed",
@@ -25,8 +25,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     let Some(held) = reading.current() else {
         return Judged::without(reading, "the profile doesn't describe it");
     };
-    let Some(first) = held.unclaimable.first() else { return Judged::good("none") };
-    let jobs = counted(held.unclaimable.iter().map(|group| group.jobs).sum(), "ready job");
+    let Some(first) = held.unclaimable.first() else {
+        return Judged::good(if held.more { "none among the first jobs" } else { "none" });
+    };
+    let jobs = Quality::of_list(held.more)
+        .counted(held.unclaimable.iter().map(|group| group.jobs).sum(), "ready job");
     Judged::bad(jobs.clone())
         .blaming(facts.latest_type())
         .because(format!("{jobs} will never start · job {}: {}", first.example, first.why))

@@ -7,8 +7,8 @@ use crate::text::{age, millis};
 finding! {
     name: "old-snapshot",
     title: "dead rows slow claims down",
-    fires_when: "an old transaction keeps dead rows, so the server needs more than 20 ms to find the first \
-        job",
+    fires_when: "an old transaction keeps dead rows, so the server passes 1,000 pages of them, and needs more than 20 ms, \
+        to find the first job",
     gauge: Gauge::None,
     level: Level::Warn,
     lasts: Lasts::Fact,

@@ -36,8 +36,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     if !facts.leftover_jobs().is_empty() {
         types.retain(|of| oldest(of) <= facts.oldest() + SAME_AGE_S);
     }
-    let Some((first, reason)) = types.iter().find_map(|of| Some((of, why_it_waits(facts, of, &types)?)))
-    else {
+    let Some((first, reason)) = types.iter().find_map(|of| Some((of, why_it_waits(facts, of)?))) else {
         return judge_standstill(facts, &types).pending_until(facts.is_any_late());
     };
     let waited = age(facts.wait_of(first));
@@ -91,7 +90,7 @@ pub(in crate::diagnosis) fn of_type(facts: Facts<'_>, job_type: &str) -> Option<
     Some(format!(
         "jobs of type {job_type} have waited for up to {} · {}",
         age(oldest(of)),
-        why_it_waits(facts, of, &types)?
+        why_it_waits(facts, of)?
     ))
 }
 
@@ -113,7 +112,7 @@ fn waiting_types(facts: Facts<'_>) -> Vec<&TypeCount> {
     types
 }
 
-fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<String> {
+fn why_it_waits(facts: Facts<'_>, of: &TypeCount) -> Option<String> {
     let job_type = of.job_type.as_str();
     let waited = facts.wait_of(of);
     if waited <= facts.shortest_patience(Some(job_type)) || is_running(facts, job_type) {
@@ -133,13 +132,14 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount, all: &[&TypeCount]) -> Option<
     let patience = patience(facts, job_type).max(facts.poll_patience(Some(job_type)));
     let has_run = flow.ran_ago_s.is_some_and(|ago| ago < patience.min(waited));
     // In a backlog, the types that get done wait, too.
-    let gets_done = |other: &&&TypeCount| {
+    let gets_done = |other: &&TypeCount| {
         other.job_type != job_type
             && (facts.flow_of(&other.job_type).ran_ago_s.is_some_and(|ago| ago < patience)
                 || is_running(facts, &other.job_type)
                 || oldest(other) < waited / 2.0)
     };
-    let next = all.iter().filter(gets_done).map(|other| oldest(other)).fold(0.0, f64::max);
+    // That holds for a type whose oldest job has started since the types were read, too: its next may be as old.
+    let next = facts.ready_types().filter(gets_done).map(oldest).fold(0.0, f64::max);
     if waited <= patience || has_run || next * SKIPPED_TYPE >= waited {
         return None;
     }
@@ -187,7 +187,7 @@ mod tests {
     use super::*;
     use crate::config::Thresholds;
     use crate::diagnosis::findings::calm;
-    use crate::model::{Attempts, Backlog, ByType, Pace, Reading, TypeOutcomes};
+    use crate::model::{Attempts, Backlog, ByType, Lease, Pace, Reading, TypeOutcomes};
 
     const AT: DateTime<Utc> = DateTime::UNIX_EPOCH;
 
@@ -212,6 +212,29 @@ mod tests {
             let limits = Thresholds::default();
             let judged = FINDING.judge(Facts::new(&sample, Some(&backlog), &limits, 30.0));
             assert_eq!(judged.verdict, verdict, "{ended_type}: {}", judged.detail);
+        }
+    }
+
+    #[test]
+    fn a_type_between_the_jobs_of_a_flood_is_not_blamed_when_the_types_are_older_than_the_sample() {
+        for (flood_waited_s, verdict) in [(9_000.0, Verdict::Good), (20.0, Verdict::Bad)] {
+            let mut sample = calm("jobs");
+            sample.counts.ready = Reading::exact(17_000, AT);
+            // The flood's first job has started since, and the next is 25 s younger.
+            sample.vitals.oldest_ready = Reading::exact(Some(8_975.0), AT);
+            sample.activity.pace = Some(Pace { last_progress: Some(AT), ..Pace::default() });
+            let running = Lease { job_type: "cache".to_owned(), ..Lease::default() };
+            sample.leases = Reading::exact(vec![running], AT);
+            let of = |name: &str, waited_s: f64| TypeCount {
+                job_type: name.to_owned(),
+                edge: Some(waited_s),
+                ..TypeCount::default()
+            };
+            let types = vec![of("cache", flood_waited_s), of("mail", 8_500.0)];
+            let ready = Reading::exact(ByType { types, more: true, ..ByType::default() }, AT);
+            let backlog = Backlog { taken_at: AT, ready, ..Backlog::default() };
+            let judged = FINDING.judge(Facts::new(&sample, Some(&backlog), &Thresholds::default(), 30.0));
+            assert_eq!(judged.verdict, verdict, "{}", judged.detail);
         }
     }
 }

@@ -23,6 +23,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.activity.other_states;
     match reading.current() {
         None => Judged::without(reading, "not checked in this table"),
+        Some(others) if others.words.is_empty() && others.more => {
+            Judged::good("none among the newest rows")
+        }
         Some(others) if others.words.is_empty() => Judged::good("none"),
         Some(others) => {
             let rows = others.describe();

@@ -36,9 +36,13 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::lacking(why);
     }
     let Some(((name, death), leases)) = orphans.iter().max_by_key(|(_, leases)| leases.len()) else {
-        return Judged::good("none");
+        return Judged::good(if s.activity.are_leases_cut {
+            "none among the leases that were read"
+        } else {
+            "none"
+        });
     };
-    let jobs = counted(leases.len() as u64, "job");
+    let jobs = s.quality_of_leases().counted(leases.len() as u64, "job");
     let last_end = leases.iter().map(|lease| lease.expires).collect::<Option<Vec<_>>>();
     let until = if *death == Death::Unlocked {
         "until another worker takes over".to_owned()

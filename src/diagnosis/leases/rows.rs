@@ -25,7 +25,7 @@ pub(in crate::diagnosis) fn abandoned_jobs(facts: Facts<'_>) -> Option<StuckJobs
     // A list that's cut gives no count.
     if let Some(&expired) = facts.sample.counts.expired.current()
         && expired > stuck.jobs
-        && quality(facts) != Quality::Exact
+        && facts.sample.quality_of_leases() != Quality::Exact
     {
         let mut holders: Vec<&Holder> = facts.sample.holders.current().into_iter().flatten().collect();
         holders.retain(|holder| holder.expired > 0);
@@ -40,7 +40,8 @@ pub(in crate::diagnosis) fn abandoned_jobs(facts: Facts<'_>) -> Option<StuckJobs
 pub(in crate::diagnosis) fn abandoned(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
     let Some(stuck) = abandoned_jobs(facts) else { return vec![row] };
     let is_counted = stuck.jobs > stuck.ids.len() as u64;
-    let quality = if is_counted { facts.sample.counts.expired.quality() } else { quality(facts) };
+    let quality =
+        if is_counted { facts.sample.counts.expired.quality() } else { facts.sample.quality_of_leases() };
     row.jobs = stuck.jobs;
     row.damage = quality.counted(row.jobs, "job");
     if let Some(holders) = describe_holders(&stuck) {
@@ -67,7 +68,10 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     row.jobs = leases.len() as u64;
     if row.jobs > 1 {
         let probably = if longest.dated_by == DatedBy::OtherTimes { " probably" } else { "" };
-        row.title = format!("{}{probably} take far too long", quality(facts).counted(row.jobs, "job"));
+        row.title = format!(
+            "{}{probably} take far too long",
+            facts.sample.quality_of_leases().counted(row.jobs, "job")
+        );
     }
     let compared = match longest.limit.basis {
         Basis::OwnPast { usual_s } => format!("usually {}", age(usual_s.max(0.1))),
@@ -95,15 +99,6 @@ pub(in crate::diagnosis) fn all_running(facts: Facts<'_>, row: Summary) -> Vec<S
         return vec![row];
     }
     vec![Summary { stuck: Some(collect(&leases, false)), step: Step::Look, ..row }]
-}
-
-fn quality(facts: Facts<'_>) -> Quality {
-    let sample = facts.sample;
-    if sample.leases.is_bound() || sample.activity.are_leases_cut || !sample.has_all_leases() {
-        Quality::AtLeast
-    } else {
-        Quality::Exact
-    }
 }
 
 fn collect(leases: &[&Lease], are_abandoned: bool) -> StuckJobs {

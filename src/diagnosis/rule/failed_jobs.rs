@@ -97,7 +97,9 @@ fn failed_of_type(facts: Facts<'_>, job_type: &str) -> Option<Failed> {
         let all = &facts.sample.counts.failed;
         let types =
             facts.backlog.and_then(|backlog| backlog.failed.value()).into_iter().flat_map(|it| &it.types);
-        let given_up = types.map(|of| of.given_up).sum();
+        // An older recording has only the types.
+        let counted = facts.sample.counts.given_up.as_ref().and_then(|jobs| jobs.value().copied());
+        let given_up = counted.unwrap_or_else(|| types.map(|of| of.given_up).sum());
         return Some(Failed { jobs: all.value()?.saturating_sub(given_up), quality: all.quality(), only });
     }
     let by_type = facts.backlog?.failed.value()?;
@@ -182,7 +184,11 @@ fn burst(facts: Facts<'_>, cause: &Cause) -> Option<Spell> {
         culprits: vec![Culprit::Type(cause.job_type.clone()), Culprit::Failures { job_type, error }],
         ..Summary::default()
     };
-    Some(Spell { summary, since: Some(Since::at(first)), until: Some(last) })
+    Some(Spell {
+        summary,
+        since: Some(Since { at: first, or_earlier: cause.began_earlier }),
+        until: Some(last),
+    })
 }
 
 fn left_row(facts: Facts<'_>, mut spell: Spell, failed: Failed) -> Spell {

@@ -235,7 +235,9 @@ impl Finding {
         }
         let mut rest = match owners.any(|own| own.job_type.is_none()) {
             true => Judged::good("ignored"),
-            false => facts.without_ignored(self.name, self.judge),
+            false => {
+                facts.without_ignored(self.name, |facts| self.unless_blind(facts, (self.judge)(facts)))
+            }
         };
         if judged.verdict == Verdict::Bad
             && (rest.verdict != Verdict::Bad || rest.culprits != judged.culprits)
@@ -245,12 +247,13 @@ impl Finding {
         rest
     }
 
+    fn unless_blind(&self, facts: Facts<'_>, judged: Judged) -> Judged {
+        if self.needs == Needs::WaitingJobs { judged.unless_blind(facts) } else { judged }
+    }
+
     /// The verdict if the table is a queue, which a guess may leave in doubt.
     pub(in crate::diagnosis) fn judge_as_queue(&self, facts: Facts<'_>) -> Judged {
-        let anew = || {
-            let judged = self.unless_ignored(facts, (self.judge)(facts));
-            if self.needs == Needs::WaitingJobs { judged.unless_blind(facts) } else { judged }
-        };
+        let anew = || self.unless_blind(facts, self.unless_ignored(facts, (self.judge)(facts)));
         match facts.staleness() {
             _ if self.scope == Scope::Samples => anew(),
             Some(why) => Judged::unknown(why),

@@ -36,7 +36,7 @@ impl Facts<'_> {
                 Some(format!("only a lower bound is known, ≥{}{why}", age(self.oldest())))
             }
             None if self.is_limit_unknown() => Some(format!(
-                "types have their own limits, and the type of a job that has waited {} wasn't read",
+                "types have their own limits, and not all jobs that have waited up to {} were read for their type",
                 age(self.oldest())
             )),
             None => None,

@@ -91,6 +91,12 @@ impl<'a> Facts<'a> {
         self.sample.pauses.value().map_or(&[], Vec::as_slice)
     }
 
+    /// Whether the type is paused, or may be among the pauses that weren't read. An empty name is the whole queue.
+    pub(in crate::diagnosis) fn may_be_paused(&self, job_type: &str) -> bool {
+        let may_be_unlisted = !job_type.is_empty() && Pause::is_list_cut(self.pauses().len());
+        may_be_unlisted || self.pauses().iter().any(|pause| pause.covers(job_type))
+    }
+
     /// Expired leases whose jobs somebody waits for.
     pub(in crate::diagnosis) fn expired_leases(&self) -> impl Iterator<Item = &'a Lease> {
         let facts = *self;

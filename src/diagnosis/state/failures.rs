@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use super::facts::Facts;
 use crate::diagnosis::harm::{Weight, WorkState};
 use crate::model::constants::{FAILING_SHARE, FEW_FAILED, PROBABLE_SHARE, STOPPED_AFTER_S};
-use crate::model::{Attempts, FailedJobs, JobShare, Outcomes, Surge, Trouble};
+use crate::model::{Attempts, FailedJobs, JobShare, LastJobs, Outcomes, Quality, Surge, Trouble};
 use crate::text::{age, count};
 
 #[derive(Clone, Debug)]
@@ -93,8 +93,8 @@ impl<'a> Facts<'a> {
         };
         let by_share = WorkState { probable_failed_share: None, ..work.clone() }.weight_of_failures();
         let mut found = match of.surge {
-            Some(surge) if by_share < Some(weight) => describe_surge(job_type, weight, surge),
-            _ => describe_share(job_type, weight, of),
+            Some(surge) if by_share < Some(weight) => describe_surge(job_type, weight, surge, last),
+            _ => describe_share(job_type, weight, of, last),
         };
         found.since_s += self.read_ago_s();
         Some(found)
@@ -153,7 +153,12 @@ impl<'a> Facts<'a> {
     }
 }
 
-fn describe_share<'a>(job_type: Option<&'a str>, weight: Weight, of: &FailedJobs) -> Failures<'a> {
+fn describe_share<'a>(
+    job_type: Option<&'a str>,
+    weight: Weight,
+    of: &FailedJobs,
+    last: &LastJobs,
+) -> Failures<'a> {
     let row = of.in_a_row;
     let is_most_of_them = row.reaches(FAILING_SHARE, of.recent.jobs);
     let is_every = weight == Weight::Suspicious
@@ -161,16 +166,23 @@ fn describe_share<'a>(job_type: Option<&'a str>, weight: Weight, of: &FailedJobs
         || row.failed >= FEW_FAILED && row.since_s > STOPPED_AFTER_S;
     let kind = kind(job_type);
     let JobShare { jobs, failed, since_s } = if is_every { row } else { of.recent };
+    // Without a success before them, the failures in a row may go back further than was read.
+    let quality = Quality::of_list(!of.has_success && last.reach_s.is_some());
     let evidence = match is_every {
-        true => format!("every {kind}job fails, {} in the last {}", count(failed), age(since_s)),
+        true => format!("every {kind}job fails, {} in the last {}", quality.count(failed), age(since_s)),
         false => format!("most {kind}jobs fail, {} of the last {}", count(failed), count(jobs)),
     };
     let or_earlier = !is_every || !of.has_success;
     Failures { job_type, weight, evidence, since_s, or_earlier, does_none_succeed: is_every }
 }
 
-fn describe_surge(job_type: Option<&str>, weight: Weight, surge: Surge) -> Failures<'_> {
-    let jobs = format!("{} {}jobs", count(surge.jobs), kind(job_type));
+fn describe_surge<'a>(
+    job_type: Option<&'a str>,
+    weight: Weight,
+    surge: Surge,
+    last: &LastJobs,
+) -> Failures<'a> {
+    let jobs = format!("{} {}jobs", last.quality_within(surge.since_s).count(surge.jobs), kind(job_type));
     let evidence = match surge.is_unusual {
         true => format!("{jobs} failed in the last {}, far more than before", age(surge.since_s)),
         false => format!("{jobs} failed lately, and most aren't seen to succeed"),

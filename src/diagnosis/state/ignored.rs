@@ -1,7 +1,7 @@
 //! The queue as a finding sees it if the user ignores that finding for some types.
 
 use super::facts::Facts;
-use crate::model::{Backlog, Sample};
+use crate::model::{Backlog, Reading, Sample};
 
 impl Facts<'_> {
     /// Calls `judge` without the jobs of the types for which `finding` is ignored, so that they hide no other type.
@@ -31,7 +31,10 @@ fn keep_ready(sample: &mut Sample, backlog: &mut Backlog, counts: &dyn Fn(&str) 
     let since_s = (sample.taken_at - backlog.taken_at).as_seconds_f64().max(0.0);
     let only_ignored = |of: Option<&crate::model::ByType>| {
         of.is_some_and(|of| {
-            !of.more && !of.types.is_empty() && of.types.iter().all(|it| !counts(&it.job_type))
+            !of.more
+                && !of.is_cut
+                && !of.types.is_empty()
+                && of.types.iter().all(|it| !counts(&it.job_type))
         })
     };
     if only_ignored(backlog.scheduled.current()) {
@@ -51,11 +54,19 @@ fn keep_ready(sample: &mut Sample, backlog: &mut Backlog, counts: &dyn Fn(&str) 
         return;
     }
     ready.types.retain(|of| counts(&of.job_type));
+    let is_sampled = ready.is_sampled();
     let others: u64 = ready.types.iter().map(|of| of.jobs).sum();
     let oldest_s = ready.types.iter().filter_map(|of| of.edge).max_by(f64::total_cmp);
-    sample.counts.ready = sample.counts.ready.map(|jobs| others.min(*jobs));
+    sample.counts.ready = sample
+        .counts
+        .ready
+        .map(|jobs| if ready.is_cut { jobs.saturating_sub(ignored) } else { others.min(*jobs) });
     sample.vitals.oldest_ready =
         sample.vitals.oldest_ready.map(|all| Some((*all)?.min(oldest_s? + since_s)));
+    if is_sampled && let Some(seconds) = sample.vitals.oldest_ready.current() {
+        // Jobs of other types may be among those that weren't read.
+        sample.vitals.oldest_ready = Reading::at_least(*seconds, sample.taken_at);
+    }
     if let Some(line) = &mut sample.activity.line {
         line.overtaken.retain(|job| Some((backlog.taken_at - job.due).as_seconds_f64() - 1.0) <= oldest_s);
         line.others_s = line.others_s.zip(oldest_s).map(|(all, own)| all.min(own + since_s));

@@ -3,7 +3,7 @@
 use super::facts::Facts;
 use crate::config::Thresholds;
 use crate::model::constants::{FAR_LONGER, SHORTEST_RUN, SHORTEST_WAIT, UNKNOWN_WAIT, WAITS_S};
-use crate::model::{Lease, TypeCount};
+use crate::model::{ByType, Lease, TypeCount};
 
 /// The wait that's closest to its limit, or furthest beyond it.
 #[derive(Clone, Copy, Debug)]
@@ -64,10 +64,16 @@ impl<'a> Facts<'a> {
         longest_s + read_ago_s.max(0.0) + WAITS_S >= self.oldest()
     }
 
-    /// Whether it depends on its type whether the oldest job is late, and that type wasn't read.
+    /// Whether only some of the ready jobs were read for their types.
+    fn are_ready_types_sampled(&self) -> bool {
+        let ready = self.backlog.and_then(|backlog| backlog.ready.current());
+        ready.is_some_and(ByType::is_sampled)
+    }
+
+    /// Whether it depends on its type whether a job is late, and that type wasn't read.
     pub(super) fn is_limit_unknown(&self) -> bool {
         self.has_type_limits()
-            && !self.is_type_of_oldest_known()
+            && (!self.is_type_of_oldest_known() || self.are_ready_types_sampled())
             && !self.is_any_late()
             && self.wait_limits().any(|limit_s| self.oldest() > limit_s)
     }

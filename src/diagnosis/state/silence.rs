@@ -62,6 +62,7 @@ impl<'a> Facts<'a> {
             let is_probable = successes.untyped.is_some_and(|at| ago(at) <= limit_s);
             let mut seconds = None;
             if let Some(since) = successes.known_since
+                && !self.may_be_paused(job_type.unwrap_or(""))
                 && ago(since) > limit_s
                 && (last.is_some() || !is_probable)
             {

@@ -339,7 +339,9 @@ pub fn describe_cause(
     clock: impl Fn(DateTime<Utc>) -> String,
 ) -> String {
     let types = if cause.types == 1 { cause.job_type.clone() } else { counted(cause.types, "type") };
-    let since = cause.first.map_or_else(String::new, |first| format!(", since {}", clock(first)));
+    let or_earlier = if cause.began_earlier { " or earlier" } else { "" };
+    let since =
+        cause.first.map_or_else(String::new, |first| format!(", since {}{or_earlier}", clock(first)));
     let last = cause.newest().map_or_else(String::new, |last| match is_growing(cause, now) {
         true => ", still growing".to_owned(),
         false => format!(", last {}", ago((now - last).as_seconds_f64())),

@@ -75,7 +75,8 @@ impl History {
             places.insert(of.key.clone(), place);
         }
         for mut known in self.ends.types {
-            let read = places.get(&known.key).map(|place| &next.ends.types[*place]);
+            // A type that isn't listed any more is among the others.
+            let read = places.get(&known.key).or(places.get("")).map(|place| &next.ends.types[*place]);
             forget_covered(&mut known, read, &next.ends);
             match places.get(&known.key).map(|place| &mut next.ends.types[*place]) {
                 Some(of) => {
@@ -87,7 +88,7 @@ impl History {
                 None => next.ends.types.push(EndsOfType { retried: Vec::new(), ..known }),
             }
         }
-        next.ends.types.truncate(Attempts::MAX_TYPES as usize * 2);
+        keep_few_types(&mut next.ends.types);
         next
     }
 
@@ -180,6 +181,24 @@ impl History {
         let oldest = self.ends.types.iter().filter_map(oldest_success).min_by(f64::total_cmp);
         if self.ends.record.lacks_end_times { None } else { oldest.map(|at| self.ago_s(at)) }
     }
+}
+
+/// The ends of the types that weren't seen for longest go to the other types.
+fn keep_few_types(types: &mut Vec<EndsOfType>) {
+    const MOST: usize = Attempts::MAX_TYPES as usize * 2;
+    if types.len() <= MOST {
+        return;
+    }
+    let mut merged: Vec<EndsOfType> = types.extract_if(.., |of| of.is_of_other_types()).collect();
+    merged.extend(types.drain(MOST - 1..));
+    let mut others = EndsOfType::default();
+    for mut of in merged {
+        others.logged.append(&mut of.logged);
+        others.failed.append(&mut of.failed);
+        others.retried.append(&mut of.retried);
+    }
+    others.logged.sort_by(|a, b| time(b).total_cmp(&time(a)));
+    types.push(others);
 }
 
 /// Every end of the record has a time.

@@ -25,9 +25,14 @@ impl History {
         };
         let usual_since = self.time_of_end(NEWEST).unwrap_or(f64::NEG_INFINITY);
         let mut newest = Vec::new();
+        let mut of_other_types = Outcomes::default();
         for (of, jobs) in self.ends.types.iter().zip(jobs) {
             let count = of.logged.partition_point(|end| time(end) >= usual_since);
             newest.extend(&of.logged[..count]);
+            if of.is_of_other_types() {
+                of_other_types = self.outcomes(of, jobs);
+                continue;
+            }
             let mut sum = TypeOutcomes {
                 job_type: of.job_type.clone(),
                 outcomes: self.outcomes(of, jobs),
@@ -47,10 +52,10 @@ impl History {
         for of in &attempts.types {
             add(&mut attempts.all, &of.outcomes);
         }
+        add(&mut attempts.all, &of_other_types);
         if attempts.only_last_runs {
             attempts.all.last_success_s = None;
         }
-        attempts.types.truncate(Attempts::MAX_TYPES as usize);
         self.add_streak(&mut attempts.all, jobs.iter().flatten());
         attempts.has_successes = self.shows_successes(&attempts.all);
         if attempts.has_successes {

@@ -9,6 +9,7 @@ use crate::model::constants::{
     STOPPED_AFTER_S,
 };
 use crate::model::{FailedJobs, JobShare, LastJobs, Sample};
+use crate::queue::LISTED_JOBS;
 
 const MINUTE_S: f64 = 60.0;
 
@@ -20,8 +21,11 @@ impl History {
             return None;
         }
         let past = Past::of(&failures);
-        let mut last =
-            LastJobs { has_failed_jobs: self.ends.record.has_failed_jobs, ..LastJobs::default() };
+        let mut last = LastJobs {
+            has_failed_jobs: self.ends.record.has_failed_jobs,
+            reach_s: self.failures_reach_s(),
+            ..LastJobs::default()
+        };
         let mut all = Vec::new();
         for (of, jobs) in self.ends.types.iter().zip(each) {
             let mut failed = count(jobs, past);
@@ -32,7 +36,8 @@ impl History {
                     .filter(|job| job.result == JobResult::Failed && job.ago_s <= surge.since_s);
                 surge.stands_out &= !of.job_type.is_empty() && surge.jobs * 3 >= of_all.count() as u64;
             }
-            if failed.recent.failed >= FEW_FAILED || failed.surge.is_some() {
+            let has_failures = failed.recent.failed >= FEW_FAILED || failed.surge.is_some();
+            if has_failures && !of.is_of_other_types() {
                 last.types.insert(of.job_type.clone(), failed);
             }
             let is_ignored = OF_FAILURES.iter().any(|name| sample.ways.ignores_type(name, &of.job_type));
@@ -60,6 +65,24 @@ impl History {
             last.all.in_a_row = share(&all);
         }
         Some(last)
+    }
+
+    /// How far back every failure is known. A whole record has them all, and otherwise the lists of jobs do, unless they're cut.
+    fn failures_reach_s(&self) -> Option<f64> {
+        if self.ends.record.is_whole {
+            return self.reach_s();
+        }
+        let failed = self.ends.types.iter().flat_map(|of| &of.failed);
+        if self.ends.types.iter().map(|of| of.retried.len()).sum::<usize>() >= LISTED_JOBS {
+            // They're listed by their next attempt, so no time is covered.
+            return Some(0.0);
+        }
+        if failed.clone().count() < LISTED_JOBS {
+            return None;
+        }
+        let oldest = failed.filter_map(|end| end.at.or(end.due)).min_by(f64::total_cmp);
+        let listed_s = oldest.map_or(0.0, |at| self.ago_s(at));
+        Some(listed_s.max(self.reach_s().unwrap_or(0.0)))
     }
 
     fn lacks_ids(&self) -> bool {

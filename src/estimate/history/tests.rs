@@ -30,7 +30,7 @@ fn read(table: &[End], now: f64, rows: usize, newer_than_s: Option<f64>) -> Ends
     logged.retain(|end| newer_than_s.is_none_or(|seconds| end.at >= Some(now - seconds)));
     Ends {
         now,
-        span: Span { rows: rows as i64, newer_than_s },
+        span: Span { newer_than_s, ..Span::all_of(rows as i64) },
         record: Record { has_successes: true, may_delete: true, is_whole: true, ..Record::default() },
         gap: None,
         rows: count as i64,
@@ -38,7 +38,12 @@ fn read(table: &[End], now: f64, rows: usize, newer_than_s: Option<f64>) -> Ends
         is_cut: count >= rows,
         first_id: None,
         is_dense: None,
-        types: vec![EndsOfType { job_type: "mail".to_owned(), logged, ..EndsOfType::default() }],
+        types: vec![EndsOfType {
+            job_type: "mail".to_owned(),
+            key: "mail".to_owned(),
+            logged,
+            ..EndsOfType::default()
+        }],
     }
 }
 
@@ -106,7 +111,10 @@ fn failures_from_before_the_oldest_success_have_no_share_although_few_ids_are_mi
     let mut read = read(&ends(300, Outcome::Succeeded, 100.0, 280.0), NOW, ROWS, None);
     read.is_dense = Some(true);
     let logged = ends(40, Outcome::Failed, 600.0, 13_000.0);
-    read.types.insert(0, EndsOfType { job_type: "hook".to_owned(), logged, ..EndsOfType::default() });
+    read.types.insert(
+        0,
+        EndsOfType { job_type: "hook".to_owned(), key: "hook".to_owned(), logged, ..EndsOfType::default() },
+    );
     let history = History::new(read);
     let hooks = history.jobs_of(&history.ends.types[0]);
     // Seven failed within the day for which successes are kept.

@@ -133,7 +133,10 @@ impl World {
         let keeps_done = self.setting.keeps_done;
         Ends {
             now: epoch(self.now),
-            span: Span { rows: ROWS as i64, newer_than_s: known_until.map(|then| self.ago_s(then)) },
+            span: Span {
+                newer_than_s: known_until.map(|then| self.ago_s(then)),
+                ..Span::all_of(ROWS as i64)
+            },
             record: Record {
                 has_successes: keeps_done,
                 may_delete: true,

@@ -71,10 +71,6 @@ fn marked(s: &Sample, mark: SessionMark) -> Option<usize> {
     Some(s.sessions.current()?.iter().filter(|s| s.marks.contains(&mark)).count())
 }
 
-fn is_cut(s: &Sample) -> bool {
-    s.sessions.current().is_some_and(|all| all.len() >= bounds::SESSIONS)
-}
-
 fn alive(s: &Sample) -> Option<impl Iterator<Item = &WorkerRow>> {
     s.workers.is_current().then(|| s.live_reports())
 }
@@ -149,11 +145,11 @@ const OTHERS: &[Family] = &[
         .of_server(),
     metric("pgwake_blocked_sessions", NONE, "Sessions that wait for a lock.").with_value(|s| marked(s, SessionMark::Blocked).map(|n| n as f64))
         .not_in_fleet(),
-    metric("pgwake_blocked_sessions_capped", NONE, "1 if pgwake_blocked_sessions stopped counting at its limit, so there are at least that many.").with_value(|s| flag(marked(s, SessionMark::Blocked)? >= bounds::WAITS || is_cut(s)))
+    metric("pgwake_blocked_sessions_capped", NONE, "1 if pgwake_blocked_sessions stopped counting at its limit, so there are at least that many.").with_value(|s| flag(marked(s, SessionMark::Blocked)? >= bounds::WAITS || s.are_sessions_cut()))
         .not_in_fleet(),
     metric("pgwake_long_transactions", NONE, "Transactions older than the limit long_transaction.").with_value(|s| marked(s, SessionMark::LongTransaction).map(|n| n as f64))
         .not_in_fleet(),
-    metric("pgwake_long_transactions_capped", NONE, "1 if there may be more than pgwake_long_transactions says, because some sessions are hidden or the count stopped at its limit.").with_value(|s| marked(s, SessionMark::LongTransaction).and(flag(is_cut(s) || s.evidence.hidden.current().is_none_or(|h| h.sessions > 0))))
+    metric("pgwake_long_transactions_capped", NONE, "1 if there may be more than pgwake_long_transactions says, because some sessions are hidden or the count stopped at its limit.").with_value(|s| marked(s, SessionMark::LongTransaction).and(flag(s.are_sessions_cut() || s.evidence.hidden.current().is_none_or(|h| h.sessions > 0))))
         .not_in_fleet(),
     metric("pgwake_standby_behind_seconds", NONE, "On a standby: how far its data is behind the primary.").with_value(|s| s.evidence.behind.current().copied()),
     metric("pgwake_oldest_snapshot_transactions", NONE, "Age, in transactions, of the oldest snapshot, prepared transaction, replication slot or standby. Vacuum can't remove younger dead rows.").of_backlog(|b| Some(b.vacuum_blockers.current()?.iter().filter_map(|p| p.xids).max().unwrap_or(0) as f64)),

@@ -22,11 +22,13 @@ pub(crate) struct Span {
     pub rows: i64,
     /// Older ones are left on the server, and so are the failed jobs outside the record. `None`: all are read.
     pub newer_than_s: Option<f64>,
+    /// The first jobs of each waiting state, among which retries are looked for.
+    pub waiting: i64,
 }
 
 impl Span {
     pub(crate) fn all_of(rows: i64) -> Self {
-        Self { rows, newer_than_s: None }
+        Self { rows, newer_than_s: None, waiting: LISTED_JOBS as i64 }
     }
 }
 
@@ -51,7 +53,7 @@ pub(crate) struct Ends {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct EndsOfType {
     pub job_type: String,
-    /// As in [`crate::model::TypeCount`].
+    /// As in [`crate::model::TypeCount`]. Empty for the ends of all types that were too many to list.
     pub key: String,
     pub named_queue: Option<String>,
     /// The most common error since the last success, or of the last minute.
@@ -105,6 +107,13 @@ pub(crate) struct OpenJob {
     pub is_ready: bool,
 }
 
+impl EndsOfType {
+    /// Such ends count for the queue, and for no type.
+    pub(crate) fn is_of_other_types(&self) -> bool {
+        self.key.is_empty()
+    }
+}
+
 impl End {
     pub(crate) fn has_failed(&self) -> bool {
         self.outcome != Outcome::Succeeded
@@ -122,15 +131,18 @@ impl Queue {
         session: &Session,
         plan: &ActivityPlan,
         span: Span,
+        named_types: &[String],
     ) -> Result<Option<Ends>, Error> {
         let Some(source) = chosen(&plan.history)? else { return Ok(None) };
         let failed_jobs = if span.newer_than_s.is_none() { LISTED_JOBS as i64 } else { 0 };
         let newer_than_s = span.newer_than_s.unwrap_or(f64::INFINITY);
-        let params: [Param<'_>; 4] = [
+        let params: [Param<'_>; 6] = [
             (&span.rows, Type::INT8),
             (&Attempts::MAX_TYPES, Type::INT8),
             (&failed_jobs, Type::INT8),
             (&newer_than_s, Type::FLOAT8),
+            (&named_types, Type::TEXT_ARRAY),
+            (&span.waiting, Type::INT8),
         ];
         let rows = self.query(session, &source.statement, &params).await?;
         let Some(first) = rows.first() else { return Ok(None) };
@@ -185,15 +197,19 @@ fn before(now: f64, ago_s: Option<f64>) -> Option<f64> {
 }
 
 fn of_type(row: &Row, now: f64) -> Result<Option<EndsOfType>, Error> {
-    let Some(key) = column(row, "key")? else { return Ok(None) };
+    let key: Option<String> = column(row, "key")?;
+    let outcomes: Option<Vec<&str>> = column(row, "outcomes")?;
+    if key.is_none() && outcomes.is_none() {
+        return Ok(None);
+    }
     let mut of = EndsOfType {
-        key,
+        key: key.unwrap_or_default(),
         job_type: clean(&text_column(row, "kind")?.unwrap_or_default()),
         named_queue: text_column(row, "queue")?.as_deref().map(clean),
         error: most_common(&texts_column(row, "errors")?),
         ..EndsOfType::default()
     };
-    let Some(outcomes) = column::<Option<Vec<&str>>>(row, "outcomes")? else { return Ok(Some(of)) };
+    let Some(outcomes) = outcomes else { return Ok(Some(of)) };
     let jobs: Vec<Option<i64>> = column(row, "jobs")?;
     let attempts: Vec<Option<i64>> = column(row, "attempts")?;
     let agos: Vec<Option<f64>> = column(row, "agos")?;

@@ -46,6 +46,8 @@ pub(crate) struct Group {
     pub version: i64,
     /// The ranges of pages that have such jobs.
     pub ranges: u64,
+    /// Of the errors that were read, and of the payloads if they were weighed.
+    pub bytes: u64,
     pub errors: Option<Errors>,
 }
 
@@ -155,7 +157,7 @@ impl Queue {
         self.builder().has_costly_types()
     }
 
-    fn groups_of(&self) -> GroupsOf<'_> {
+    pub(super) fn groups_of(&self) -> GroupsOf<'_> {
         GroupsOf {
             missing: &self.inner.missing,
             pauses: self.inner.pauses.as_ref(),
@@ -184,7 +186,7 @@ impl Queue {
         let thinning = question.thinning.map_or([1, 1], |one_in| [one_in.others, one_in.given_up]);
         let thinning = thinning.map(|one_in| signed(one_in.max(1)));
         let ReadFrom { ready, leases } = self.read_from;
-        let params: [Param<'_>; 9] = [
+        let params: [Param<'_>; 10] = [
             (&most_leases, Type::INT8),
             (&leases.0, Type::FLOAT8),
             (&ready.0, Type::FLOAT8),
@@ -194,6 +196,7 @@ impl Queue {
             (&signed(ranges.length), Type::INT8),
             (&without_end, Type::INT8),
             (&thinning.as_slice(), Type::INT8_ARRAY),
+            (&question.named_types, Type::TEXT_ARRAY),
         ];
         self.query(session, sql, used_params(sql, &params)).await
     }
@@ -246,6 +249,7 @@ fn rest_of(mut total: Group, listed: &[Group]) -> Option<Group> {
     let flags = |class: &Class| (class.state, class.is_paused, class.is_given_up, class.has_failed);
     for group in listed.iter().filter(|group| flags(&group.class) == flags(&total.class)) {
         total.jobs = total.jobs.saturating_sub(group.jobs);
+        total.bytes = total.bytes.saturating_sub(group.bytes);
         total.expired = total.expired.saturating_sub(group.expired);
     }
     (total.jobs > 0).then_some(total)
@@ -306,6 +310,7 @@ fn read_group(row: &Row, question: &Question, now: f64) -> Result<Group, Error> 
         waited_s: first_due(row)?.map(|due| now - due),
         version: column::<Option<i64>>(row, "version")?.unwrap_or(0),
         ranges: number(row, "ranges")?,
+        bytes: number(row, "bytes")?,
         errors,
     })
 }

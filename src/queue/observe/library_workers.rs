@@ -8,7 +8,7 @@ use crate::postgres::{Error, Fields, Param, Session, column, raw_text};
 use crate::queue::Queue;
 use crate::text::clean;
 
-const MAX_WORKERS: i64 = 1_000;
+const MAX_WORKERS: i64 = crate::model::bounds::WORKERS as i64;
 const MAX_PIDS: i32 = 200;
 
 /// The other sessions of the database at one moment.

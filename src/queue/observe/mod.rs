@@ -7,6 +7,7 @@ mod activity;
 mod activity_plan;
 mod audit_trail;
 mod causes;
+mod dead_rows;
 mod ends;
 mod evidence;
 mod first_groups;
@@ -36,6 +37,7 @@ mod worker_history;
 
 pub(crate) use activity_plan::ActivityPlan;
 pub(crate) use audit_trail::AuditTrail;
+pub(crate) use dead_rows::DeadPages;
 #[cfg(test)]
 pub(crate) use ends::OpenJob;
 pub(crate) use ends::{End, Ends, EndsOfType, OpenJobs, Outcome, Span};

@@ -13,6 +13,7 @@ use crate::text::clean;
 fn list_sql() -> String {
     let (counters, times) = (Counters::NAMES.join(", "), TIMES.join(", "));
     let types = WorkerRow::MOST_TYPES + 1;
+    let workers = crate::model::bounds::WORKERS;
     format!(
         "select name, ledger, host, pid, version, started_at, seen_at, array[{counters}], array[{times}], budget, reconnects,
            array(select left(t.name, 200) from jsonb_array_elements_text(whole -> 'types') t(name) limit {types}),
@@ -20,7 +21,7 @@ fn list_sql() -> String {
          from (select * from pgwake.workers
                where ledger = $1 and seen_at > now() - interval '1 hour'
                  and isfinite(seen_at) and isfinite(started_at)
-               order by seen_at desc limit 1000) w,
+               order by seen_at desc limit {workers}) w,
               lateral (select to_jsonb(w) offset 0) j(whole)
          order by name"
     )

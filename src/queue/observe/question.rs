@@ -77,6 +77,11 @@ pub(crate) struct Question {
     /// Leaves out the jobs whose last attempt hasn't failed.
     pub only_failures: bool,
     pub thinning: Option<Thinning>,
+    /// Also sums up the sizes of the payloads that types are read from, even if no type is read.
+    pub weighs_payloads: bool,
+    /// Types and named queues that have limits of their own. If there are too many types to list, the longest wait under
+    /// each of these is still among them.
+    pub named_types: Vec<String>,
     /// Also lists the leases, so that they're of the same moment as the counts.
     pub leases: Option<LeaseLimits>,
 }

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::groups::{Errors, Group, Kind};
 use crate::model::{ByType, Cause, Causes, JobState, Quality, TypeCount, as_age};
 
-const MAX_TYPES: usize = 500;
 const MAX_CAUSES: usize = 500;
 
 /// A number of jobs, and the groups that were read of them.
@@ -51,8 +50,6 @@ pub(crate) fn sum_by_type(shares: &[Share<'_>]) -> ByType {
     }
     found.types = by_key.into_values().collect();
     found.types.sort_by(|a, b| b.jobs.cmp(&a.jobs).then_with(|| a.job_type.cmp(&b.job_type)));
-    found.is_cut |= found.types.len() > MAX_TYPES;
-    found.types.truncate(MAX_TYPES);
     found
 }
 

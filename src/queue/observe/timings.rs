@@ -10,7 +10,7 @@ impl Queue {
     pub(super) async fn done_by_type(&self, session: &Session, limit: i64) -> Result<ByType, Error> {
         let plan = Box::pin(self.plan_activity(session)).await?;
         let span = Span::all_of(limit.saturating_add(1));
-        let Some(ends) = self.ends(session, &plan, span).await? else { return Ok(ByType::default()) };
+        let Some(ends) = self.ends(session, &plan, span, &[]).await? else { return Ok(ByType::default()) };
         Ok(timings(&ends.types, ends.record, limit.unsigned_abs() as usize))
     }
 }
@@ -34,6 +34,9 @@ pub(crate) fn timings(types: &[EndsOfType], record: Record, limit: usize) -> ByT
         found.seen += 1;
     }
     for (of, ends) in types.iter().zip(ends_by_type).filter(|(_, ends)| !ends.is_empty()) {
+        if of.is_of_other_types() {
+            continue;
+        }
         let waits = ends.iter().filter_map(|end| Some(end.started? - end.due?));
         let runs =
             ends.iter().filter(|_| !record.lacks_end_times).filter_map(|end| Some(end.at? - end.started?));

@@ -10,13 +10,15 @@ pub(super) const FEW_ROWS: u64 = 10_000;
 pub(super) const FIRST_ROWS: u64 = 1_000;
 /// A reading that takes the server no longer than this runs with every sample.
 pub(super) const CHEAP: Duration = Duration::from_millis(10);
-/// What a row is assumed to cost until the server has shown its speed.
-const ROW: Duration = Duration::from_micros(1);
-/// The longest pause between two readings of a dashboard.
-const LONGEST_PAUSE: Duration = Duration::from_secs(5);
-/// The part of `sampling.budget` that exact readings get. The rest is for the other statements of a pass.
+/// The work that the exact counts of one queue may be with the default settings. `work` has the unit.
+const WORK: u64 = 200_000;
+/// The budget and the longest pause pay for so many queues with that much work. More of them share it.
+const LARGE_QUEUES: usize = 6;
+/// A dashboard spends more than [`USUAL_PART`] rather than pause for longer than this.
+const USUAL_PAUSE: Duration = Duration::from_secs(5);
+const LONGEST_PAUSE: Duration = Duration::from_secs(30);
+/// The part of `sampling.budget` that exact readings get at most. The rest is for the other statements of a pass.
 const FOR_READINGS: f64 = 0.85;
-/// The part that they get while they don't need the longest pause.
 const USUAL_PART: f64 = 0.6;
 /// The same for states such as the failed jobs, which no sample has to wait for.
 const RESTING_PART: f64 = 0.1;
@@ -39,47 +41,51 @@ pub(in crate::sampler) enum Audience {
 #[derive(Clone, Copy, Debug)]
 pub(in crate::sampler) struct Budget {
     pub(super) audience: Audience,
-    /// The longest that one queue's exact readings may take together.
-    pub(super) affordable: Duration,
+    /// The most work for one queue's exact counts. It follows from the settings, and never from a measured time.
+    pub(super) work: u64,
     /// A limit for counts that the user has set.
     pub(super) cap: Option<u64>,
     /// Of a server's core.
     share: f64,
-    longest_pause: Duration,
+    usual_pause: Duration,
+}
+
+/// The queues of one watch that share its budget.
+#[derive(Clone, Copy, Debug, Default)]
+pub(in crate::sampler) struct Sharers {
+    /// Those whose readings take long.
+    pub slow: usize,
+    /// Those with many jobs.
+    pub large: usize,
 }
 
 impl Budget {
-    /// `costly_queues` share it.
-    pub(in crate::sampler) fn new(audience: Audience, sampling: &Sampling, costly_queues: usize) -> Self {
+    pub(in crate::sampler) fn new(audience: Audience, sampling: &Sampling) -> Self {
         let part = if audience == Audience::Exporter { EXPORTER_PART } else { 1.0 };
-        let mut affordable =
-            LONGEST_PAUSE.mul_f64(sampling.budget * FOR_READINGS).min(sampling.probe_timeout / 2);
+        let usual = Sampling::default();
+        let more_time = sampling.probe_timeout.div_duration_f64(usual.probe_timeout);
+        let mut work = WORK as f64 * more_time.min(sampling.budget / usual.budget).max(1.0);
         if audience == Audience::Fleet {
-            affordable = affordable.mul_f64(FLEET_PART);
+            work *= FLEET_PART;
         }
-        let sharers = costly_queues.max(1) as f64;
         let cap = sampling.cap.unsigned_abs();
         Self {
             audience,
-            affordable: affordable.div_f64(sharers),
+            work: work as u64,
             cap: (cap != FEW_ROWS).then_some(cap),
-            share: sampling.budget * part / sharers,
-            longest_pause: LONGEST_PAUSE.div_f64(part),
+            share: sampling.budget * part,
+            usual_pause: USUAL_PAUSE.div_f64(part),
         }
+    }
+
+    /// The budget of each.
+    pub(in crate::sampler) fn shared_by(self, sharers: Sharers) -> Self {
+        let work = self.work * LARGE_QUEUES as u64 / sharers.large.max(LARGE_QUEUES) as u64;
+        Self { work: work.max(FEW_ROWS), share: self.share / sharers.slow.max(1) as f64, ..self }
     }
 
     pub(super) fn is_lasting(&self) -> bool {
         matches!(self.audience, Audience::Dashboard | Audience::Exporter)
-    }
-
-    /// The rows that are probably affordable.
-    pub(super) fn assumed_rows(&self) -> u64 {
-        (self.affordable.div_duration_f64(ROW) as u64).max(FEW_ROWS)
-    }
-
-    /// The rows that are affordable, if these took that long.
-    pub(super) fn rows_at(&self, rows: u64, took: Duration) -> u64 {
-        (rows as f64 * self.affordable.div_duration_f64(took.max(ROW))) as u64
     }
 
     /// The time from one run of a statement to the next, if it gets this part of the budget.
@@ -87,9 +93,10 @@ impl Budget {
         Duration::try_from_secs_f64(took.as_secs_f64() / (self.share * part)).unwrap_or(Duration::MAX)
     }
 
-    /// The same for figures that must stay recent.
+    /// The same for figures that must stay recent. They get up to the whole budget rather than grow old.
     pub(super) fn short_rest(&self, took: Duration, part: f64) -> Duration {
-        self.rest(took, part).min(self.longest_pause)
+        let usual = self.rest(took, part).min(self.usual_pause);
+        usual.max(self.rest(took, FOR_READINGS)).min(LONGEST_PAUSE)
     }
 
     /// The pauses after readings. `leading` is the time of those that run with every sample.
@@ -116,9 +123,8 @@ mod tests {
     use super::*;
 
     fn share_of_a_core(audience: Audience, leading_ms: u64, resting_ms: u64) -> f64 {
-        let budget = Budget::new(audience, &Sampling::default(), 1);
+        let budget = Budget::new(audience, &Sampling::default());
         let (leading, resting) = (Duration::from_millis(leading_ms), Duration::from_millis(resting_ms));
-        assert!(leading + resting <= budget.affordable);
         let pauses = budget.pauses(leading, resting);
         let second = Duration::from_secs(1);
         leading.div_duration_f64(pauses.of_samples.max(second))
@@ -126,19 +132,28 @@ mod tests {
     }
 
     #[test]
-    fn whatever_is_affordable_stays_within_the_share_of_its_audience() {
-        for (leading_ms, resting_ms) in [(1, 0), (20, 0), (73, 0), (210, 0), (2, 73), (100, 100), (5, 200)]
+    fn whatever_fits_the_time_limit_stays_within_the_share_of_its_audience() {
+        for (leading_ms, resting_ms) in
+            [(1, 0), (20, 0), (73, 0), (210, 0), (499, 0), (2, 73), (100, 100), (250, 249), (5, 490)]
         {
             assert!(share_of_a_core(Audience::Dashboard, leading_ms, resting_ms) <= 0.05);
-            assert!(share_of_a_core(Audience::Exporter, leading_ms, resting_ms) <= 0.021);
+            assert!(share_of_a_core(Audience::Exporter, leading_ms, resting_ms) <= 0.0221);
         }
     }
 
     #[test]
-    fn a_dashboard_reads_at_least_every_five_seconds_and_old_failures_do_not_slow_its_samples() {
-        let budget = Budget::new(Audience::Dashboard, &Sampling::default(), 1);
-        assert_eq!(budget.pauses(budget.affordable, Duration::ZERO).of_samples, LONGEST_PAUSE);
+    fn a_dashboard_pauses_for_30_s_at_most_and_old_failures_do_not_slow_its_samples() {
+        let budget = Budget::new(Audience::Dashboard, &Sampling::default());
+        let pause_s = |ms| budget.pauses(Duration::from_millis(ms), Duration::ZERO).of_samples.as_secs();
+        assert_eq!([200, 499, 8_000].map(pause_s), [5, 11, 30]);
         let pauses = budget.pauses(Duration::from_millis(1), Duration::from_millis(200));
-        assert_eq!((pauses.of_samples, pauses.of_resting), (Duration::ZERO, LONGEST_PAUSE));
+        assert_eq!((pauses.of_samples, pauses.of_resting), (Duration::ZERO, USUAL_PAUSE));
+    }
+
+    #[test]
+    fn slow_queues_share_the_time_and_only_many_large_ones_the_work() {
+        let budget = Budget::new(Audience::Dashboard, &Sampling::default());
+        assert_eq!(budget.shared_by(Sharers { slow: 40, large: 2 }).work, 200_000);
+        assert_eq!(budget.shared_by(Sharers { slow: 0, large: 24 }).work, 50_000);
     }
 }

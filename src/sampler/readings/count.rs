@@ -20,7 +20,16 @@ impl Count {
     /// For a size that comes from the table's pages.
     pub(super) fn of_size(state: JobState, jobs: u64, quality: Quality, at: DateTime<Utc>) -> Self {
         let class = Class { state, kind: None, is_paused: false, is_given_up: false, has_failed: false };
-        let group = Group { class, jobs, expired: 0, waited_s: None, version: 0, ranges: 0, errors: None };
+        let group = Group {
+            class,
+            jobs,
+            expired: 0,
+            waited_s: None,
+            version: 0,
+            ranges: 0,
+            bytes: 0,
+            errors: None,
+        };
         Self { state, groups: vec![group], detail: Detail::Count, quality, is_whole: false, at }
     }
 

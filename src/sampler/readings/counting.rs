@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use tokio::join;
 
 use super::budget::{Budget, CHEAP, FEW_ROWS, FIRST_ROWS, Pauses};
-use super::method::{Chooser, Method};
+use super::method::{Allowance, Chooser, Method};
 use super::survey::SLICE;
 use super::table_sizes::TableSizes;
 use crate::config::Sampling;
@@ -15,7 +15,7 @@ use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{Detail, Groups, LeaseLimits, Question, Queue, Ranges, Rows, Wanted};
 
-const MOST_ATTEMPTS: u32 = 6;
+const MOST_ATTEMPTS: u32 = 7;
 /// If states are read by one scan, each is charged at most this much for each of its jobs. The rest is the scan's own cost.
 const ROW_AT_MOST: Duration = Duration::from_micros(3);
 /// If a statement that timed out had no large state, the types of so many jobs may be the reason.
@@ -34,6 +34,8 @@ pub(super) struct Terms<'a> {
     pub is_sick: bool,
     /// Whether the last pass found a pause.
     pub has_pauses: bool,
+    /// The types and named queues that have limits of their own.
+    pub named_types: &'a [String],
 }
 
 /// The last run of the statement in a pass.
@@ -63,21 +65,44 @@ impl Counting {
         self.rests_until = None;
     }
 
-    pub(super) fn is_costly(&self) -> bool {
+    pub(super) fn is_slow(&self) -> bool {
         self.choosers.values().any(|chooser| chooser.cost() > CHEAP)
     }
 
+    pub(super) fn is_large(&self) -> bool {
+        self.choosers.values().any(|chooser| chooser.jobs() > FEW_ROWS)
+    }
+
     pub(super) fn method(&self, state: JobState, queue: &Queue, sizes: &TableSizes) -> Method {
-        if queue.is_placed(state) && sizes.scan_cost(state).is_none() {
+        if queue.is_placed(state) && !sizes.is_read_whole(state) {
             return Method::Estimated;
         }
         self.choosers.get(&state).map_or(Method::Grouped, Chooser::method)
     }
 
     /// Lets a state that was estimated return to an exact method.
-    pub(super) fn note_estimate(&mut self, state: JobState, jobs: u64, sizes: &TableSizes) {
+    pub(super) fn note_estimate(&mut self, state: JobState, jobs: u64) {
         if let Some(chooser) = self.choosers.get_mut(&state) {
-            chooser.note_size(jobs + sizes.scan_cost(state).unwrap_or(0), false, Instant::now());
+            chooser.note_estimate(jobs);
+        }
+    }
+
+    /// Gives out the work of one statement, to the most urgent state first.
+    fn choose_methods(&mut self, terms: Terms<'_>, now: Instant) {
+        let mut left = terms.budget.work;
+        for state in JobState::OPEN_OR_FAILED {
+            let Some(chooser) = self.choosers.get_mut(&state) else { continue };
+            // Without its type, nobody knows how long a ready job may wait.
+            let needs_types = state == JobState::Ready && !terms.named_types.is_empty();
+            let fixed_limit = Self::fixed_limit(terms).filter(|_| !terms.queue.is_placed(state));
+            let allowance = Allowance {
+                jobs: fixed_limit.unwrap_or(left.max(FEW_ROWS)),
+                types: if needs_types { u64::MAX } else { terms.budget.work },
+            };
+            chooser.choose(allowance, now);
+            if chooser.method() != Method::Estimated {
+                left = left.saturating_sub(chooser.jobs());
+            }
         }
     }
 
@@ -88,6 +113,7 @@ impl Counting {
         }
         let (mut repeats_took, mut attempts) = (Duration::ZERO, 0);
         let (mut fallback, now) = (None, Instant::now());
+        self.choose_methods(terms, now);
         loop {
             let question = self.question(terms, fallback);
             let (answer, arrived) = join!(queue.groups(session, &question), queue.arrived(session));
@@ -116,32 +142,8 @@ impl Counting {
         }
     }
 
-    /// Gives up the costliest method if all together aren't affordable. Returns the shortest pause until the next sample.
-    pub(super) fn keep_to_budget(
-        &mut self,
-        question: &Question,
-        queue: &Queue,
-        budget: &Budget,
-        sizes: &TableSizes,
-    ) -> Duration {
-        let now = Instant::now();
-        let all: Duration = self.choosers.values().map(Chooser::cost).sum();
-        let movable = self.choosers.iter().filter(|(_, chooser)| chooser.can_give_way());
-        if let Some((&costliest, chooser)) = movable.max_by_key(|(_, chooser)| chooser.cost())
-            && all > budget.affordable
-            && chooser.cost() > all / 4
-        {
-            // If the scan itself is too costly, it's so for all its states.
-            let (is_scanned, size) = (queue.is_placed(costliest), chooser.size());
-            let cost = chooser.cost();
-            for (state, chooser) in &mut self.choosers {
-                let shares_scan =
-                    is_scanned && sizes.shares_scan(*state, costliest) && chooser.size() > size / 2;
-                if *state == costliest || shares_scan && chooser.method() != Method::Estimated {
-                    chooser.note_too_costly(cost, budget, now);
-                }
-            }
-        }
+    /// Returns the shortest pause until the next sample, and lets the slow states rest that no sample waits for.
+    pub(super) fn keep_to_budget(&mut self, question: &Question, budget: &Budget) -> Duration {
         let (mut leading, mut resting) = (Duration::ZERO, Duration::ZERO);
         let mut has_read_resting = false;
         for (state, chooser) in &self.choosers {
@@ -155,7 +157,7 @@ impl Counting {
         let Pauses { of_samples, of_resting } = budget.pauses(leading, resting);
         if has_read_resting {
             // The rest ends a little early, so that it doesn't just miss a sample.
-            self.rests_until = Some(now + of_resting.mul_f64(0.9));
+            self.rests_until = Some(Instant::now() + of_resting.mul_f64(0.9));
         }
         of_samples
     }
@@ -176,22 +178,25 @@ impl Counting {
     fn question(&self, terms: Terms<'_>, fallback: Option<Fallback>) -> Question {
         let Terms { queue, budget, .. } = terms;
         let is_resting = self.rests_until.is_some_and(|until| Instant::now() < until);
-        let mut question =
-            Question { tells_paused: fallback.is_none() || terms.has_pauses, ..Question::default() };
+        let mut question = Question {
+            tells_paused: fallback.is_none() || terms.has_pauses,
+            weighs_payloads: fallback.is_none(),
+            named_types: if fallback.is_none() { terms.named_types.to_vec() } else { Vec::new() },
+            ..Question::default()
+        };
         for (&state, chooser) in self.choosers.iter().filter(|(state, _)| queue.can_count(**state)) {
             let method = self.method(state, queue, terms.sizes);
             let is_careful = fallback == Some(Fallback::Careful);
-            if method != Method::Estimated && is_resting && self.may_rest(state) {
+            if method.is_exact() && is_resting && self.may_rest(state) {
                 continue;
             }
             let rows = match method {
+                Method::Postponed => continue,
                 Method::Estimated if queue.is_placed(state) => continue,
                 _ if queue.is_placed(state) && is_careful => continue,
                 _ if queue.is_placed(state) => Rows::OnPages,
                 _ if is_careful => Rows::UpTo(FIRST_ROWS),
-                Method::Grouped | Method::Counted => {
-                    Rows::UpTo(Self::fixed_limit(terms).unwrap_or(chooser.limit()))
-                }
+                Method::Grouped | Method::Counted => Rows::UpTo(chooser.limit()),
                 // Where no estimate can follow, or a user's range may depend on it, the bound is worth more rows.
                 Method::Estimated => {
                     let has_estimate = budget.is_lasting() && queue.scan_of_job_table().is_some();
@@ -221,26 +226,30 @@ impl Counting {
 
     /// Tells each state's chooser what its reading has shown. Returns whether any wants another one.
     async fn learn(&mut self, question: &Question, found: &Groups, terms: Terms<'_>, now: Instant) -> bool {
-        let mut reads_again = false;
+        let mut before = Vec::new();
         for (state, took) in times_by_state(found) {
             let Some(chooser) = self.choosers.get_mut(&state) else { continue };
-            let is_exact = chooser.method() != Method::Estimated;
-            if !found.is_cut(question, state) {
-                if is_exact {
-                    chooser.note_time(took);
-                }
-                let size = found.jobs(state) + terms.sizes.scan_cost(state).unwrap_or(0);
-                reads_again |= chooser.note_size(size, true, now);
-            } else if is_exact {
-                if let Some(cap) = Self::fixed_limit(terms) {
-                    chooser.note_cap(cap, now);
-                } else {
-                    let expected = terms.queue.expected_jobs(terms.session, state).await.unwrap_or(0);
-                    chooser.note_cut(took, expected, terms.budget, now);
-                }
-                // At a fixed limit, this answer is all that the next method would give.
-                reads_again |= Self::fixed_limit(terms).is_none();
+            let (jobs, is_cut) = (found.jobs(state), found.is_cut(question, state));
+            if question.weighs_payloads && jobs > 0 {
+                chooser.note_payloads(found.of(state).map(|group| group.bytes).sum::<u64>() / jobs);
             }
+            if !is_cut {
+                chooser.note_count(jobs, took);
+            } else if chooser.method().is_exact() {
+                let mut expected = 0;
+                if !chooser.has_had_many_jobs() && Self::fixed_limit(terms).is_none() {
+                    expected = terms.queue.expected_jobs(terms.session, state).await.unwrap_or(0);
+                }
+                chooser.note_cut(expected, now);
+            }
+            before.push(LastChoice { state, method: chooser.method(), is_cut });
+        }
+        self.choose_methods(terms, now);
+        let mut reads_again = false;
+        for LastChoice { state, method, is_cut } in before {
+            let next = self.method(state, terms.queue, terms.sizes);
+            let is_better = next == Method::Grouped && method != Method::Grouped;
+            reads_again |= is_better || (is_cut && next.is_exact());
         }
         reads_again
     }
@@ -254,28 +263,45 @@ impl Counting {
         terms: Terms<'_>,
         now: Instant,
     ) -> bool {
-        let exact = self
-            .choosers
-            .keys()
-            .copied()
-            .filter(|state| self.method(*state, terms.queue, terms.sizes) != Method::Estimated);
-        let exact: Vec<JobState> = exact.collect();
-        let is_large = |state: &JobState| terms.queue.is_placed(*state) || found.is_cut(careful, *state);
-        let mut suspects: Vec<JobState> = exact.iter().copied().filter(is_large).collect();
-        if suspects.is_empty() && terms.queue.has_costly_types() {
-            let has_types =
-                |state: &JobState| self.method(*state, terms.queue, terms.sizes) == Method::Grouped;
-            suspects.extend(
-                exact.into_iter().filter(has_types).filter(|state| found.jobs(*state) >= SOME_ROWS),
-            );
-        }
-        for state in &suspects {
-            if let Some(chooser) = self.choosers.get_mut(state) {
-                chooser.note_timeout(terms.budget, now);
+        let queue = terms.queue;
+        let (mut large, mut with_payloads) = (Vec::new(), Vec::new());
+        for &state in self.choosers.keys() {
+            let method = self.method(state, queue, terms.sizes);
+            if !method.is_exact() {
+                continue;
+            }
+            if queue.is_placed(state) || found.is_cut(careful, state) {
+                large.push(state);
+            } else if queue.has_costly_types()
+                && method == Method::Grouped
+                && found.jobs(state) >= SOME_ROWS
+            {
+                with_payloads.push(state);
             }
         }
-        !suspects.is_empty()
+        // Jobs that have ended mustn't cost the open ones their count.
+        let has_ended = |state: &JobState| matches!(state, JobState::Failed | JobState::Cancelled);
+        let ended =
+            large.iter().copied().filter(|state| has_ended(state) && !queue.is_placed(*state)).collect();
+        let Some(suspects) = [ended, large, with_payloads].into_iter().find(|states| !states.is_empty())
+        else {
+            return false;
+        };
+        for state in suspects {
+            if let Some(chooser) = self.choosers.get_mut(&state) {
+                chooser.note_timeout(terms.sampling.probe_timeout, now);
+            }
+        }
+        self.choose_methods(terms, now);
+        true
     }
+}
+
+/// How a state was just read.
+struct LastChoice {
+    state: JobState,
+    method: Method,
+    is_cut: bool,
 }
 
 /// A statement that asks for less, after one has failed.

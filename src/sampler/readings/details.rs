@@ -10,7 +10,9 @@ use chrono::{DateTime, Utc};
 
 use super::budget::{Audience, Budget, CHEAP, FIRST_ROWS};
 use super::count::Count;
+use super::method::RETRY_AFTER;
 use super::survey::Spread;
+use super::work::JobWork;
 use crate::config::Sampling;
 use crate::model::{Reading, Trouble};
 use crate::postgres::{Error, Session};
@@ -19,9 +21,8 @@ use crate::queue::{Detail, Group, Groups, Question, Queue, Ranges, Rows, Thinnin
 /// Parts of the budget: for errors, and for the types of a large state, which are always due.
 const ERRORS_PART: f64 = 0.2;
 const TYPES_PART: f64 = 0.05;
-/// Shares of a statement's time limit. Below the first, it gets more rows, and above the second fewer.
-const AIM: f64 = 0.12;
-const TOO_LONG: f64 = 0.6;
+/// The part of the counts' work that one read may be. A person who waits for a command allows more time, and so more work.
+const WORK_PART: f64 = 0.3;
 const FEWEST_ROWS: u64 = 100;
 const GROWTH: u64 = 20;
 /// Rounds in one pass, while each shows that the next can read more.
@@ -83,6 +84,8 @@ pub(super) fn lacking(count: &Count) -> impl Iterator<Item = &Group> {
 pub(super) struct DetailReader {
     pub details: Reading<Details>,
     most_rows: u64,
+    /// After a timeout, `most_rows` doesn't grow until then.
+    grows_from: Option<Instant>,
     last: Option<LastRead>,
 }
 
@@ -97,7 +100,7 @@ struct LastRead {
 
 impl Default for DetailReader {
     fn default() -> Self {
-        Self { details: Reading::default(), most_rows: FIRST_ROWS, last: None }
+        Self { details: Reading::default(), most_rows: FIRST_ROWS, grows_from: None, last: None }
     }
 }
 
@@ -143,6 +146,7 @@ impl DetailReader {
                         break;
                     }
                     last.took = of.sampling.probe_timeout;
+                    self.grows_from = Some(Instant::now() + RETRY_AFTER);
                     self.most_rows = (before / 8).max(FEWEST_ROWS);
                     if before == FEWEST_ROWS || self.details.is_current() {
                         break;
@@ -187,6 +191,7 @@ impl DetailReader {
         let detail = if of.reads_errors { Detail::Errors } else { Detail::Failures };
         let about = |rows: Rows| Question {
             only_failures: count.has_types(),
+            weighs_payloads: true,
             ..Question::about(state, rows, detail)
         };
         let first = most.min(FIRST_ROWS);
@@ -244,21 +249,27 @@ impl DetailReader {
         Ok(details)
     }
 
-    /// Chooses the rows of the next read.
+    /// Chooses the rows of the next read, by the work of this one.
     fn adapt(&mut self, cost: &Cost, of: Subject<'_>) {
-        let limit = of.sampling.probe_timeout;
-        let most_errors =
-            if of.budget.audience == Audience::Look { ERRORS_OF_LOOK } else { ERRORS_OF_WATCH };
-        let by_time = limit.mul_f64(AIM).div_duration_f64(cost.took.max(Duration::from_micros(1)));
-        let by_errors = most_errors as f64 / cost.returned.max(1) as f64;
-        let affordable = (cost.rows as f64 * by_time.min(by_errors)) as u64;
-        if cost.took > limit.mul_f64(TOO_LONG) || by_errors < 0.8 {
-            self.most_rows = affordable.clamp(FEWEST_ROWS, self.most_rows);
-        } else {
-            self.most_rows = affordable
-                .clamp(self.most_rows, self.most_rows * GROWTH)
-                .min(of.jobs().max(FIRST_ROWS) * 2);
+        let is_look = of.budget.audience == Audience::Look;
+        let most_errors = if is_look { ERRORS_OF_LOOK } else { ERRORS_OF_WATCH };
+        let mut work = of.budget.work as f64 * WORK_PART;
+        if is_look {
+            let more_time = of.sampling.probe_timeout.div_duration_f64(Sampling::default().probe_timeout);
+            work *= more_time.max(1.0);
         }
+        let of_job = JobWork {
+            parses_type: of.queue.has_costly_types(),
+            reads_error: of.reads_errors,
+            bytes: cost.bytes / cost.rows.max(1),
+        };
+        let by_work = work as u64 / of_job.units();
+        let by_errors = cost.rows.max(1) * most_errors / cost.returned.max(1);
+        let mut most = (self.most_rows * GROWTH).min(of.jobs().max(FIRST_ROWS) * 2);
+        if self.grows_from.is_some_and(|at| Instant::now() < at) {
+            most = most.min(self.most_rows);
+        }
+        self.most_rows = by_work.max(FIRST_ROWS).min(by_errors).min(most).max(FEWEST_ROWS);
     }
 }
 
@@ -267,8 +278,9 @@ impl DetailReader {
 struct Cost {
     took: Duration,
     pages: f64,
-    /// The jobs and the groups of its largest statement.
+    /// The jobs, their bytes and the groups of its largest statement.
     rows: u64,
+    bytes: u64,
     returned: u64,
 }
 
@@ -277,6 +289,7 @@ impl Cost {
         let found = of.queue.groups(of.session, question).await?;
         self.took += found.took();
         self.rows = self.rows.max(found.jobs(of.count.state));
+        self.bytes = self.bytes.max(found.groups.iter().map(|group| group.bytes).sum());
         self.returned = self.returned.max(found.returned);
         Ok(found)
     }

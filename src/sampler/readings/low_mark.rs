@@ -1,70 +1,86 @@
-//! Chooses the mark: the due time from which a fast pass reads a queue.
+//! Keeps reads short in a table that's full of dead rows.
 //!
-//! An old snapshot keeps the index entries of finished jobs, and reading past a million of them takes half a second. In
-//! that case, most passes begin at the first job that the previous pass found. Their counts are lower bounds: jobs that
-//! appear below the mark, for example after a late commit, are missed until the next full read. Where marks don't help,
-//! those passes leave the indexes alone, and the survey reads the table's pages.
+//! An old snapshot keeps the index entries of finished jobs, and reading past a million of them takes half a second. A
+//! slow read proves nothing, because the server may be busy. It's only the reason to count the dead pages that a read
+//! passes. If they're many, most passes begin at the *mark*: the due time of the first job that the previous pass found.
+//! Their figures are lower bounds, because jobs below the mark are missed until the next full read. Where marks don't
+//! help, those passes leave the indexes alone, and the survey reads the table's pages.
 
 use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
 
-use crate::model::{OldSnapshot, VacuumBlocker};
+use super::method::{KEEPS_TIMING_OUT, RETRY_AFTER};
+use crate::model::{OldSnapshot, Trouble, VacuumBlocker};
 use crate::postgres::Session;
-use crate::queue::{Extent, Groups, Mark, Question, Queue, ReadFrom, Rows};
+use crate::queue::{DeadPages, Extent, Groups, Mark, Question, Queue, ReadFrom, Rows};
 
-/// Marks are used if reading everything takes the server longer than this.
+/// Dead pages are counted if a read takes this much longer than its jobs explain.
 const SLOW: Duration = Duration::from_millis(20);
-/// Full reads may use at most 1/`SHARE` of the time.
+const ROW: Duration = Duration::from_micros(2);
+/// That count is good for this long.
+const COUNT_EVERY: Duration = Duration::from_secs(30);
+/// So many dead pages slow down the workers' claims.
+const SOME_PAGES: u64 = 1_000;
+/// So many aren't read in each pass.
+const MANY_PAGES: u64 = 5_000;
+/// If even that count times out, this many dead rows in the server's statistics are the reason.
+const MANY_ROWS: u64 = 100_000;
+/// Full reads past many dead pages may use at most 1/`SHARE` of the time.
 const SHARE: u32 = 200;
-/// Indexes are avoided after this many slow reads, or after one that reached its time limit.
-const SLOW_READS: u32 = 3;
-/// A table with fewer pages can't have enough dead rows to be slow.
-const SMALL_TABLE: u64 = 64;
-/// The time for each job that was counted that's no sign of dead rows. It's less if the statistics know of many.
-const ROW_AT_MOST: Duration = Duration::from_micros(50);
-const ROW_IF_BLOATED: Duration = Duration::from_micros(2);
-/// How often the VACUUM blockers and the table's size are read while reads are slow.
+/// How often the VACUUM blockers and the table's size are read while there are dead rows.
 const BLOCKERS_EVERY: Duration = Duration::from_secs(5);
 /// Marks trail the first job by this much, because concurrent producers don't commit in due order.
 const SLACK: Duration = Duration::from_secs(2);
 
+/// The dead rows in front of the first jobs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum DeadRows {
+    #[default]
+    Few,
+    Some,
+    Many,
+}
+
 #[derive(Debug, Default)]
 pub(in crate::sampler) struct LowMark {
     from: ReadFrom,
-    /// How long the server took to read everything.
-    full_took: Duration,
-    /// Two statements were slow. A single one proves nothing: the machine may have been busy, or the cache cold.
-    is_confirmed: bool,
-    /// Full reads in a row that were slow.
-    slow_reads: u32,
+    dead_rows: DeadRows,
+    /// The server's time for passing them.
+    passing_took: Duration,
+    counted_at: Option<Instant>,
+    /// Passes in a row in which even a few rows timed out.
+    timeouts: u32,
     /// When to read everything again.
     full_at: Option<Instant>,
     /// How far back from now the marks reach after a full read has timed out. Doubles as long as reads stay cheap.
     back: Option<Duration>,
+    /// Whether the last full read timed out, so that nothing is known about the jobs below the mark.
+    is_mark_guessed: bool,
     blocker: Option<VacuumBlocker>,
     blockers_read_at: Option<Instant>,
-    /// No VACUUM blocker was found, so the server is slow for another reason.
+    /// No VACUUM blocker was found, so autovacuum is only behind.
     has_no_blocker: bool,
     extent: Option<(Option<Extent>, Instant)>,
 }
 
 /// The time that the indexes took beyond what the jobs that they gave explain.
-pub(super) fn unexplained_time(question: &Question, found: &Groups, is_bloated: bool) -> Duration {
+pub(super) fn unexplained_time(question: &Question, found: &Groups) -> Duration {
     let (mut took, mut jobs) = (Duration::ZERO, 0);
     for wanted in question.wanted.iter().filter(|wanted| wanted.rows != Rows::OnPages) {
         let timings = found.timings.iter().filter(|timing| timing.states == [wanted.state]);
         took += timings.map(|timing| timing.took).sum::<Duration>();
         jobs += found.jobs(wanted.state);
     }
-    took.saturating_sub(if is_bloated { ROW_IF_BLOATED } else { ROW_AT_MOST }.mul_f64(jobs as f64))
+    took.saturating_sub(ROW.mul_f64(jobs as f64))
 }
 
+/// What a pass has shown.
 pub(super) struct Found {
+    /// Whether it began before all jobs, and not at the mark.
+    pub is_full: bool,
     /// See [`unexplained_time`]. `None`: the statement reached its time limit.
     pub took: Option<Duration>,
-    /// How long it took to find the oldest ready job.
-    pub first_job_took: Duration,
     pub now: DateTime<Utc>,
     /// When the oldest ready job became due.
     pub first_ready: Option<DateTime<Utc>>,
@@ -74,8 +90,8 @@ pub(super) struct Found {
 impl LowMark {
     /// Where the next pass begins.
     pub(super) fn start(&self) -> ReadFrom {
-        let has_evidence = self.is_confirmed && !self.has_no_blocker;
-        if self.is_resting() && has_evidence { self.from } else { ReadFrom::default() }
+        let marks_help = self.dead_rows == DeadRows::Many && !self.has_no_blocker;
+        if self.is_resting() && marks_help { self.from } else { ReadFrom::default() }
     }
 
     /// Whether it's too early to read everything again.
@@ -83,22 +99,19 @@ impl LowMark {
         self.full_at.is_some_and(|at| Instant::now() < at)
     }
 
-    /// Whether the indexes are too slow, and marks don't help.
+    pub(super) fn is_mark_guessed(&self) -> bool {
+        self.is_mark_guessed
+    }
+
+    /// Whether the indexes are too costly, and marks don't help.
     pub(super) fn avoids_indexes(&self, queue: &Queue) -> bool {
-        self.slow_reads >= SLOW_READS && (queue.profile().library.is_some() || self.blocker.is_none())
+        let has_marks = queue.profile().library.is_none() && !self.has_no_blocker;
+        self.timeouts >= KEEPS_TIMING_OUT || (self.is_sick() && !has_marks)
     }
 
     /// Whether reads should be as short as they can be.
-    pub(super) fn is_sick(&self, queue: &Queue) -> bool {
-        self.is_confirmed && self.blocker.is_some() || self.avoids_indexes(queue)
-    }
-
-    fn is_slow(&self) -> bool {
-        Self::is_slow_time(self.full_took)
-    }
-
-    pub(super) fn is_slow_time(took: Duration) -> bool {
-        took > SLOW
+    pub(super) fn is_sick(&self) -> bool {
+        self.dead_rows == DeadRows::Many
     }
 
     /// The size of the job table. `None` for a view.
@@ -110,25 +123,64 @@ impl LowMark {
         self.extent?.0
     }
 
-    /// Moves the marks after a pass. `limit` is the statement timeout.
-    pub(super) fn update(&mut self, is_full: bool, found: &Found, limit: Duration) {
+    /// Follows a pass: counts the dead pages if it was slow, and moves the marks. `limit` is the statement timeout.
+    pub(super) async fn follow(
+        &mut self,
+        session: &Session,
+        queue: &Queue,
+        found: &Found,
+        limit: Duration,
+    ) {
+        if found.is_full && self.needs_count(found.took) {
+            match queue.dead_pages(session).await {
+                Ok(dead) => self.note_dead_pages(dead),
+                Err(e) if e.trouble() == Trouble::TimedOut => {
+                    let extent = self.extent(session, queue).await;
+                    if extent.is_some_and(|extent| extent.dead_rows >= MANY_ROWS) {
+                        self.note_dead_pages(DeadPages { pages: MANY_PAGES, took: limit });
+                    }
+                }
+                Err(_) => self.counted_at = Some(Instant::now()),
+            }
+        }
+        self.update(found, limit);
+    }
+
+    fn needs_count(&self, took: Option<Duration>) -> bool {
+        let is_due = self.counted_at.is_none_or(|at| at.elapsed() >= COUNT_EVERY);
+        match took {
+            Some(took) => took > SLOW && is_due,
+            None => !self.is_sick(),
+        }
+    }
+
+    fn note_dead_pages(&mut self, dead: DeadPages) {
+        self.dead_rows = match dead.pages {
+            MANY_PAGES.. => DeadRows::Many,
+            SOME_PAGES.. => DeadRows::Some,
+            _ => DeadRows::Few,
+        };
+        (self.passing_took, self.counted_at) = (dead.took, Some(Instant::now()));
+    }
+
+    fn update(&mut self, found: &Found, limit: Duration) {
         let took = found.took.unwrap_or(limit);
-        if is_full {
-            self.is_confirmed = took > SLOW && (self.is_slow() || found.first_job_took > SLOW / 2);
-            self.full_took = took;
-            let longest = took.max(found.first_job_took);
-            self.slow_reads = match found.took {
-                None => SLOW_READS,
-                Some(_) if found.first_job_took >= limit => SLOW_READS,
-                Some(_) if longest > SLOW => self.slow_reads + 1,
-                Some(_) => 0,
-            };
-            self.blocker = self.blocker.take().filter(|_| self.is_slow());
-            let rests = self.is_slow() || self.slow_reads >= SLOW_READS;
-            self.full_at = rests.then(|| Instant::now() + longest * SHARE);
-            self.back = found.took.is_none().then_some(SLACK);
+        self.timeouts = if found.took.is_none() { self.timeouts + 1 } else { 0 };
+        if found.is_full {
+            if found.took.is_some_and(|took| took <= SLOW) {
+                self.dead_rows = DeadRows::Few;
+            }
+            if self.dead_rows == DeadRows::Few {
+                self.blocker = None;
+            }
+            self.full_at = self.is_sick().then(|| Instant::now() + took.max(self.passing_took) * SHARE);
+            self.is_mark_guessed = found.took.is_none();
+            self.back = self.is_mark_guessed.then_some(SLACK);
         } else if let Some(back) = self.back {
             self.back = (took < SLOW / 4).then_some(back * 2);
+        }
+        if self.timeouts >= KEEPS_TIMING_OUT && !self.is_resting() {
+            self.full_at = Some(Instant::now() + RETRY_AFTER);
         }
         let back = self.back.map_or(SLACK, |back| back.max(SLACK));
         let lowest = Mark::at(found.now).earlier_by(back);
@@ -139,16 +191,10 @@ impl LowMark {
         self.from = ReadFrom { ready: mark(found.first_ready), leases: mark(found.first_lease) };
     }
 
-    /// If a small table was slow, the server was busy. Marks would only make its counts inexact.
-    pub(super) fn set_table_size(&mut self, pages: u64) {
-        if pages < SMALL_TABLE {
-            *self = Self::default();
-        }
-    }
-
     /// Whether to query the VACUUM blockers again. That query costs as much as all other figures together.
     pub(in crate::sampler) fn needs_blockers(&self) -> bool {
-        self.is_slow() && self.blockers_read_at.is_none_or(|at| at.elapsed() >= BLOCKERS_EVERY)
+        let is_due = self.blockers_read_at.is_none_or(|at| at.elapsed() >= BLOCKERS_EVERY);
+        self.dead_rows != DeadRows::Few && is_due
     }
 
     /// Stores the oldest VACUUM blocker. If it's no longer the previous blocker, the next pass is a full read.
@@ -157,7 +203,7 @@ impl LowMark {
             oldest.is_some_and(|o| (o.pid, &o.name) == (blocker.pid, &blocker.name))
         };
         if self.blocker.as_ref().is_some_and(|blocker| !is_same(blocker)) {
-            self.full_at = None;
+            (self.full_at, self.counted_at) = (None, None);
         }
         self.has_no_blocker = oldest.is_none();
         self.blocker = oldest.cloned();
@@ -165,8 +211,8 @@ impl LowMark {
     }
 
     pub(in crate::sampler) fn old_snapshot(&self) -> Option<OldSnapshot> {
-        let read_ms = self.full_took.as_secs_f64() * 1e3;
-        self.blocker.clone().filter(|_| self.is_confirmed).map(|blocker| OldSnapshot { blocker, read_ms })
+        let blocker = self.blocker.clone().filter(|_| self.dead_rows != DeadRows::Few)?;
+        Some(OldSnapshot { blocker, read_ms: self.passing_took.as_secs_f64() * 1e3 })
     }
 }
 
@@ -174,41 +220,35 @@ impl LowMark {
 mod tests {
     use super::*;
 
-    /// Whether full reads that took these times, in milliseconds, are evidence of an old snapshot.
-    fn is_confirmed_by(counts_ms: &[u64], first_job_ms: u64) -> bool {
-        after_reads(counts_ms, first_job_ms).is_confirmed
-    }
-
-    fn after_reads(counts_ms: &[u64], first_job_ms: u64) -> LowMark {
-        let mut mark = LowMark::default();
-        for ms in counts_ms {
-            let found = Found {
-                took: Some(Duration::from_millis(*ms)),
-                first_job_took: Duration::from_millis(first_job_ms),
-                now: DateTime::UNIX_EPOCH,
-                first_ready: None,
-                first_lease: None,
-            };
-            mark.update(true, &found, Duration::from_secs(1));
+    /// After three full reads that took this long, beside an open transaction.
+    fn after_reads(took_ms: u64, dead_pages: u64) -> LowMark {
+        let (mut mark, took) = (LowMark::default(), Duration::from_millis(took_ms));
+        for _ in 0..3 {
+            if mark.needs_count(Some(took)) {
+                mark.note_dead_pages(DeadPages { pages: dead_pages, took });
+            }
+            let now = DateTime::UNIX_EPOCH;
+            let found =
+                Found { is_full: true, took: Some(took), now, first_ready: None, first_lease: None };
+            mark.update(&found, Duration::from_secs(1));
+            mark.set_blocker(Some(&VacuumBlocker::default()));
         }
         mark
     }
 
     #[test]
-    fn a_small_table_is_read_in_full_on_a_busy_server() {
-        let mut mark = after_reads(&[900, 900], 900);
-        mark.set_table_size(10_000);
-        assert!(mark.is_resting());
-        mark.set_table_size(1);
-        assert!(!mark.is_resting() && !mark.is_confirmed);
+    fn slow_reads_without_dead_pages_stay_whole_and_blame_no_transaction() {
+        let mark = after_reads(900, 40);
+        assert_eq!(mark.start(), ReadFrom::default());
+        assert!(!mark.is_sick() && mark.old_snapshot().is_none());
     }
 
     #[test]
-    fn it_takes_two_slow_statements_to_blame_an_old_snapshot() {
-        assert!(!is_confirmed_by(&[100], 1));
-        assert!(!is_confirmed_by(&[100, 1, 100], 1));
-        assert!(!is_confirmed_by(&[1], 100));
-        assert!(is_confirmed_by(&[100, 100], 1));
-        assert!(is_confirmed_by(&[100], 100));
+    fn some_dead_pages_are_named_and_only_many_are_skipped() {
+        for (pages, are_skipped) in [(1_500, false), (20_000, true)] {
+            let mark = after_reads(100, pages);
+            assert!(mark.old_snapshot().is_some());
+            assert_eq!(mark.start() != ReadFrom::default(), are_skipped, "{pages}");
+        }
     }
 }

@@ -1,8 +1,9 @@
 //! One reading for each state of a queue. Every count of jobs is a sum of its groups.
 //!
-//! A pass first counts all states with one statement (`counting`). `method` says for each state whether that's affordable,
-//! and `budget` how often. A state that's too costly gets its size from the table's pages (`survey`). Errors, and the types
-//! of such a state, are read less often (`details`) and only divide the count (`shares`). `low_mark` skips dead rows.
+//! A pass first counts all states with one statement (`counting`). `method` says for each state whether that's too much
+//! `work`, and `budget` how often it runs. A state that's too costly gets its size from the table's pages (`survey`).
+//! Errors, and the types of such a state, are read less often (`details`) and only divide the count (`shares`).
+//! `low_mark` skips dead rows.
 
 mod budget;
 mod count;
@@ -16,8 +17,9 @@ mod shares;
 mod survey;
 mod table_sizes;
 mod totals;
+mod work;
 
-pub(super) use budget::{Audience, Budget};
+pub(super) use budget::{Audience, Budget, Sharers};
 pub(super) use job_figures::JobFigures;
 pub(super) use of_queue::{Answers, Context, Readings};
 pub(crate) use survey::Surveys;

@@ -7,7 +7,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
-use super::budget::Budget;
+use super::budget::{Budget, Sharers};
 use super::count::Count;
 use super::counting::{Attempt, Counting, Terms};
 use super::details::Subject;
@@ -15,10 +15,10 @@ use super::job_figures::JobFigures;
 use super::low_mark::{Found, LowMark, unexplained_time};
 use super::method::Method;
 use super::survey::{Survey, SurveyPass, Surveys, Whereabouts, places_among};
-use super::table_sizes::{TableSizes, is_bloated};
+use super::table_sizes::TableSizes;
 use super::totals::{State, causes};
 use crate::config::Sampling;
-use crate::model::{ByType, JobGroups, JobState, Pause, Quality, Reading, Trouble, as_age};
+use crate::model::{ByType, JobGroups, JobState, Limits, Pause, Quality, Reading, Trouble, as_age};
 use crate::postgres::{Error, Session};
 use crate::queue::{Groups, LeaseLimits, Part, Places, Question, Queue, Rows};
 use crate::sampler::reading::reading;
@@ -40,6 +40,7 @@ pub(in crate::sampler) struct Context<'a> {
     pub reads_errors: bool,
     /// Whether the table's own times say how fast jobs finish.
     pub has_rates: bool,
+    pub limits: &'a [Limits],
 }
 
 /// What [`Readings::ask`] got.
@@ -76,8 +77,9 @@ pub(in crate::sampler) struct Readings {
 }
 
 impl Readings {
-    pub(in crate::sampler) fn is_costly(&self) -> bool {
-        self.counting.is_costly()
+    pub(in crate::sampler) fn add_to(&self, sharers: &mut Sharers) {
+        sharers.slow += usize::from(self.counting.is_slow());
+        sharers.large += usize::from(self.counting.is_large());
     }
 
     /// The shortest time until the next sample.
@@ -120,7 +122,7 @@ impl Readings {
     /// Sends the statements of the first round trip. `queue` comes from [`Readings::queue_to_ask`].
     pub(in crate::sampler) async fn ask(&mut self, context: Context<'_>, queue: &Queue) -> Answers {
         let Context { session, sampling, budget, .. } = context;
-        let (is_opened, is_sick) = (self.is_opened(queue), self.low_mark.is_sick(queue));
+        let (is_opened, is_sick) = (self.is_opened(queue), self.low_mark.is_sick());
         let count = async {
             let sized = if is_opened {
                 self.sizes.refresh(session, queue, sampling, budget).await
@@ -143,7 +145,9 @@ impl Readings {
             let sizes = if is_opened { &self.sizes } else { &no_sizes };
             let has_pauses = self.pauses.value().is_none_or(|all| !all.is_empty());
             let leases = LeaseLimits { most: sampling.leases, first: context.first_leases };
-            let terms = Terms { session, queue, sampling, budget, sizes, leases, is_sick, has_pauses };
+            let named_types = &Limits::named_types(context.limits, queue.name());
+            let terms =
+                Terms { session, queue, sampling, budget, sizes, leases, is_sick, has_pauses, named_types };
             let mut attempt = Box::pin(self.counting.count(terms)).await;
             if is_late {
                 attempt.repeats_took += attempt.answer.as_ref().map(Groups::took).unwrap_or_default();
@@ -170,28 +174,25 @@ impl Readings {
             later_took: repeats_took,
             ..JobFigures::default()
         };
-        let mut first_job_took = None;
         let mut estimated = Vec::new();
         match &answer {
             Ok(found) => {
                 estimated = self.keep_counts(&queue, &question, found, now);
                 self.add_totals(&queue, &mut figures, now);
-                first_job_took =
-                    self.add_first_jobs(context.session, &queue, &estimated, &mut figures, now).await;
+                self.add_first_jobs(context.session, &queue, &estimated, &mut figures, now).await;
                 self.add_leases(context, &queue, &question, found, &mut figures, now).await;
             }
             Err(e) => self.add_trouble(&queue, &e.trouble(), &mut figures),
         }
         self.pause = Duration::ZERO;
-        let was_sick = self.low_mark.is_sick(&queue);
+        let was_sick = self.low_mark.is_sick();
         if self.is_opened(&queue) {
-            Box::pin(self.move_mark(context, &queue, &question, &answer, first_job_took, &figures, now))
-                .await;
+            Box::pin(self.move_mark(context, &queue, &question, &answer, &figures, now)).await;
             if answer.is_ok() {
-                self.pause = self.counting.keep_to_budget(&question, &queue, context.budget, &self.sizes);
+                self.pause = self.counting.keep_to_budget(&question, context.budget);
             }
         }
-        if was_sick && !self.low_mark.is_sick(&queue) {
+        if was_sick && !self.low_mark.is_sick() {
             self.counting = Counting::default();
         }
         let mut reader = queue.reading_from(Default::default());
@@ -203,6 +204,10 @@ impl Readings {
                 estimated =
                     JobState::OPEN_OR_FAILED.into_iter().filter(|state| reader.is_placed(*state)).collect();
             }
+        }
+        let may_hide_late_jobs = queue.skips_jobs() && self.low_mark.is_mark_guessed();
+        if may_hide_late_jobs && !estimated.contains(&JobState::Ready) {
+            estimated.insert(0, JobState::Ready);
         }
         if answer.is_ok() || !estimated.is_empty() {
             let Context { session, sampling, surveys, has_rates, .. } = context;
@@ -244,12 +249,17 @@ impl Readings {
                 self.states.remove(&state);
                 continue;
             }
-            let is_too_costly = !self.is_opened(queue)
-                || self.counting.method(state, queue, &self.sizes) == Method::Estimated;
+            let mut method = Method::Estimated;
+            if self.is_opened(queue) {
+                method = self.counting.method(state, queue, &self.sizes);
+            }
             let known = self.states.entry(state).or_default();
+            known.has_timed_out = method == Method::Postponed;
             let Some(wanted) = question.of_state(state) else {
-                if is_too_costly {
+                if !method.is_exact() {
                     known.count = None;
+                }
+                if method == Method::Estimated {
                     estimated.push(state);
                 }
                 continue;
@@ -280,6 +290,10 @@ impl Readings {
         self.states.get(&state)?.count.as_ref()
     }
 
+    fn has_timed_out(&self, state: JobState) -> bool {
+        self.states.get(&state).is_some_and(|known| known.has_timed_out)
+    }
+
     fn add_totals(&self, queue: &Queue, figures: &mut JobFigures, now: DateTime<Utc>) {
         let missing = queue.missing_figures();
         let counts = &mut figures.counts;
@@ -289,6 +303,7 @@ impl Readings {
             let Some(total) = counts.of_mut(state) else { continue };
             *total = match (self.count_of(state), missing.trouble_of(state)) {
                 (Some(count), _) => count.sum(|group| if group.class.is_paused { 0 } else { group.jobs }),
+                (None, _) if self.has_timed_out(state) => Reading::unknown(Trouble::TimedOut),
                 (None, Some(why)) => Reading::unknown(why),
                 (None, None) if queue.can_count(state) => Reading::unknown(too_costly()),
                 // The library has no such state, so there are no such jobs.
@@ -306,7 +321,7 @@ impl Readings {
         };
     }
 
-    /// Adds the age of the oldest ready job, and the time until the next is due. Returns how long an index took for the first.
+    /// Adds the age of the oldest ready job, and the time until the next is due.
     async fn add_first_jobs(
         &self,
         session: &Session,
@@ -314,13 +329,14 @@ impl Readings {
         estimated: &[JobState],
         figures: &mut JobFigures,
         now: DateTime<Utc>,
-    ) -> Option<Duration> {
+    ) {
         let of_count = |state: JobState, part: Part| match (
             queue.missing_figures().unrecorded(part),
             self.count_of(state),
         ) {
             (Some(why), _) => Some(Reading::unknown(why)),
             _ if estimated.contains(&state) => None,
+            _ if self.has_timed_out(state) && !queue.is_placed(state) && !figures.has_pauses() => None,
             (None, Some(count)) => {
                 let waited_s = count.waited_s().map(|seconds| seconds + (now - count.at).as_seconds_f64());
                 Some(Reading::exact(waited_s, now))
@@ -333,7 +349,6 @@ impl Readings {
             Some(waited_s) => waited_s.map(|waited_s| as_age(waited_s.map(|seconds| -seconds))),
             None => reading(queue.next_scheduled(session).await, now),
         };
-        let mut took = None;
         figures.oldest = match oldest {
             Some(waited_s) => waited_s.map(|waited_s| as_age(*waited_s)),
             None if figures.has_pauses() => {
@@ -341,8 +356,7 @@ impl Readings {
             }
             None => {
                 let by_index = queue.oldest_ready(session).await;
-                took = by_index.as_ref().ok().map(|(_, took)| *took);
-                figures.later_took += took.unwrap_or_default();
+                figures.later_took += by_index.as_ref().map(|(_, took)| *took).unwrap_or_default();
                 reading(by_index.map(|(seconds, _)| seconds), now)
             }
         };
@@ -353,7 +367,9 @@ impl Readings {
         if figures.oldest.is_skipped() && figures.counts.ready.exact_value() == Some(&0) {
             figures.oldest = Reading::exact(None, now);
         }
-        took
+        if let Some(seconds) = figures.oldest.current().filter(|_| queue.skips_jobs()) {
+            figures.oldest = Reading::at_least(Some(seconds.unwrap_or(0.0)), now);
+        }
     }
 
     /// The survey reads those that need its pages.
@@ -370,7 +386,8 @@ impl Readings {
         figures.leases = match &found.leases {
             Some(leases) if !found.is_cut(question, state) => {
                 figures.holders = Some(found.holders.clone());
-                Reading::exact(leases.clone(), now)
+                let quality = if queue.skips_jobs() { Quality::AtLeast } else { Quality::Exact };
+                Reading::new(leases.clone(), quality, now)
             }
             _ if queue.is_placed(state) && self.count_of(state).is_none() => {
                 figures.counts.running.map(|_| Vec::new())
@@ -399,40 +416,23 @@ impl Readings {
         figures.leases = Reading::unknown(why_not(Part::Leases));
     }
 
-    #[expect(clippy::too_many_arguments)]
     async fn move_mark(
         &mut self,
         context: Context<'_>,
         queue: &Queue,
         question: &Question,
         answer: &Result<Groups, Error>,
-        first_job_took: Option<Duration>,
         figures: &JobFigures,
         now: DateTime<Utc>,
     ) {
-        let (session, limit) = (context.session, context.sampling.probe_timeout);
+        let session = context.session;
         let is_full = !queue.skips_jobs();
-        let mut extent = None;
-        let mut found =
-            Found { took: None, first_job_took: limit, now, first_ready: None, first_lease: None };
+        let mut found = Found { is_full, took: None, now, first_ready: None, first_lease: None };
         match answer {
             Err(e) if e.trouble() == Trouble::TimedOut => {}
             Err(_) => return,
             Ok(groups) => {
-                if is_full && LowMark::is_slow_time(unexplained_time(question, groups, true)) {
-                    extent = self.low_mark.extent(session, queue).await;
-                }
-                let took = unexplained_time(question, groups, extent.as_ref().is_some_and(is_bloated));
-                found.took = Some(took);
-                found.first_job_took = first_job_took.unwrap_or_default();
-                if is_full && first_job_took.is_none() && LowMark::is_slow_time(took) {
-                    // One slow statement proves nothing, so a second one is asked.
-                    found.first_job_took = match queue.oldest_ready(session).await {
-                        Ok((_, took)) => took,
-                        Err(e) if e.trouble() == Trouble::TimedOut => limit,
-                        Err(_) => Duration::ZERO,
-                    };
-                }
+                found.took = Some(unexplained_time(question, groups));
                 let waits = groups.of(JobState::Ready).filter_map(|group| group.waited_s);
                 let waited_s =
                     waits.chain(figures.oldest.current().copied().flatten()).max_by(f64::total_cmp);
@@ -441,10 +441,7 @@ impl Readings {
                 found.first_lease = figures.leases.current().and_then(|leases| leases.first()?.expires);
             }
         }
-        self.low_mark.update(is_full, &found, limit);
-        if let Some(extent) = extent {
-            self.low_mark.set_table_size(extent.all_pages);
-        }
+        self.low_mark.follow(session, queue, &found, context.sampling.probe_timeout).await;
         if self.low_mark.avoids_indexes(queue)
             && self.without_indexes.is_none()
             && self
@@ -470,9 +467,7 @@ impl Readings {
                 None => continue,
             };
             known.count = Some(Count::of_size(*state, jobs, quality, now));
-            if quality != Quality::AtLeast {
-                self.counting.note_estimate(*state, jobs, &self.sizes);
-            }
+            self.counting.note_estimate(*state, jobs);
         }
     }
 

@@ -208,6 +208,7 @@ mod tests {
             waited_s: None,
             version: jobs.cast_signed(),
             ranges: 1,
+            bytes: 0,
             errors: Some(Errors { cause: cause.to_owned(), ..Errors::default() }),
         }
     }

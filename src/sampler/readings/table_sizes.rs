@@ -1,9 +1,10 @@
 //! Makes the first choice for states without an index: whether their tables are small enough to read in each pass.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use super::budget::Budget;
+use super::work;
 use crate::config::Sampling;
 use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Session};
@@ -12,14 +13,10 @@ use crate::queue::{Extent, Queue, Scan};
 const READ_EVERY: Duration = Duration::from_secs(5);
 /// A table is read whole only if it has no more pages than a survey may read in this many seconds.
 const SURVEY_S: u64 = 60;
-/// Passing a page costs as much as grouping this many jobs.
-const JOBS_PER_PAGE: u64 = 5;
-/// Passing this many rows costs as much as grouping one job.
-const ROWS_PER_JOB: u64 = 10;
 /// A table with so many dead rows is in trouble, and mustn't be read more than necessary.
 const MANY_DEAD_ROWS: u64 = 500_000;
 
-pub(super) fn is_bloated(extent: &Extent) -> bool {
+fn is_bloated(extent: &Extent) -> bool {
     extent.dead_rows >= MANY_DEAD_ROWS
 }
 
@@ -27,21 +24,16 @@ pub(super) fn is_bloated(extent: &Extent) -> bool {
 pub(super) struct TableSizes {
     /// For each state without an index, once that's known.
     scans: Option<BTreeMap<JobState, Vec<Scan>>>,
-    /// For those that are affordable, as a number of jobs.
-    costs: BTreeMap<JobState, u64>,
+    /// Those of them whose tables are small enough.
+    read_whole: BTreeSet<JobState>,
     pages: u64,
     read_at: Option<Instant>,
 }
 
 impl TableSizes {
-    /// What it costs to pass all rows, as a number of jobs. `None` if the state has an index, or its table is too large.
-    pub(super) fn scan_cost(&self, state: JobState) -> Option<u64> {
-        self.costs.get(&state).copied()
-    }
-
-    pub(super) fn shares_scan(&self, state: JobState, other: JobState) -> bool {
-        let scans = |state: JobState| self.scans.as_ref()?.get(&state);
-        scans(state).is_some() && scans(state) == scans(other)
+    /// Whether each pass may read the whole table of a state that has no index.
+    pub(super) fn is_read_whole(&self, state: JobState) -> bool {
+        self.read_whole.contains(&state)
     }
 
     /// Of the largest table that's read whole.
@@ -68,7 +60,7 @@ impl TableSizes {
             self.scans = Some(scans);
         }
         let mut extents: Vec<(&Scan, Option<Extent>)> = Vec::new();
-        let (mut costs, mut pages) = (BTreeMap::new(), 0);
+        let (mut read_whole, mut pages) = (BTreeSet::new(), 0);
         for (state, scans) in self.scans.iter().flatten() {
             let mut own = Vec::new();
             for scan in scans {
@@ -79,16 +71,14 @@ impl TableSizes {
             }
             let Some(own) = own.into_iter().collect::<Option<Vec<Extent>>>() else { continue };
             let all_pages: u64 = own.iter().map(|extent| extent.all_pages).sum();
-            let rows: u64 = own.iter().map(|extent| extent.live_rows).sum();
-            let cost = all_pages * JOBS_PER_PAGE + rows / ROWS_PER_JOB;
             let may_be_read =
                 all_pages <= sampling.pages.unsigned_abs() * SURVEY_S && !own.iter().any(is_bloated);
-            if may_be_read && cost <= budget.assumed_rows() {
-                costs.insert(*state, cost);
+            if may_be_read && own.iter().map(work::of_scan).sum::<u64>() <= budget.work {
+                read_whole.insert(*state);
                 pages = own.iter().map(|extent| extent.pages).fold(pages, u64::max);
             }
         }
-        (self.costs, self.pages, self.read_at) = (costs, pages, Some(Instant::now()));
+        (self.read_whole, self.pages, self.read_at) = (read_whole, pages, Some(Instant::now()));
         Ok(true)
     }
 }

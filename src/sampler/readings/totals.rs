@@ -8,11 +8,16 @@ use super::shares::{Division, divide};
 use crate::model::{ByType, Causes, JobState, Quality, Reading, Trouble};
 use crate::queue::{Detail, Group, Share, sum_by_cause, sum_by_type};
 
+/// A sample of a state may have as many types as jobs.
+const MOST_SAMPLED_TYPES: usize = 500;
+
 /// All that's known of one state.
 #[derive(Debug, Default)]
 pub(super) struct State {
     /// `None` if the last attempt gave nothing.
     pub count: Option<Count>,
+    /// Whether that was because its time ran out.
+    pub has_timed_out: bool,
     pub reader: DetailReader,
 }
 
@@ -52,7 +57,11 @@ impl State {
             Ok(division) => division,
             Err(why) => return Reading::unknown(why),
         };
-        let sums = sum_by_type(&division.shares);
+        let mut sums = sum_by_type(&division.shares);
+        if !count.has_types() && sums.types.len() > MOST_SAMPLED_TYPES {
+            sums.types.truncate(MOST_SAMPLED_TYPES);
+            sums.is_cut = true;
+        }
         let is_exact = division.shares.iter().all(|share| share.quality == Quality::Exact);
         let more = division.is_partial || count.quality == Quality::AtLeast || !is_exact;
         let has_all_types = more && !division.is_partial && count.quality != Quality::AtLeast;
@@ -120,7 +129,10 @@ pub(super) fn causes(states: &BTreeMap<JobState, State>, failed: &Reading<u64>) 
             share.quality = Quality::Estimate;
         }
     }
-    let sums = sum_by_cause(&shares);
+    let mut sums = sum_by_cause(&shares);
+    for cause in &mut sums.causes {
+        cause.began_earlier = more;
+    }
     let (seen, total) = if more { (read, failed.clone()) } else { (total, Reading::default()) };
     Reading::exact(Causes { seen, more, total, ..sums }, at)
 }

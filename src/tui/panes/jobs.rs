@@ -34,12 +34,16 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
     let attempts = ui.app.sample().and_then(|s| s.activity.attempts.current());
     if let Some((all, of)) = attempts.and_then(|all| Some((all, all.of_type(name)?))) {
         let minute = of.outcomes.last_minute;
+        let quality = ui.app.sample().map_or(Quality::Exact, |s| s.activity.quality_of_last_minute());
         let succeeded = if all.has_successes {
-            format!(", {} succeeded", count(minute.succeeded))
+            format!(", {} succeeded", quality.count(minute.succeeded))
         } else {
             String::new()
         };
-        page.fields([("last minute", format!("{} failed{succeeded}", counted(minute.failed, "job")))]);
+        page.fields([(
+            "last minute",
+            format!("{} failed{succeeded}", quality.counted(minute.failed, "job")),
+        )]);
     }
     page.problems(|culprit| matches!(culprit, Culprit::Type(blamed) if blamed == name));
     let all = causes(ui);
@@ -83,7 +87,7 @@ fn jobs_in(backlog: &Backlog, line: &TypeLine, state: JobState, jobs: Option<u64
         _ => counted(jobs.unwrap_or(0), "job"),
     };
     if let Some(oldest) = line.oldest.filter(|_| state == JobState::Ready) {
-        text += &format!(", the oldest for {}", age(oldest));
+        text += &format!(", the oldest for {}{}", found.quality_of_ages().mark(), age(oldest));
     }
     text
 }
@@ -113,13 +117,16 @@ pub(super) fn cause(page: &mut Page<'_>, cause: &Cause) -> String {
         0 | 1 => cause.job_type.clone(),
         n => format!("{} and {}", cause.job_type, counted(n - 1, "other")),
     };
+    let all = ui.app.backlog().and_then(|backlog| backlog.causes.value());
+    let quality = all.map_or(Quality::Exact, |all| all.quality_of(cause));
     let retrying =
-        (cause.retrying > 0).then(|| format!("{} will run again", counted(cause.retrying, "job")));
+        (cause.retrying > 0).then(|| format!("{} will run again", quality.counted(cause.retrying, "job")));
+    let or_earlier = if cause.began_earlier { ", or earlier" } else { "" };
     page.fields([
-        (if cause.is_given_up() { "given up" } else { "failed" }, counted(cause.jobs, "job")),
+        (if cause.is_given_up() { "given up" } else { "failed" }, quality.counted(cause.jobs, "job")),
         ("retrying", retrying.unwrap_or_default()),
         ("type", types),
-        ("first", cause.first.map(when).unwrap_or_default()),
+        ("first", cause.first.map(|at| when(at) + or_earlier).unwrap_or_default()),
         ("last", cause.newest().map(when).unwrap_or_default()),
     ]);
     add_example(page, cause, "Newest error");

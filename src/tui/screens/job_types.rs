@@ -216,14 +216,17 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Pi
     let queue = line.named_queue.as_deref();
     let shown_queue = if w[1] > 0 { queue } else { None };
     let kind = kind_within(&line.job_type, shown_queue);
+    let mark = b.ready.value().map_or("", |ready| ready.quality_of_ages().mark());
     let (oldest, oldest_role) = match line.oldest {
         _ if ui.app.pause_of(&line.job_type).is_some() => ("paused".to_owned(), Role::Accent),
         None if b.ready.value().is_none_or(|ready| ready.may_miss_types()) => {
             ("?".to_owned(), Role::Unknown)
         }
         None => (if line.jobs[0].is_some() { "?" } else { "none" }.to_owned(), Role::Dim),
-        Some(s) if ui.app.is_type_late(&line.job_type) && !is_old => (age(s), Role::Warn),
-        Some(s) => (age(s), role),
+        Some(s) if ui.app.is_type_late(&line.job_type) && !is_old => {
+            (format!("{mark}{}", age(s)), Role::Warn)
+        }
+        Some(s) => (format!("{mark}{}", age(s)), role),
     };
     vec![
         grid::text_cell(
@@ -253,6 +256,9 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Pi
 
 /// They need no attention, so they don't have the colour of failed jobs.
 fn given_up_cell(ui: Ui<'_>, b: &Backlog, line: &TypeLine, cells: usize) -> Vec<Piece> {
+    if line.jobs[3].is_none() && b.failed.value().is_some_and(|failed| failed.is_cut) {
+        return grid::right_cell(ui, "?", cells, Role::Unknown);
+    }
     let quality = b.failed.value().map_or(Quality::Exact, |failed| failed.quality_of(&line.key));
     grid::right_cell(
         ui,

@@ -7,7 +7,7 @@ use super::job_types::SAME_MOMENT_S;
 pub(super) use super::job_types::draw_types;
 use crate::config::keys::Action;
 use crate::diagnosis::why_job_waits::is_growing;
-use crate::model::{Cause, Holder, JobRow, JobState, Reading};
+use crate::model::{Cause, Holder, JobRow, JobState, Quality, Reading};
 use crate::text::{ago, count, counted, fit, fit_apart};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::JobsView;
@@ -40,7 +40,9 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     title.extend(failed_title(ui, &failed, all));
     let retrying: u64 = all.iter().map(|cause| cause.retrying).sum();
     if retrying > 0 {
-        title.push(ui.piece(format!(" · {} to be retried", count(retrying)), Role::Text));
+        let is_cut = ui.app.backlog().and_then(|b| b.causes.value()).is_some_and(|found| found.is_cut);
+        let jobs = Quality::of_list(is_cut).count(retrying);
+        title.push(ui.piece(format!(" · {jobs} to be retried"), Role::Text));
     }
     let cancelled = ui.app.sample().and_then(|s| s.counts.cancelled.as_ref());
     if let Some(cancelled) = cancelled.filter(|jobs| jobs.value().is_some_and(|n| *n > 0)) {
@@ -121,7 +123,10 @@ fn failed_title(ui: Ui<'_>, failed: &Reading<u64>, causes: &[Cause]) -> Vec<Piec
 fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: &[usize]) -> Vec<Vec<Piece>> {
     let now = ui.app.server_now(ui.now);
     let types = if cause.types == 1 { cause.job_type.clone() } else { counted(cause.types, "type") };
-    let since = cause.first.map_or_else(|| "—".to_owned(), |at| ui.app.clock(at));
+    let since = cause.first.map_or_else(
+        || "—".to_owned(),
+        |at| format!("{}{}", if cause.began_earlier { "≤" } else { "" }, ui.app.clock(at)),
+    );
     let last = match cause.newest() {
         None => ui.piece("—", Role::Unknown),
         Some(_) if is_growing(cause, now) && !cause.is_given_up() => ui.piece("still growing", Role::Warn),

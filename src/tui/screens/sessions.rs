@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use crate::diagnosis::describe_notify_lock;
-use crate::model::{Sample, Session, SessionMark, Trouble, VacuumBlocker, VacuumBlockerKind};
+use crate::model::{Quality, Sample, Session, SessionMark, Trouble, VacuumBlocker, VacuumBlockerKind};
 use crate::text::{age, bytes_count, count, counted, fit, millis, percent};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::List;
@@ -113,7 +113,7 @@ fn title(ui: Ui<'_>, listed: usize) -> Vec<Piece> {
         pieces.push(ui.piece(format!(" · {listed} listed"), Role::Dim));
         if long > 0 {
             let limit = age(ui.app.setup().thresholds.long_transaction_s);
-            let transactions = counted(long as u64, "transaction");
+            let transactions = Quality::of_list(s.are_sessions_cut()).counted(long as u64, "transaction");
             pieces.push(ui.piece(format!(" · {transactions} over {limit}"), Role::Warn));
         }
     }

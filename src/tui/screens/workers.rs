@@ -67,7 +67,9 @@ fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
     // Stale reports don't show which workers are alive now.
     if let Some(rows) = s.workers.current().filter(|_| !ui.app.is_stale(ui.now)) {
         let (alive, gone): (Vec<_>, Vec<_>) = rows.iter().partition(|row| row.is_alive(now));
-        pieces.push(ui.piece(format!(" · {} alive", alive.len()), Role::Dim));
+        pieces.push(
+            ui.piece(format!(" · {}{} alive", s.workers_alive().quality().mark(), alive.len()), Role::Dim),
+        );
         let holds = |name: &str| ui.app.holder_named(name).is_some_and(|holder| holder.held > 0);
         let dead = gone.iter().filter(|row| holds(&row.name)).count();
         if dead > 0 {
@@ -76,7 +78,7 @@ fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
     }
     let has_own_table = !s.library_workers.is_unread();
     if let Some(alive) = s.workers_alive().current().filter(|_| has_own_table && !ui.app.is_stale(ui.now)) {
-        pieces.push(ui.piece(format!(" · {alive} alive"), Role::Dim));
+        pieces.push(ui.piece(format!(" · {}{alive} alive", s.workers_alive().quality().mark()), Role::Dim));
     }
     pieces.extend(held_and_expired(ui, s));
     let silent = list.iter().filter(|w| !w.has_heartbeats() && Holder::is_name(&w.name)).count();

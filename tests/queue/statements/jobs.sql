@@ -422,65 +422,72 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 -- counts
 -- Counts jobs in groups. Each branch reads one state through its index, or ranges of pages for the states without one.
 with pgwake_groups as materialized (
-select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
+select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::int8 as bytes, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
   unnest(array[date_part('epoch', now()), date_part('epoch', clock_timestamp())]) as clock
 union all
-select 1,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 1,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t."job_type")::text as kind, (t."run_at") as due, (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) limit ($5::int8[])[2]) r group by r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
+select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
 from (
   select r.kind, r.held_by, r.has_failed, r.hashed, count(*) as jobs, count(*) filter (where r.until <= now()) as expired, min(r.until) filter (where (r.until) > '-infinity' and (r.until) < '10000-01-01') as first_expiry, min(r.started) filter (where (r.started) > '-infinity' and (r.started) < '10000-01-01') as first_start, sum(r.version) as version
   from (select (t."job_type")::text as kind, (t."locked_until") as until, (t."started_at") as started, (left(coalesce((t."locked_by")::text, ''), 512)) as held_by, ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."jobs" t where (t."status" = 'running') limit ($5::int8[])[1]) r group by r.kind, r.held_by, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 2,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 2,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t."job_type")::text as kind, (t."run_at") as due, (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) limit ($5::int8[])[3]) r group by r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 3,null,coalesce(g.kind, '') collate "C",null,null,null,g.is_given_up,g.has_failed,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null
+select 3,null,coalesce(g.kind, '') collate "C",null,null,null,g.is_given_up,g.has_failed,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null,null
 from (
   select r.kind, r.is_given_up, r.has_failed, r.hashed, count(*) as jobs, sum(r.version) as version
   from (select (t."job_type")::text as kind, ((starts_with(t."last_error"::text, 'given up by ')) is true) as is_given_up, true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."jobs" t where (t."status" = 'failed') limit ($5::int8[])[4]) r group by r.kind, r.is_given_up, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 )
 select l.*, g.part, g.state, g.start, md5(g.kind) as type_key, left(g.kind, 512) as type_name, g.queue as type_queue,
-       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.error, g.jobs, g.expired, g.ranges, g.version,
+       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.error, g.jobs, g.expired, g.ranges, g.version, g.bytes,
        g.first_due, g.first_start, g.first_expiry, g.first_end, g.last_end, left(g.example[2], 1024) as example_id,
        g.first_page, g.last_page, g.clocks
 from (
-  select *, row_number() over (partition by part, state order by jobs desc, kind) as rank
+  -- A type has several groups, and they're listed or left out together.
+  select *, dense_rank() over (partition by part, state order by type_jobs desc, kind, jobs * (kind is null)::int desc, held_by, start) as rank,
+         dense_rank() over (partition by part, state, is_paused order by type_due, kind) as rank_by_wait
   from (
-    select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
-                when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
-           state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, error,
-           sum(jobs)::int8 as jobs, sum(expired)::int8 as expired, count(*) as ranges, sum(version)::int8 as version,
-           date_part('epoch', min(first_due)) as first_due, min(first_start) as first_start, min(first_expiry) as first_expiry,
-           min(first_end) as first_end, max(last_end) as last_end, max(example) as example,
-           min(first_page) as first_page, max(last_page) as last_page,
-           array_agg(clock) filter (where clock is not null) as clocks
-    from pgwake_groups
-    group by grouping sets ((), (state, is_paused, is_given_up, has_failed), (state, held_by), (state, is_paused, start),
-                            (state, is_paused, is_given_up, has_failed, kind, error))
-    having grouping(state) = 1 or state is not null
-       and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
+    select *, (sum(jobs) over of_type)::int8 as type_jobs, min(first_due) over of_type as type_due
+    from (
+      select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
+                  when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
+             state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, error,
+             sum(jobs)::int8 as jobs, sum(expired)::int8 as expired, count(*) as ranges, sum(version)::int8 as version,
+             sum(bytes)::int8 as bytes,
+             date_part('epoch', min(first_due)) as first_due, min(first_start) as first_start, min(first_expiry) as first_expiry,
+             min(first_end) as first_end, max(last_end) as last_end, max(example) as example,
+             min(first_page) as first_page, max(last_page) as last_page,
+             array_agg(clock) filter (where clock is not null) as clocks
+      from pgwake_groups
+      group by grouping sets ((), (state, is_paused, is_given_up, has_failed), (state, held_by), (state, is_paused, start),
+                              (state, is_paused, is_given_up, has_failed, kind, error))
+      having grouping(state) = 1 or state is not null
+         and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
+    ) g
+    window of_type as (partition by part, state, kind)
   ) g
 ) g
 full join (
@@ -493,84 +500,96 @@ union all
     where exists (select from pgwake_groups where state = 0)
   )
   select * from n where place <= $4 or (select count(*) from n) <= 300 or place in (
-    (select distinct on (kind) place from n order by kind, coalesce(started, hint), place limit 200)
+    (select place from (
+       select distinct on (kind) place, coalesce(started, hint) as since from n order by kind, coalesce(started, hint), place
+     ) longest order by since, place limit 200)
+    -- The first ones may all be leftovers.
+    union all (select place from n where until between now() - interval '7 days' and now() order by place limit $4)
     union all (select place from n where unlocked limit 200)
     union all (select place from n where beat is not null order by beat limit 200)
     union all (select distinct on (kind) place from n order by kind, started desc nulls last, place limit 200))
 ) l on false
-where g.rank is null or g.rank <= case g.part when 'type' then 600 when 'range' then 100000 else greatest($1, 8) end;
+where g.rank is null or g.rank <= case g.part when 'type' then 500 when 'range' then 100000 else greatest($1, 8) end
+   or g.part = 'type' and g.rank_by_wait <= 5;
 
 -- counts_from_marks
 -- Counts jobs in groups. Each branch reads one state through its index, or ranges of pages for the states without one.
 with pgwake_groups as materialized (
-select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
+select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::int8 as bytes, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
   unnest(array[date_part('epoch', now()), date_part('epoch', clock_timestamp())]) as clock
 union all
-select 1,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 1,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t."job_type")::text as kind, (t."run_at") as due, (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and t."run_at" >= to_timestamp($3::float8) limit ($5::int8[])[2]) r group by r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
+select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
 from (
   select r.kind, r.held_by, r.has_failed, r.hashed, count(*) as jobs, count(*) filter (where r.until <= now()) as expired, min(r.until) filter (where (r.until) > '-infinity' and (r.until) < '10000-01-01') as first_expiry, min(r.started) filter (where (r.started) > '-infinity' and (r.started) < '10000-01-01') as first_start, sum(r.version) as version
   from (select (t."job_type")::text as kind, (t."locked_until") as until, (t."started_at") as started, (left(coalesce((t."locked_by")::text, ''), 512)) as held_by, ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."jobs" t where (t."status" = 'running') and t."locked_until" >= to_timestamp($2::float8) limit ($5::int8[])[1]) r group by r.kind, r.held_by, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
+select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
 from (
   select r.kind, r.held_by, r.has_failed, r.hashed, count(*) as jobs, count(*) filter (where r.until <= now()) as expired, min(r.until) filter (where (r.until) > '-infinity' and (r.until) < '10000-01-01') as first_expiry, min(r.started) filter (where (r.started) > '-infinity' and (r.started) < '10000-01-01') as first_start, sum(r.version) as version
   from (select (t."job_type")::text as kind, (t."locked_until") as until, (t."started_at") as started, (left(coalesce((t."locked_by")::text, ''), 512)) as held_by, ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."jobs" t where (t."status" = 'running') and t."locked_until" is null and $2::float8 = '-infinity' limit ($5::int8[])[1]) r group by r.kind, r.held_by, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 2,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 2,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t."job_type")::text as kind, (t."run_at") as due, (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) limit ($5::int8[])[3]) r group by r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 3,null,coalesce(g.kind, '') collate "C",null,null,null,g.is_given_up,g.has_failed,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null
+select 3,null,coalesce(g.kind, '') collate "C",null,null,null,g.is_given_up,g.has_failed,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null,null
 from (
   select r.kind, r.is_given_up, r.has_failed, r.hashed, count(*) as jobs, sum(r.version) as version
   from (select (t."job_type")::text as kind, ((starts_with(t."last_error"::text, 'given up by ')) is true) as is_given_up, true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."jobs" t where (t."status" = 'failed') limit ($5::int8[])[4]) r group by r.kind, r.is_given_up, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 )
 select l.*, g.part, g.state, g.start, md5(g.kind) as type_key, left(g.kind, 512) as type_name, g.queue as type_queue,
-       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.error, g.jobs, g.expired, g.ranges, g.version,
+       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.error, g.jobs, g.expired, g.ranges, g.version, g.bytes,
        g.first_due, g.first_start, g.first_expiry, g.first_end, g.last_end, left(g.example[2], 1024) as example_id,
        g.first_page, g.last_page, g.clocks
 from (
-  select *, row_number() over (partition by part, state order by jobs desc, kind) as rank
+  -- A type has several groups, and they're listed or left out together.
+  select *, dense_rank() over (partition by part, state order by type_jobs desc, kind, jobs * (kind is null)::int desc, held_by, start) as rank,
+         dense_rank() over (partition by part, state, is_paused order by type_due, kind) as rank_by_wait
   from (
-    select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
-                when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
-           state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, error,
-           sum(jobs)::int8 as jobs, sum(expired)::int8 as expired, count(*) as ranges, sum(version)::int8 as version,
-           date_part('epoch', min(first_due)) as first_due, min(first_start) as first_start, min(first_expiry) as first_expiry,
-           min(first_end) as first_end, max(last_end) as last_end, max(example) as example,
-           min(first_page) as first_page, max(last_page) as last_page,
-           array_agg(clock) filter (where clock is not null) as clocks
-    from pgwake_groups
-    group by grouping sets ((), (state, is_paused, is_given_up, has_failed), (state, held_by), (state, is_paused, start),
-                            (state, is_paused, is_given_up, has_failed, kind, error))
-    having grouping(state) = 1 or state is not null
-       and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
+    select *, (sum(jobs) over of_type)::int8 as type_jobs, min(first_due) over of_type as type_due
+    from (
+      select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
+                  when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
+             state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, error,
+             sum(jobs)::int8 as jobs, sum(expired)::int8 as expired, count(*) as ranges, sum(version)::int8 as version,
+             sum(bytes)::int8 as bytes,
+             date_part('epoch', min(first_due)) as first_due, min(first_start) as first_start, min(first_expiry) as first_expiry,
+             min(first_end) as first_end, max(last_end) as last_end, max(example) as example,
+             min(first_page) as first_page, max(last_page) as last_page,
+             array_agg(clock) filter (where clock is not null) as clocks
+      from pgwake_groups
+      group by grouping sets ((), (state, is_paused, is_given_up, has_failed), (state, held_by), (state, is_paused, start),
+                              (state, is_paused, is_given_up, has_failed, kind, error))
+      having grouping(state) = 1 or state is not null
+         and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
+    ) g
+    window of_type as (partition by part, state, kind)
   ) g
 ) g
 full join (
@@ -583,12 +602,17 @@ union all
     where exists (select from pgwake_groups where state = 0)
   )
   select * from n where place <= $4 or (select count(*) from n) <= 300 or place in (
-    (select distinct on (kind) place from n order by kind, coalesce(started, hint), place limit 200)
+    (select place from (
+       select distinct on (kind) place, coalesce(started, hint) as since from n order by kind, coalesce(started, hint), place
+     ) longest order by since, place limit 200)
+    -- The first ones may all be leftovers.
+    union all (select place from n where until between now() - interval '7 days' and now() order by place limit $4)
     union all (select place from n where unlocked limit 200)
     union all (select place from n where beat is not null order by beat limit 200)
     union all (select distinct on (kind) place from n order by kind, started desc nulls last, place limit 200))
 ) l on false
-where g.rank is null or g.rank <= case g.part when 'type' then 600 when 'range' then 100000 else greatest($1, 8) end;
+where g.rank is null or g.rank <= case g.part when 'type' then 500 when 'range' then 100000 else greatest($1, 8) end
+   or g.part = 'type' and g.rank_by_wait <= 5;
 
 -- defer
 with held as materialized (
@@ -730,7 +754,8 @@ from (
 
 -- ends_1
 -- Times are seconds before now. $1 limit of rows from the record, $2 limit of types, $3 limit of failed jobs, $4 the age
--- from which recorded ends are already known.
+-- from which recorded ends are already known, $5 the types that have limits of their own, $6 limit of waiting jobs
+-- among which retries are looked for.
 with logged as materialized (
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end as number, s.* from (
   (select h.job::text, coalesce(h.kind::text, h.queue::text, ''), null::text, h.outcome::text,
@@ -755,13 +780,13 @@ with logged as materialized (
   union all
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
   (select (t."id")::text, coalesce((t."job_type")::text, ''), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
-   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit 1000) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit $6) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null) limit 1000)
   union all
   (select (t."id")::text, coalesce((t."job_type")::text, ''), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
-   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit 1000) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $6) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null) limit 1000)
   union all
   (select (t."id")::text, coalesce((t."job_type")::text, ''), null::text, 'runs', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
-   from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') order by t."locked_until", t."id" limit 1000) t where (t."attempts"::int8) > 1 and (t."last_error")::text <> '')
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') order by t."locked_until", t."id" limit 1000) t where (t."attempts"::int8) > 1 and (t."last_error")::text <> '' limit 1000)
   union all
   (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text
    from (select (t."id")::text, coalesce((t."job_type")::text, ''), coalesce(date_part('epoch', now()) - date_part('epoch', (t."finished_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."run_at")::timestamptz), null::float8), starts_with(t."last_error"::text, 'given up by ')
@@ -770,17 +795,27 @@ with logged as materialized (
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), bounds as (
   select count(*) as logged, max(ago) as reach, min(number) as first_id, max(number) as last_id from logged
-), types as (
+), all_types as materialized (
   select kind, min(queue) as queue, bool_or(error is not null) as has_error,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success,
          array_agg(coalesce(number, hashtextextended(job, 0) | (1::int8 << 63))) filter (where is_new) as jobs,
          array_agg(outcome) filter (where is_new) as outcomes, array_agg(ago) filter (where is_new) as agos,
          array_agg(due) filter (where is_new) as dues, array_agg(started) filter (where is_new) as starts,
-         array_agg(attempts) filter (where is_new) as attempts
+         array_agg(attempts) filter (where is_new) as attempts,
+         -- Failing types come first. The newest success under each limit is listed, too.
+         row_number() over by_urgency as place,
+         row_number() over by_urgency <= $2
+           or row_number() over (partition by array_position($5::text[], kind), array_position($5::text[], split_part(kind, '/', 1)), array_position($5::text[], substr(kind, strpos(kind, '/') + 1)) order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
   from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
   group by kind
-  order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind
-  limit $2
+  window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
+), types as (
+  select place, kind, queue, has_error, success, jobs, outcomes, agos, dues, starts, attempts from all_types where is_listed
+  union all
+  select null, null, null, false, null, array_agg(job), array_agg(outcome), array_agg(ago), array_agg(due), array_agg(started),
+         array_agg(attempt)
+  from all_types, unnest(jobs, outcomes, agos, dues, starts, attempts) e(job, outcome, ago, due, started, attempt)
+  where not is_listed having count(*) > 0
 )
 select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_id,
        md5(t.kind) as key, left(t.kind, 512) as kind, left(t.queue, 512) as queue, t.jobs, t.outcomes, t.agos, t.dues, t.starts, t.attempts,
@@ -805,11 +840,13 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
          from (select e.error from ends e
                where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
                order by e.ago limit 25) x) end as errors
-from bounds b left join types t on true;
+from bounds b left join types t on true
+order by t.place;
 
 -- ends_2
 -- Times are seconds before now. $1 limit of rows from the record, $2 limit of types, $3 limit of failed jobs, $4 the age
--- from which recorded ends are already known.
+-- from which recorded ends are already known, $5 the types that have limits of their own, $6 limit of waiting jobs
+-- among which retries are looked for.
 with logged as materialized (
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end as number, s.* from (
   select null::text, null::text, null::text, null::text, null::float8, null::float8, null::float8, null::int8, null::text where false
@@ -819,13 +856,13 @@ with logged as materialized (
   union all
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
   (select (t."id")::text, coalesce((t."job_type")::text, ''), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
-   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit 1000) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) order by (t."run_at") limit $6) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null) limit 1000)
   union all
   (select (t."id")::text, coalesce((t."job_type")::text, ''), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
-   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit 1000) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null))
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) order by (t."run_at") limit $6) t where ((t."attempts"::int8) > 0 and (t."last_error") is not null) limit 1000)
   union all
   (select (t."id")::text, coalesce((t."job_type")::text, ''), null::text, 'runs', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
-   from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') order by t."locked_until", t."id" limit 1000) t where (t."attempts"::int8) > 1 and (t."last_error")::text <> '')
+   from (select t.* from "pgwake"."jobs" t where (t."status" = 'running') order by t."locked_until", t."id" limit 1000) t where (t."attempts"::int8) > 1 and (t."last_error")::text <> '' limit 1000)
   union all
   (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text
    from (select (t."id")::text, coalesce((t."job_type")::text, ''), coalesce(date_part('epoch', now()) - date_part('epoch', (t."finished_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), date_part('epoch', now()) - date_part('epoch', (t."run_at")::timestamptz), null::float8), starts_with(t."last_error"::text, 'given up by ')
@@ -834,17 +871,27 @@ with logged as materialized (
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), bounds as (
   select count(*) as logged, max(ago) as reach, min(number) as first_id, max(number) as last_id from logged
-), types as (
+), all_types as materialized (
   select kind, min(queue) as queue, bool_or(error is not null) as has_error,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success,
          array_agg(coalesce(number, hashtextextended(job, 0) | (1::int8 << 63))) filter (where is_new) as jobs,
          array_agg(outcome) filter (where is_new) as outcomes, array_agg(ago) filter (where is_new) as agos,
          array_agg(due) filter (where is_new) as dues, array_agg(started) filter (where is_new) as starts,
-         array_agg(attempts) filter (where is_new) as attempts
+         array_agg(attempts) filter (where is_new) as attempts,
+         -- Failing types come first. The newest success under each limit is listed, too.
+         row_number() over by_urgency as place,
+         row_number() over by_urgency <= $2
+           or row_number() over (partition by array_position($5::text[], kind), array_position($5::text[], split_part(kind, '/', 1)), array_position($5::text[], substr(kind, strpos(kind, '/') + 1)) order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
   from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
   group by kind
-  order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind
-  limit $2
+  window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
+), types as (
+  select place, kind, queue, has_error, success, jobs, outcomes, agos, dues, starts, attempts from all_types where is_listed
+  union all
+  select null, null, null, false, null, array_agg(job), array_agg(outcome), array_agg(ago), array_agg(due), array_agg(started),
+         array_agg(attempt)
+  from all_types, unnest(jobs, outcomes, agos, dues, starts, attempts) e(job, outcome, ago, due, started, attempt)
+  where not is_listed having count(*) > 0
 )
 select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_id,
        md5(t.kind) as key, left(t.kind, 512) as kind, left(t.queue, 512) as queue, t.jobs, t.outcomes, t.agos, t.dues, t.starts, t.attempts,
@@ -869,7 +916,8 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
          from (select e.error from ends e
                where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
                order by e.ago limit 25) x) end as errors
-from bounds b left join types t on true;
+from bounds b left join types t on true
+order by t.place;
 
 -- enqueue
 with added as (

@@ -12,101 +12,108 @@ select (select count(*) from (select from "public"."river_job" t where (t.state 
 -- counts
 -- Counts jobs in groups. Each branch reads one state through its index, or ranges of pages for the states without one.
 with pgwake_groups as materialized (
-select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
+select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::int8 as bytes, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
   unnest(array[date_part('epoch', now()), date_part('epoch', clock_timestamp())]) as clock
 union all
-select 1,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 1,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.scheduled_at) as due, ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit ($5::int8[])[2]) r group by r.queue, r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 0,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
+select 0,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.held_by, r.has_failed, r.hashed, count(*) as jobs, count(*) filter (where r.until <= now()) as expired, min(r.until) filter (where (r.until) > '-infinity' and (r.until) < '10000-01-01') as first_expiry, min(r.started) filter (where (r.started) > '-infinity' and (r.started) < '10000-01-01') as first_start, sum(r.version) as version
   from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.attempted_at + '3600 seconds'::interval) as until, (t.attempted_at) as started, (left(coalesce((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, ''), 512)) as held_by, ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'running') limit ($5::int8[])[1]) r group by r.queue, r.kind, r.held_by, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.scheduled_at) as due, ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'scheduled') limit ($5::int8[])[3]) r group by r.queue, r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.scheduled_at) as due, ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'retryable') limit ($5::int8[])[3]) r group by r.queue, r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.scheduled_at) as due, ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) limit ($5::int8[])[3]) r group by r.queue, r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 6,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,null,null,g.jobs,null,null,null,null,null,null,null,null,null,null,null
+select 6,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,null,null,g.jobs,null,null,null,null,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.hashed, count(*) as jobs
   from (select (t.queue)::text as queue, (t.kind)::text as kind, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'pending') limit ($5::int8[])[7]) r group by r.queue, r.kind, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 3,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null
+select 3,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, sum(r.version) as version
   from (select (t.queue)::text as queue, (t.kind)::text as kind, true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'discarded') limit ($5::int8[])[4]) r group by r.queue, r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 5,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,null,null,g.jobs,null,null,null,null,null,null,null,null,null,null,null
+select 5,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,null,null,g.jobs,null,null,null,null,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.hashed, count(*) as jobs
   from (select (t.queue)::text as queue, (t.kind)::text as kind, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'cancelled') limit ($5::int8[])[6]) r group by r.queue, r.kind, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 )
 select l.*, g.part, g.state, g.start, md5(g.kind) as type_key, left(g.kind, 512) as type_name, g.queue as type_queue,
-       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.error, g.jobs, g.expired, g.ranges, g.version,
+       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.error, g.jobs, g.expired, g.ranges, g.version, g.bytes,
        g.first_due, g.first_start, g.first_expiry, g.first_end, g.last_end, left(g.example[2], 1024) as example_id,
        g.first_page, g.last_page, g.clocks
 from (
-  select *, row_number() over (partition by part, state order by jobs desc, kind) as rank
+  -- A type has several groups, and they're listed or left out together.
+  select *, dense_rank() over (partition by part, state order by type_jobs desc, kind, jobs * (kind is null)::int desc, held_by, start) as rank,
+         dense_rank() over (partition by part, state, is_paused order by type_due, kind) as rank_by_wait
   from (
-    select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
-                when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
-           state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, error,
-           sum(jobs)::int8 as jobs, sum(expired)::int8 as expired, count(*) as ranges, sum(version)::int8 as version,
-           date_part('epoch', min(first_due)) as first_due, min(first_start) as first_start, min(first_expiry) as first_expiry,
-           min(first_end) as first_end, max(last_end) as last_end, max(example) as example,
-           min(first_page) as first_page, max(last_page) as last_page,
-           array_agg(clock) filter (where clock is not null) as clocks
-    from pgwake_groups
-    group by grouping sets ((), (state, is_paused, is_given_up, has_failed), (state, held_by), (state, is_paused, start),
-                            (state, is_paused, is_given_up, has_failed, kind, error))
-    having grouping(state) = 1 or state is not null
-       and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
+    select *, (sum(jobs) over of_type)::int8 as type_jobs, min(first_due) over of_type as type_due
+    from (
+      select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
+                  when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
+             state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, error,
+             sum(jobs)::int8 as jobs, sum(expired)::int8 as expired, count(*) as ranges, sum(version)::int8 as version,
+             sum(bytes)::int8 as bytes,
+             date_part('epoch', min(first_due)) as first_due, min(first_start) as first_start, min(first_expiry) as first_expiry,
+             min(first_end) as first_end, max(last_end) as last_end, max(example) as example,
+             min(first_page) as first_page, max(last_page) as last_page,
+             array_agg(clock) filter (where clock is not null) as clocks
+      from pgwake_groups
+      group by grouping sets ((), (state, is_paused, is_given_up, has_failed), (state, held_by), (state, is_paused, start),
+                              (state, is_paused, is_given_up, has_failed, kind, error))
+      having grouping(state) = 1 or state is not null
+         and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
+    ) g
+    window of_type as (partition by part, state, kind)
   ) g
 ) g
 full join (
@@ -120,18 +127,24 @@ order by until nulls last, id limit $1) l(id, token, holder, kind, until, attemp
     where exists (select from pgwake_groups where state = 0)
   )
   select * from n where place <= $4 or (select count(*) from n) <= 300 or place in (
-    (select distinct on (kind) place from n order by kind, coalesce(started, hint), place limit 200)
+    (select place from (
+       select distinct on (kind) place, coalesce(started, hint) as since from n order by kind, coalesce(started, hint), place
+     ) longest order by since, place limit 200)
+    -- The first ones may all be leftovers.
+    union all (select place from n where until between now() - interval '7 days' and now() order by place limit $4)
     union all (select place from n where unlocked limit 200)
     union all (select place from n where beat is not null order by beat limit 200)
     union all (select distinct on (kind) place from n order by kind, started desc nulls last, place limit 200))
 ) l on false
-where g.rank is null or g.rank <= case g.part when 'type' then 600 when 'range' then 100000 else greatest($1, 8) end;
+where g.rank is null or g.rank <= case g.part when 'type' then 500 when 'range' then 100000 else greatest($1, 8) end
+   or g.part = 'type' and g.rank_by_wait <= 5;
 
 -- counts_from_marks: the same as counts
 
 -- ends_1
 -- Times are seconds before now. $1 limit of rows from the record, $2 limit of types, $3 limit of failed jobs, $4 the age
--- from which recorded ends are already known.
+-- from which recorded ends are already known, $5 the types that have limits of their own, $6 limit of waiting jobs
+-- among which retries are looked for.
 with logged as materialized (
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end as number, s.* from (
   (select h.job::text, concat_ws('/', h.queue::text, h.kind::text), h.queue::text, h.outcome::text,
@@ -152,19 +165,19 @@ order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, sta
   union all
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'runs', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'running') limit 1000) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '')
+   from (select t.* from "public"."river_job" t where (t.state = 'running') limit 1000) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '' limit 1000)
   union all
   (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text
    from (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), coalesce(date_part('epoch', now()) - date_part('epoch', (t.finalized_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz), null::float8), false
@@ -173,17 +186,27 @@ order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, sta
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), bounds as (
   select count(*) as logged, max(ago) as reach, min(number) as first_id, max(number) as last_id from logged
-), types as (
+), all_types as materialized (
   select kind, min(queue) as queue, bool_or(error is not null) as has_error,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success,
          array_agg(coalesce(number, hashtextextended(job, 0) | (1::int8 << 63))) filter (where is_new) as jobs,
          array_agg(outcome) filter (where is_new) as outcomes, array_agg(ago) filter (where is_new) as agos,
          array_agg(due) filter (where is_new) as dues, array_agg(started) filter (where is_new) as starts,
-         array_agg(attempts) filter (where is_new) as attempts
+         array_agg(attempts) filter (where is_new) as attempts,
+         -- Failing types come first. The newest success under each limit is listed, too.
+         row_number() over by_urgency as place,
+         row_number() over by_urgency <= $2
+           or row_number() over (partition by array_position($5::text[], kind), array_position($5::text[], split_part(kind, '/', 1)), array_position($5::text[], substr(kind, strpos(kind, '/') + 1)) order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
   from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
   group by kind
-  order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind
-  limit $2
+  window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
+), types as (
+  select place, kind, queue, has_error, success, jobs, outcomes, agos, dues, starts, attempts from all_types where is_listed
+  union all
+  select null, null, null, false, null, array_agg(job), array_agg(outcome), array_agg(ago), array_agg(due), array_agg(started),
+         array_agg(attempt)
+  from all_types, unnest(jobs, outcomes, agos, dues, starts, attempts) e(job, outcome, ago, due, started, attempt)
+  where not is_listed having count(*) > 0
 )
 select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_id,
        md5(t.kind) as key, left(t.kind, 512) as kind, left(t.queue, 512) as queue, t.jobs, t.outcomes, t.agos, t.dues, t.starts, t.attempts,
@@ -208,11 +231,13 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
          from (select e.error from ends e
                where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
                order by e.ago limit 25) x) end as errors
-from bounds b left join types t on true;
+from bounds b left join types t on true
+order by t.place;
 
 -- ends_2
 -- Times are seconds before now. $1 limit of rows from the record, $2 limit of types, $3 limit of failed jobs, $4 the age
--- from which recorded ends are already known.
+-- from which recorded ends are already known, $5 the types that have limits of their own, $6 limit of waiting jobs
+-- among which retries are looked for.
 with logged as materialized (
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end as number, s.* from (
   (select h.job::text, concat_ws('/', h.queue::text, h.kind::text), h.queue::text, h.outcome::text,
@@ -231,19 +256,19 @@ with logged as materialized (
   union all
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'runs', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'running') limit 1000) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '')
+   from (select t.* from "public"."river_job" t where (t.state = 'running') limit 1000) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '' limit 1000)
   union all
   (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text
    from (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), coalesce(date_part('epoch', now()) - date_part('epoch', (t.finalized_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz), null::float8), false
@@ -252,17 +277,27 @@ with logged as materialized (
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), bounds as (
   select count(*) as logged, max(ago) as reach, min(number) as first_id, max(number) as last_id from logged
-), types as (
+), all_types as materialized (
   select kind, min(queue) as queue, bool_or(error is not null) as has_error,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success,
          array_agg(coalesce(number, hashtextextended(job, 0) | (1::int8 << 63))) filter (where is_new) as jobs,
          array_agg(outcome) filter (where is_new) as outcomes, array_agg(ago) filter (where is_new) as agos,
          array_agg(due) filter (where is_new) as dues, array_agg(started) filter (where is_new) as starts,
-         array_agg(attempts) filter (where is_new) as attempts
+         array_agg(attempts) filter (where is_new) as attempts,
+         -- Failing types come first. The newest success under each limit is listed, too.
+         row_number() over by_urgency as place,
+         row_number() over by_urgency <= $2
+           or row_number() over (partition by array_position($5::text[], kind), array_position($5::text[], split_part(kind, '/', 1)), array_position($5::text[], substr(kind, strpos(kind, '/') + 1)) order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
   from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
   group by kind
-  order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind
-  limit $2
+  window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
+), types as (
+  select place, kind, queue, has_error, success, jobs, outcomes, agos, dues, starts, attempts from all_types where is_listed
+  union all
+  select null, null, null, false, null, array_agg(job), array_agg(outcome), array_agg(ago), array_agg(due), array_agg(started),
+         array_agg(attempt)
+  from all_types, unnest(jobs, outcomes, agos, dues, starts, attempts) e(job, outcome, ago, due, started, attempt)
+  where not is_listed having count(*) > 0
 )
 select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_id,
        md5(t.kind) as key, left(t.kind, 512) as kind, left(t.queue, 512) as queue, t.jobs, t.outcomes, t.agos, t.dues, t.starts, t.attempts,
@@ -287,11 +322,13 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
          from (select e.error from ends e
                where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
                order by e.ago limit 25) x) end as errors
-from bounds b left join types t on true;
+from bounds b left join types t on true
+order by t.place;
 
 -- ends_3
 -- Times are seconds before now. $1 limit of rows from the record, $2 limit of types, $3 limit of failed jobs, $4 the age
--- from which recorded ends are already known.
+-- from which recorded ends are already known, $5 the types that have limits of their own, $6 limit of waiting jobs
+-- among which retries are looked for.
 with logged as materialized (
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end as number, s.* from (
   (select h.job::text, concat_ws('/', h.queue::text, h.kind::text), h.queue::text, h.outcome::text,
@@ -316,19 +353,19 @@ with logged as materialized (
   union all
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'runs', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'running') limit 1000) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '')
+   from (select t.* from "public"."river_job" t where (t.state = 'running') limit 1000) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '' limit 1000)
   union all
   (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text
    from (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), coalesce(date_part('epoch', now()) - date_part('epoch', (t.finalized_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz), null::float8), false
@@ -337,17 +374,27 @@ with logged as materialized (
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), bounds as (
   select count(*) as logged, max(ago) as reach, min(number) as first_id, max(number) as last_id from logged
-), types as (
+), all_types as materialized (
   select kind, min(queue) as queue, bool_or(error is not null) as has_error,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success,
          array_agg(coalesce(number, hashtextextended(job, 0) | (1::int8 << 63))) filter (where is_new) as jobs,
          array_agg(outcome) filter (where is_new) as outcomes, array_agg(ago) filter (where is_new) as agos,
          array_agg(due) filter (where is_new) as dues, array_agg(started) filter (where is_new) as starts,
-         array_agg(attempts) filter (where is_new) as attempts
+         array_agg(attempts) filter (where is_new) as attempts,
+         -- Failing types come first. The newest success under each limit is listed, too.
+         row_number() over by_urgency as place,
+         row_number() over by_urgency <= $2
+           or row_number() over (partition by array_position($5::text[], kind), array_position($5::text[], split_part(kind, '/', 1)), array_position($5::text[], substr(kind, strpos(kind, '/') + 1)) order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
   from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
   group by kind
-  order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind
-  limit $2
+  window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
+), types as (
+  select place, kind, queue, has_error, success, jobs, outcomes, agos, dues, starts, attempts from all_types where is_listed
+  union all
+  select null, null, null, false, null, array_agg(job), array_agg(outcome), array_agg(ago), array_agg(due), array_agg(started),
+         array_agg(attempt)
+  from all_types, unnest(jobs, outcomes, agos, dues, starts, attempts) e(job, outcome, ago, due, started, attempt)
+  where not is_listed having count(*) > 0
 )
 select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_id,
        md5(t.kind) as key, left(t.kind, 512) as kind, left(t.queue, 512) as queue, t.jobs, t.outcomes, t.agos, t.dues, t.starts, t.attempts,
@@ -372,11 +419,13 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
          from (select e.error from ends e
                where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
                order by e.ago limit 25) x) end as errors
-from bounds b left join types t on true;
+from bounds b left join types t on true
+order by t.place;
 
 -- ends_4
 -- Times are seconds before now. $1 limit of rows from the record, $2 limit of types, $3 limit of failed jobs, $4 the age
--- from which recorded ends are already known.
+-- from which recorded ends are already known, $5 the types that have limits of their own, $6 limit of waiting jobs
+-- among which retries are looked for.
 with logged as materialized (
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end as number, s.* from (
   select null::text, null::text, null::text, null::text, null::float8, null::float8, null::float8, null::int8, null::text where false
@@ -386,19 +435,19 @@ with logged as materialized (
   union all
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'scheduled') order by (t.scheduled_at) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'retryable') order by (t.scheduled_at) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) order by (t.scheduled_at) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit 1000) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0))
+   from (select t.* from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit $6) t where (t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0) limit 1000)
   union all
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'runs', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
-   from (select t.* from "public"."river_job" t where (t.state = 'running') limit 1000) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '')
+   from (select t.* from "public"."river_job" t where (t.state = 'running') limit 1000) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '' limit 1000)
   union all
   (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text
    from (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), coalesce(date_part('epoch', now()) - date_part('epoch', (t.finalized_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz), null::float8), false
@@ -407,17 +456,27 @@ with logged as materialized (
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), bounds as (
   select count(*) as logged, max(ago) as reach, min(number) as first_id, max(number) as last_id from logged
-), types as (
+), all_types as materialized (
   select kind, min(queue) as queue, bool_or(error is not null) as has_error,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success,
          array_agg(coalesce(number, hashtextextended(job, 0) | (1::int8 << 63))) filter (where is_new) as jobs,
          array_agg(outcome) filter (where is_new) as outcomes, array_agg(ago) filter (where is_new) as agos,
          array_agg(due) filter (where is_new) as dues, array_agg(started) filter (where is_new) as starts,
-         array_agg(attempts) filter (where is_new) as attempts
+         array_agg(attempts) filter (where is_new) as attempts,
+         -- Failing types come first. The newest success under each limit is listed, too.
+         row_number() over by_urgency as place,
+         row_number() over by_urgency <= $2
+           or row_number() over (partition by array_position($5::text[], kind), array_position($5::text[], split_part(kind, '/', 1)), array_position($5::text[], substr(kind, strpos(kind, '/') + 1)) order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
   from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
   group by kind
-  order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind
-  limit $2
+  window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
+), types as (
+  select place, kind, queue, has_error, success, jobs, outcomes, agos, dues, starts, attempts from all_types where is_listed
+  union all
+  select null, null, null, false, null, array_agg(job), array_agg(outcome), array_agg(ago), array_agg(due), array_agg(started),
+         array_agg(attempt)
+  from all_types, unnest(jobs, outcomes, agos, dues, starts, attempts) e(job, outcome, ago, due, started, attempt)
+  where not is_listed having count(*) > 0
 )
 select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_id,
        md5(t.kind) as key, left(t.kind, 512) as kind, left(t.queue, 512) as queue, t.jobs, t.outcomes, t.agos, t.dues, t.starts, t.attempts,
@@ -442,7 +501,8 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
          from (select e.error from ends e
                where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
                order by e.ago limit 25) x) end as errors
-from bounds b left join types t on true;
+from bounds b left join types t on true
+order by t.place;
 
 -- find_to_change
 select * from (

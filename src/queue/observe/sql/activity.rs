@@ -295,12 +295,12 @@ impl LibraryBuilder<'_> {
         if tests.is_empty() { String::new() } else { format!("select {}", tests.join("\n   and ")) }
     }
 
-    /// $1 limit. Those that were seen last come first.
+    /// $1 limit. Those that were seen last come first. One with hundreds of queues counts as serving all.
     fn workers(&self) -> String {
         let Some(workers) = &self.l.workers else { return String::new() };
         format!(
             "select {name}, {host}, w.pid::int8, {started}, {seen}, w.dead_after::float8,\n       \
-             (w.queues::text[])[1:200], {role}\n\
+             case when cardinality(w.queues::text[]) <= 200 then w.queues::text[] end, {role}\n\
              from ({select}) w(name, host, pid, started, seen, dead_after, queues, role)\n\
              where {is_shown}\norder by w.seen desc\nlimit $1",
             name = self.types.excerpt("w.name::text", NAME),

@@ -1,5 +1,6 @@
 //! The statement that reads how attempts ended, for each place where a queue may record that.
 
+use super::limits_of_type;
 use crate::model::JobState;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::HistorySql;
@@ -105,6 +106,7 @@ impl LibraryBuilder<'_> {
         let fixed = ENDS
             .replace("{number}", NUMBER)
             .replace("{hash}", HASH)
+            .replace("{limits}", &limits_of_type("$5"))
             .replace("{kind}", &self.types.excerpt("t.kind", NAME))
             .replace("{queue}", &self.types.excerpt("t.queue", NAME))
             .replace("{error}", &self.types.error_excerpt("x.error"));

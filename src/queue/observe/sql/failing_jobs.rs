@@ -57,7 +57,7 @@ impl LibraryBuilder<'_> {
         let select = |outcome: &str, rows: &str, condition: &str| {
             format!(
                 "(select {id}, {kind}, null::text, '{outcome}', {ago}, {created}, null::float8, {attempts}, ({error})::text\n   \
-                 from {rows} where {condition})",
+                 from {rows} where {condition} limit {LISTED_JOBS})",
                 id = self.id(),
                 kind = self.kind(),
                 ago = self.ago_of_first(&[self.failed_at()]),
@@ -68,7 +68,7 @@ impl LibraryBuilder<'_> {
         };
         let limit = LISTED_JOBS.to_string();
         let mut selects = Vec::new();
-        for rows in self.first_rows_up_to(&limit, &[JobState::Scheduled, JobState::Ready], missing) {
+        for rows in self.first_rows_up_to("$6", &[JobState::Scheduled, JobState::Ready], missing) {
             selects.push(select("waits", &rows, &has_failed));
         }
         if let Some(runs_a_retry) = self.runs_a_retry() {

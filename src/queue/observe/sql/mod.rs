@@ -19,3 +19,10 @@ pub(crate) use failing_jobs::LISTED_JOBS;
 pub(super) use groups::{GroupsOf, GroupsSql};
 pub(in crate::queue) use other_states::OtherStatesSource;
 pub(in crate::queue) use pages::{EXTENT, places_param};
+
+/// Three expressions over `kind` that are equal for types with the same limits. The parameter `names` has the names that
+/// limits are set for: `queue/type`, a queue, or a type. See [`crate::model::Limits::covers`].
+fn limits_of_type(names: &str) -> String {
+    let parts = ["kind", "split_part(kind, '/', 1)", "substr(kind, strpos(kind, '/') + 1)"];
+    parts.map(|part| format!("array_position({names}::text[], {part})")).join(", ")
+}

@@ -11,7 +11,7 @@ const PAGE_ROWS: u32 = 10_000;
 
 /// The parameter with the pages on which a state's jobs are looked for. It follows those of every statement.
 pub(in crate::queue) fn places_param(state: JobState) -> usize {
-    10 + state as usize
+    11 + state as usize
 }
 
 /// The condition for `pages` pages from `pgwake_range.first` on.

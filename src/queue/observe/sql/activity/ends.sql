@@ -1,5 +1,6 @@
 -- Times are seconds before now. $1 limit of rows from the record, $2 limit of types, $3 limit of failed jobs, $4 the age
--- from which recorded ends are already known.
+-- from which recorded ends are already known, $5 the types that have limits of their own, $6 limit of waiting jobs
+-- among which retries are looked for.
 with logged as materialized (
   select {number} as number, s.* from (
   {logged}
@@ -12,17 +13,27 @@ with logged as materialized (
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), bounds as (
   select count(*) as logged, max(ago) as reach, min(number) as first_id, max(number) as last_id from logged
-), types as (
+), all_types as materialized (
   select kind, min(queue) as queue, bool_or(error is not null) as has_error,
          coalesce(min(ago) filter (where outcome = 'succeeded'), 'infinity') as success,
          array_agg(coalesce(number, {hash})) filter (where is_new) as jobs,
          array_agg(outcome) filter (where is_new) as outcomes, array_agg(ago) filter (where is_new) as agos,
          array_agg(due) filter (where is_new) as dues, array_agg(started) filter (where is_new) as starts,
-         array_agg(attempts) filter (where is_new) as attempts
+         array_agg(attempts) filter (where is_new) as attempts,
+         -- Failing types come first. The newest success under each limit is listed, too.
+         row_number() over by_urgency as place,
+         row_number() over by_urgency <= $2
+           or row_number() over (partition by {limits} order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
   from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
   group by kind
-  order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind
-  limit $2
+  window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
+), types as (
+  select place, kind, queue, has_error, success, jobs, outcomes, agos, dues, starts, attempts from all_types where is_listed
+  union all
+  select null, null, null, false, null, array_agg(job), array_agg(outcome), array_agg(ago), array_agg(due), array_agg(started),
+         array_agg(attempt)
+  from all_types, unnest(jobs, outcomes, agos, dues, starts, attempts) e(job, outcome, ago, due, started, attempt)
+  where not is_listed having count(*) > 0
 )
 select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_id,
        md5(t.kind) as key, {kind} as kind, {queue} as queue, t.jobs, t.outcomes, t.agos, t.dues, t.starts, t.attempts,
@@ -32,3 +43,4 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
                where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
                order by e.ago limit 25) x) end as errors
 from bounds b left join types t on true
+order by t.place

@@ -16,7 +16,7 @@ use crate::queue::sql::{LibraryBuilder, NAME, Types};
 /// Stands for a text that's sent as bytes from a SQL_ASCII database.
 const SENT_TEXT: &str = "sent";
 /// The columns of each branch, and their types. The server's clock follows them.
-const COLUMNS: [(&str, &str); 20] = [
+const COLUMNS: [(&str, &str); 21] = [
     ("state", "int4"),
     ("start", "int8"),
     ("kind", "text"),
@@ -29,6 +29,7 @@ const COLUMNS: [(&str, &str); 20] = [
     ("jobs", "int8"),
     ("expired", "int8"),
     ("version", "int8"),
+    ("bytes", "int8"),
     ("first_due", "timestamptz"),
     ("first_start", "timestamptz"),
     ("first_expiry", "timestamptz"),
@@ -143,6 +144,7 @@ impl Branch<'_> {
         self.add_leases(&mut levels);
         self.add_failures(&mut levels);
         let has_errors = self.add_errors(&mut levels);
+        self.add_bytes(&mut levels, has_errors);
         let mut ranges = "";
         if self.is_by_pages() {
             levels.add_value("place", "t.ctid");
@@ -391,6 +393,24 @@ impl Branch<'_> {
         levels.add_sum("last_end", "max(r.ended)");
         levels.add_sum("example", "max(array[coalesce(r.ended::text, ''), r.id collate \"C\"])");
         true
+    }
+
+    /// The sizes of payloads and errors. Neither is unpacked for that.
+    fn add_bytes(&self, levels: &mut Levels, has_errors: bool) {
+        let mut sums = Vec::new();
+        let columns = self.builder.payload_columns();
+        if self.question.weighs_payloads && !columns.is_empty() {
+            let sizes: Vec<String> =
+                columns.iter().map(|column| format!("coalesce(pg_column_size(t.{column}), 0)")).collect();
+            levels.add_value("bytes", &sizes.join(" + "));
+            sums.push("sum(r.bytes)");
+        }
+        if has_errors {
+            sums.push("coalesce(sum(octet_length(r.whole)), 0)");
+        }
+        if !sums.is_empty() {
+            levels.add_sum("bytes", &sums.join(" + "));
+        }
     }
 
     fn ended(&self, state: JobState) -> String {

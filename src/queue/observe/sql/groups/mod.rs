@@ -1,27 +1,30 @@
 //! The one statement that counts jobs. See `statement.sql`.
 //!
 //! Parameters: $1 limit of leases, $2 mark for leases, $3 mark for ready jobs, $4 first leases, $5 row limits by state,
-//! $6 first page of each range, $7 pages in a range, $8 the range without an end, $9 thinning.
+//! $6 first page of each range, $7 pages in a range, $8 the range without an end, $9 thinning, $10 named types.
 
 mod branch;
 
 use self::branch::{Branch, Member};
-use super::places_param;
+use super::{limits_of_type, places_param};
 use crate::model::JobState;
 use crate::queue::observe::question::{Detail, LeaseLimits, Question, Rows, Wanted};
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::PausesSql;
 use crate::queue::sql::{ID, LibraryBuilder, NAME, fill};
+use crate::text::columns_of_row;
 
 const STATEMENT: &str = include_str!("statement.sql");
 const LEASES: &str = include_str!("leases.sql");
 
 /// Up to this many leases are always listed in full.
 const FEW_LEASES: u32 = 300;
-/// Groups that are returned for a state. The others only count in its total.
-const MOST_TYPES: u32 = 600;
+/// The largest types, errors and ranges that are returned for a state. The others only count in its total.
+const MOST_TYPES: u32 = 500;
 const MOST_ERRORS: u32 = 12_000;
 const MOST_RANGES: u32 = 100_000;
+/// Of the types that have the same limits, those with the longest waits are returned, too.
+const LONGEST_WAITS: u32 = 5;
 
 /// A statement, and the states that each of its branches reads.
 pub(in crate::queue) struct GroupsSql {
@@ -54,6 +57,10 @@ impl LibraryBuilder<'_> {
         let has_errors = question.wanted.iter().any(|wanted| wanted.detail == Detail::Errors);
         let most_types = if has_errors { MOST_ERRORS } else { MOST_TYPES };
         let most_ranges = if has_errors { 0 } else { MOST_RANGES };
+        let mut same_limits = "part, state, is_paused".to_owned();
+        if !question.named_types.is_empty() {
+            same_limits += &format!(", {}", limits_of_type("$10"));
+        }
         let sql = fill(
             STATEMENT,
             &[
@@ -63,6 +70,9 @@ impl LibraryBuilder<'_> {
                 ("queue", &self.types.excerpt("min(queue)", NAME)),
                 ("example_id", &self.types.excerpt("g.example[2]", ID)),
                 ("leases", &leases),
+                ("size", if has_errors { "jobs desc, kind, error" } else { "type_jobs desc, kind" }),
+                ("same_limits", &same_limits),
+                ("longest_waits", &(if has_errors { 0 } else { LONGEST_WAITS }).to_string()),
                 ("most_types", &most_types.to_string()),
                 ("most_ranges", &most_ranges.to_string()),
             ],
@@ -124,6 +134,17 @@ impl LibraryBuilder<'_> {
     pub(in crate::queue) fn has_costly_types(&self) -> bool {
         let mut parts = self.l.job.queue.iter().chain(&self.l.job.kind);
         parts.any(|sql| sql.contains('(')) && self.type_columns().is_empty()
+    }
+
+    /// The columns that costly types are read from.
+    fn payload_columns(&self) -> Vec<&str> {
+        let mut columns = Vec::new();
+        for sql in self.l.job.queue.iter().chain(&self.l.job.kind) {
+            if sql.contains('(') && self.has_costly_types() {
+                columns.extend(columns_of_row(sql));
+            }
+        }
+        columns
     }
 
     /// The numbers by which types are looked up in other tables. Grouping by them saves a lookup for each row.
