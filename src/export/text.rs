@@ -81,7 +81,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         }
         list_findings(&mut out, tracker.facts(s), &found, at == 0);
         let rows = tracker.problem_rows(s);
-        for row in rows.iter().filter(|row| row.summary.failed.is_some()) {
+        for row in rows.iter().filter(|row| row.summary.failed_jobs > 0) {
             let _ = writeln!(out, "  {}: {}", row.summary.title, row.summary.damage);
         }
         for advice in BTreeSet::from_iter(rows.iter().filter_map(|row| row.advice())) {

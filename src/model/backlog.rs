@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::text_enum::text_enum;
 use super::{
-    Counting, Inconsistent, LockedRows, NotifyTrigger, Obstacle, Percentiles, Quality, Reading,
-    VacuumBlocker,
+    Counting, FailureTimes, Inconsistent, LockedRows, NotifyTrigger, Obstacle, Percentiles, Quality,
+    Reading, VacuumBlocker,
 };
 
 text_enum! {
@@ -150,6 +150,9 @@ pub struct Cause {
     /// Whether a person gave up all of these jobs, by `job.given_up` in the profile. `None` in older recordings.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub given_up: Option<bool>,
+    /// When the jobs of each type failed for good. Empty in older recordings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub times: Vec<FailureTimes>,
 }
 
 impl Cause {

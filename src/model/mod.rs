@@ -14,9 +14,11 @@ mod doctor;
 mod drain;
 mod event;
 mod evidence;
+mod failure_times;
 mod fault;
 mod fleet;
 mod intent;
+mod job_match;
 mod known_worker;
 mod last_hour;
 mod last_jobs;
@@ -56,11 +58,15 @@ pub use event::*;
 #[doc(hidden)]
 pub use evidence::*;
 #[doc(hidden)]
+pub use failure_times::{FailureTimes, TimeSpan};
+#[doc(hidden)]
 pub use fault::*;
 #[doc(hidden)]
 pub use fleet::*;
 #[doc(hidden)]
 pub use intent::*;
+#[doc(hidden)]
+pub use job_match::JobMatch;
 pub(crate) use known_worker::{KnownWorker, WorkerRecord};
 #[doc(hidden)]
 pub use last_hour::*;

@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::text_enum::text_enum;
-use super::{JobState, Moment, Session};
+use super::{JobMatch, JobState, Session};
 
 text_enum! {
     word:
@@ -146,47 +146,6 @@ impl Which {
     }
 }
 
-/// Filter for a bulk action. An empty filter matches all jobs.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct JobMatch {
-    /// The job type's name or its hash (`TypeCount::key`).
-    pub job_type: Option<String>,
-    /// Display name of the job type.
-    pub type_title: String,
-    pub workers: Option<Vec<String>>,
-    /// Part of the last error.
-    pub error: Option<String>,
-    /// Seconds since the job became due, or since its lease expired.
-    pub older_than_s: Option<f64>,
-    /// Releases leases that haven't expired, too.
-    pub live: bool,
-    /// The normalized error, as in [`super::Cause`].
-    pub cause: Option<String>,
-    /// Retries a few jobs first, and the others only if those succeed.
-    #[serde(default)]
-    pub careful: bool,
-    /// Also retries jobs that somebody cancelled or gave up.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub cancelled: bool,
-    /// Only the jobs with these ids.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub ids: Option<Vec<String>>,
-    /// Only jobs that were added at this time or later.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub added_since: Option<Moment>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub added_before: Option<Moment>,
-    /// Only jobs that [`super::JobQuery::search`] finds for this text. Left out of recordings, as payloads are.
-    #[serde(skip)]
-    pub search: Option<String>,
-}
-
-impl JobMatch {
-    pub(crate) fn goes_by_time_added(&self) -> bool {
-        self.added_since.is_some() || self.added_before.is_some()
-    }
-}
-
 /// A job of [`Which::Listed`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ListedJob {
@@ -293,6 +252,9 @@ pub struct Preview {
     pub(crate) release: Option<Release>,
     #[serde(skip)]
     pub(crate) burst: Option<Burst>,
+    /// How many like jobs are left alone only because they failed before [`JobMatch::ended_since`].
+    #[serde(skip)]
+    pub(crate) older_jobs: u64,
 }
 
 impl Preview {
@@ -316,6 +278,7 @@ impl Preview {
             details: String::new(),
             release: None,
             burst: None,
+            older_jobs: 0,
         }
     }
 

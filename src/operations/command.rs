@@ -42,12 +42,7 @@ pub(super) fn of(
     let mut words = Vec::new();
     match which {
         Which::Job(id) => words.push(id.clone()),
-        Which::All(only)
-            if only.ids.is_none() && only.workers.as_ref().is_none_or(|all| all.len() == 1) =>
-        {
-            words = filter_words(action, only, last_added);
-        }
-        // No options say this.
+        Which::All(only) if has_options_for(only) => words = filter_words(action, only, last_added),
         _ => words.extend(preview.jobs.iter().map(|job| job.id.clone())),
     }
     if preview.takes_live_jobs {
@@ -55,6 +50,13 @@ pub(super) fn of(
     }
     let words: Vec<String> = words.iter().map(|word| quote_shell(&clean(word))).collect();
     format!("pgwake job {} {}", action.command(), words.join(" "))
+}
+
+fn has_options_for(only: &JobMatch) -> bool {
+    let has_many_workers = only.workers.as_ref().is_some_and(|all| all.len() != 1);
+    // A job with an error has failed.
+    let needs_failure = only.has_failed && only.cause.is_none();
+    only.ids.is_none() && !has_many_workers && !needs_failure && !only.is_unclaimable
 }
 
 fn filter_words(action: JobAction, only: &JobMatch, last_added: Option<DateTime<Utc>>) -> Vec<String> {
@@ -65,6 +67,7 @@ fn filter_words(action: JobAction, only: &JobMatch, last_added: Option<DateTime<
     let just_after = last_added.map(|at| Moment::At(at + TimeDelta::microseconds(1)));
     let options = [
         ("--type", job_type.cloned()),
+        ("--state", only.state.map(|state| state.word().to_owned())),
         ("--worker", only.workers.as_ref().and_then(|all| all.first()).cloned()),
         ("--error", only.error.clone()),
         ("--cause", only.cause.clone()),
@@ -72,6 +75,8 @@ fn filter_words(action: JobAction, only: &JobMatch, last_added: Option<DateTime<
         ("--older-than", only.older_than_s.map(|seconds| time_text(Duration::from_secs_f64(seconds)))),
         ("--added-since", only.added_since.map(time)),
         ("--added-before", just_after.or(only.added_before).map(time)),
+        ("--ended-since", only.ended_since.map(time)),
+        ("--ended-before", only.ended_before.map(time)),
     ];
     let mut words = Vec::new();
     for (name, value) in options {

@@ -176,19 +176,28 @@ fn with_fixed_times(queue: &Queue, which: &Which, now: DateTime<Utc>) -> Result<
             let why = "this table doesn't say when a job was added; choose jobs by type or id, or with --older-than";
             return Err(Error::NotApplicable(why.to_owned()));
         }
-        let since = only.added_since.map(|since| since.at(now));
-        let mut before = only.added_before.map(|before| before.at(now));
-        // A time of day lies in the past, unless it ends a range that's still going on.
-        if let (Some(Moment::Clock(_)), Some(since), Some(end)) = (only.added_before, since, &mut before)
-            && *end < since
-            && *end + TimeDelta::days(1) < now + TimeDelta::hours(1)
-        {
-            *end += TimeDelta::days(1);
+        if only.goes_by_time_ended() && !queue.knows_time_ended() {
+            let why = "this table doesn't say when a job ended; choose jobs by type, cause or id";
+            return Err(Error::NotApplicable(why.to_owned()));
         }
-        only.added_since = since.map(Moment::At);
-        only.added_before = before.map(Moment::At);
+        fix_range(&mut only.added_since, &mut only.added_before, now);
+        fix_range(&mut only.ended_since, &mut only.ended_before, now);
     }
     Ok(which)
+}
+
+fn fix_range(since: &mut Option<Moment>, before: &mut Option<Moment>, now: DateTime<Utc>) {
+    let start = since.map(|since| since.at(now));
+    let mut end = before.map(|before| before.at(now));
+    // A time of day lies in the past, unless it ends a range that's still going on.
+    if let (Some(Moment::Clock(_)), Some(start), Some(end)) = (*before, start, &mut end)
+        && *end < start
+        && *end + TimeDelta::days(1) < now + TimeDelta::hours(1)
+    {
+        *end += TimeDelta::days(1);
+    }
+    *since = start.map(Moment::At);
+    *before = end.map(Moment::At);
 }
 
 /// Leaves out the leases that are live in another time zone that may apply.

@@ -5,7 +5,7 @@ use chrono::{DateTime, Utc};
 use super::batches::NAMED;
 use super::caveats::sentence;
 use super::one_job::Scene;
-use super::{careful_retry, caveats, examples, ids};
+use super::{careful_retry, caveats, examples, ids, near_misses};
 use crate::model::{JobAction, JobMatch, JobState, Moment, Preview, ShownJob};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
@@ -37,6 +37,8 @@ pub(super) async fn preview(
         JobAction::Release => "expired lease",
         JobAction::Retry if only.cancelled && !only.careful => "failed or cancelled job",
         JobAction::Retry => "failed job",
+        JobAction::GiveUp if only.state == Some(JobState::Ready) => "ready job",
+        JobAction::GiveUp if only.state == Some(JobState::Scheduled) => "scheduled job",
         JobAction::GiveUp => "waiting job",
         JobAction::RunNow => "scheduled job",
     };
@@ -58,7 +60,12 @@ pub(super) async fn preview(
         let how = if is_same { String::new() } else { format!(" {effect}") };
         preview.warnings.push(format!("This includes {cancelled}.{how}"));
     }
-    let mut left_out = caveats::left_out(session, queue, action, only).await?;
+    let mut reasons = Vec::from_iter(caveats::left_out(session, queue, action, only).await?);
+    if let Some(near) = near_misses::count(scene, only, &jobs).await? {
+        preview.older_jobs = near.older_jobs;
+        reasons.push(near.text);
+    }
+    let mut left_out = (!reasons.is_empty()).then(|| reasons.join("; "));
     if only.careful {
         preview.facts.push(careful_retry::fact());
     }
@@ -67,7 +74,7 @@ pub(super) async fn preview(
         let near = nearest_type(session, queue, action, only).await.unwrap_or_default();
         preview.refusal = Some(format!("{}: nothing to {}{others}{near}", preview.target, action.word()));
     }
-    preview.warnings.extend(left_out.iter().map(|others| format!("{others}.")));
+    preview.warnings.extend(reasons.iter().map(|others| format!("{others}.")));
     if more {
         // Jobs that don't match stay in front, so the same search would end at the same place.
         let goes_by_error = only.error.is_some() || only.cause.is_some();
@@ -116,6 +123,12 @@ fn describe_match(only: &JobMatch, now: DateTime<Utc>) -> String {
     if let Some(cause) = &only.cause {
         text += &format!(" because of \"{}\"", clean(cause));
     }
+    if only.has_failed && only.cause.is_none() {
+        text += " whose last attempt failed";
+    }
+    if only.is_unclaimable {
+        text += " that no worker can claim";
+    }
     if let Some(seconds) = only.older_than_s {
         text += &format!(" older than {}", age(seconds));
     }
@@ -123,12 +136,16 @@ fn describe_match(only: &JobMatch, now: DateTime<Utc>) -> String {
         text += " found by the search";
     }
     let clock = |moment: Moment| examples::clock(moment.at(now), now);
-    match (only.added_since.map(clock), only.added_before.map(clock)) {
-        (Some(since), Some(before)) if since == before => text += &format!(", added at {since}"),
-        (Some(since), Some(before)) => text += &format!(", added from {since} to {before}"),
-        (Some(since), None) => text += &format!(", added since {since}"),
-        (None, Some(before)) => text += &format!(", added before {before}"),
-        (None, None) => {}
+    let ranges =
+        [("added", only.added_since, only.added_before), ("ended", only.ended_since, only.ended_before)];
+    for (verb, since, before) in ranges {
+        match (since.map(clock), before.map(clock)) {
+            (Some(since), Some(before)) if since == before => text += &format!(", {verb} at {since}"),
+            (Some(since), Some(before)) => text += &format!(", {verb} from {since} to {before}"),
+            (Some(since), None) => text += &format!(", {verb} since {since}"),
+            (None, Some(before)) => text += &format!(", {verb} before {before}"),
+            (None, None) => {}
+        }
     }
     text
 }

@@ -12,6 +12,7 @@ mod ids;
 mod jobs;
 mod listed;
 mod matching;
+mod near_misses;
 mod one_job;
 mod pauses;
 mod release;

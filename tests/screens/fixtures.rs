@@ -155,6 +155,7 @@ pub fn some_backlog(second: u64) -> Backlog {
     let cause = |text: &str, jobs: u64, last: i64| Cause {
         is_estimate: false,
         began_earlier: false,
+        times: Vec::new(),
         given_up: Some(false),
         retrying: 0,
         last_retry: None,

@@ -7,14 +7,14 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 
 use crate::cli::Failure;
-use crate::model::{JobAction, JobMatch, Moment, Which};
+use crate::model::{JobAction, JobMatch, JobState, Moment, Which};
 use crate::operations::{ensure_few_enough, parse_ids, parse_moment, plain_id};
 use crate::text::parse_long_time;
 
 #[derive(Debug, Default, Args)]
 pub struct OperationArgs {
     /// Ids of the jobs. "-" reads up to 100,000 from standard input, one on each line.
-    #[arg(value_name = "ID", conflicts_with_all = ["all", "expired", "job_type", "worker", "error", "cause", "search", "older_than"])]
+    #[arg(value_name = "ID", conflicts_with_all = ["all", "expired", "job_type", "worker", "error", "cause", "search", "older_than", "state", "ended_since", "ended_before"])]
     pub ids: Vec<String>,
     /// All eligible jobs: failed (retry), waiting (give-up), scheduled (run-now), or with an expired lease (release).
     #[arg(long)]
@@ -43,6 +43,15 @@ pub struct OperationArgs {
     /// Only jobs that were added before then.
     #[arg(long, value_name = "WHEN", value_parser = parse_moment)]
     pub added_before: Option<Moment>,
+    /// Only jobs that ended since then. For a job that waits for a retry, that's when it last failed.
+    #[arg(long, value_name = "WHEN", value_parser = parse_moment)]
+    pub ended_since: Option<Moment>,
+    /// Only jobs that ended before then.
+    #[arg(long, value_name = "WHEN", value_parser = parse_moment)]
+    pub ended_before: Option<Moment>,
+    /// Only jobs in this state: ready, scheduled, blocked, running, failed, cancelled or done.
+    #[arg(long, value_name = "STATE", value_parser = parse_state)]
+    pub state: Option<JobState>,
     /// Retry a few jobs first, watch them end, then retry the rest in batches. Stops if jobs fail again.
     #[arg(long, conflicts_with = "ids")]
     pub careful: bool,
@@ -124,7 +133,11 @@ impl OperationArgs {
             ids: (!self.ids.is_empty()).then(|| self.ids.clone()),
             added_since: self.added_since,
             added_before: self.added_before,
+            ended_since: self.ended_since,
+            ended_before: self.ended_before,
+            state: self.state,
             search: self.search.clone(),
+            ..JobMatch::default()
         };
         match self.ids.as_slice() {
             [] => {}
@@ -139,6 +152,14 @@ impl OperationArgs {
             if is_given && action != fits {
                 return Err(Failure::usage(format!("{command}: {option} works only with {}", fits.word())));
             }
+        }
+        if let Some(state) = self.state.filter(|state| !action.applies_to(Some(*state))) {
+            let states: Vec<&str> = action.states().iter().map(|state| state.word()).collect();
+            return Err(Failure::usage(format!(
+                "{command}: this takes no {} jobs; give --state one of: {}",
+                state.word(),
+                states.join(", ")
+            )));
         }
         let nothing = JobMatch {
             live: self.live,
@@ -161,6 +182,11 @@ impl OperationArgs {
         }
         Ok(Which::All(only))
     }
+}
+
+fn parse_state(word: &str) -> Result<JobState, String> {
+    JobState::from_word(word)
+        .ok_or_else(|| format!("give one of: {}", JobState::ALL.map(JobState::word).join(", ")))
 }
 
 fn read_ids() -> Result<Vec<String>, String> {

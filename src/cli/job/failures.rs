@@ -101,7 +101,7 @@ fn as_json(all: &Causes) -> Vec<serde_json::Value> {
     causes.sort_by_key(|cause| (Reverse((cause.jobs, cause.retrying)), &cause.cause));
     let mut entries = Vec::new();
     for cause in causes {
-        let mut json = json!(Cause { is_estimate: false, ..cause.clone() });
+        let mut json = json!(Cause { is_estimate: false, times: Vec::new(), ..cause.clone() });
         json["quality"] = json!(all.quality_of(cause));
         json["example"] = json!(cause.example);
         entries.push(json);

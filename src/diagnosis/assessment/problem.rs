@@ -4,6 +4,7 @@ use chrono::{DateTime, Utc};
 
 use super::headline::{self, Inputs};
 use super::ranking::{ignored, problems_among};
+use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Rows, Verdict};
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::rule::summary::{Spell, Step, Summary};
@@ -107,6 +108,9 @@ impl Problem {
                 self.summary.step = Step::Look;
             }
         }
+        if self.summary.set.is_none() {
+            self.summary.set.clone_from(&consequence.summary.set);
+        }
         self.consequences.push(consequence);
     }
 }
@@ -159,19 +163,23 @@ fn of_finding(
         evidence: said.detail,
         advice: judged.advice,
         culprits: judged.culprits,
+        is_flood: finding.is_about_backlog() && judged.set.as_ref().is_some_and(|set| facts.is_flood(set)),
+        set: judged.set,
         ..Summary::default()
     };
     if judged.verdict != Verdict::Bad {
         let stage = if is_unchecked { Stage::Unchecked } else { Stage::Recovering };
         return vec![Problem::new(finding, stage, Spell { summary: plain, since: None, until: None })];
     }
+    let start_of = |culprits: &[Culprit]| headline::start_of(facts, inputs, finding, culprits);
     let summaries = match finding.rows {
         Rows::Plain => vec![plain],
-        Rows::By(open) | Rows::Lasting { open, .. } => open(facts, plain),
+        Rows::By(open) => open(facts, plain),
+        Rows::Lasting { open, .. } => open(facts, &start_of, plain),
     };
     let mut rows = Vec::new();
     for summary in summaries {
-        let since = Some(headline::start_of(facts, inputs, finding, &summary.culprits));
+        let since = Some(start_of(&summary.culprits));
         let stage = if said.is_pending { Stage::Pending } else { Stage::Open };
         rows.push(Problem {
             level: if summary.is_harmless { said.level.min(finding.level) } else { said.level },

@@ -3,6 +3,7 @@
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::harm::{Harm, Weight};
 use crate::diagnosis::rule::failed_jobs;
+use crate::diagnosis::rule::finding::StartOf;
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::failures::Failures;
 use crate::model::constants::STOPPED_AFTER_S;
@@ -63,7 +64,7 @@ pub(super) fn blame(facts: Facts<'_>, of: &Failures<'_>) -> Judged {
         .because(detail)
 }
 
-fn rows(facts: Facts<'_>, plain: Summary) -> Vec<Summary> {
+fn rows(facts: Facts<'_>, start_of: StartOf<'_>, plain: Summary) -> Vec<Summary> {
     let mut rows = Vec::new();
     for of in facts.failures() {
         let judged = blame(facts, &of);
@@ -75,7 +76,8 @@ fn rows(facts: Facts<'_>, plain: Summary) -> Vec<Summary> {
             is_harmless: of.weight < Weight::Broken,
             ..plain.clone()
         };
-        rows.push(failed_jobs::with_damage(facts, row, failed_jobs::retrying(facts, of.job_type)));
+        let since = start_of(&row.culprits);
+        rows.push(failed_jobs::with_damage(facts, row, since, failed_jobs::retrying(facts, of.job_type)));
     }
     // By order of magnitude, so that similar rows don't keep changing places.
     rows.sort_by_key(|row| {

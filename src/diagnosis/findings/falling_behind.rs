@@ -35,6 +35,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     Judged { title: Some("a long backlog"), ..Judged::bad(facts.waiting()) }
         .pending_until(false)
         .blaming(facts.worst_type(|of| of.jobs as f64))
+        .about(facts.largest_backlog())
         .because(format!(
             "{} · {arrived} in · {} done{end}",
             facts.about_backlog(),
@@ -74,6 +75,7 @@ fn judge_growth(facts: Facts<'_>) -> Judged {
     Judged::bad(rate(growth))
         .pending_until(facts.is_any_late())
         .blaming(facts.worst_type(|of| of.jobs as f64))
+        .about(facts.largest_backlog())
         .because(format!(
             "{} · {} in · {} done, grows by {}",
             facts.about_backlog(),

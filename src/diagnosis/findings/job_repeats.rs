@@ -2,7 +2,7 @@
 
 use super::{Culprit, Facts, Judged, Verdict, finding};
 use crate::diagnosis::leases::second_run;
-use crate::model::Repeater;
+use crate::model::{JobMatch, Repeater};
 use crate::text::{count, counted};
 
 finding! {
@@ -71,11 +71,14 @@ fn judge_attempts(facts: Facts<'_>) -> Judged {
     let kind = if first.job_type.is_empty() { String::new() } else { format!(" ({})", first.job_type) };
     let error = first.error.as_ref().map_or_else(String::new, |error| format!(": {error}"));
     let culprit = Culprit::Type(first.job_type.clone());
-    Judged::bad(counted(named.len() as u64 + unnamed, "job")).blaming([culprit]).because(format!(
-        "job {}{kind} {}{error}{others}",
-        first.id,
-        describe(first.attempts, first.lost_runs)
-    ))
+    Judged::bad(counted(named.len() as u64 + unnamed, "job"))
+        .blaming([culprit])
+        .about(JobMatch::with_ids(named.iter().map(|job| job.id.clone()).collect()))
+        .because(format!(
+            "job {}{kind} {}{error}{others}",
+            first.id,
+            describe(first.attempts, first.lost_runs)
+        ))
 }
 
 /// `was started 29 times, and comes back again and again`.

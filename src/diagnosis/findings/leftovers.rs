@@ -5,7 +5,8 @@ use crate::diagnosis::leases::rows::forgotten;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures;
 use crate::diagnosis::rule::since::{Clues, Since};
-use crate::model::Quality;
+use crate::model::constants::FORGOTTEN_AFTER;
+use crate::model::{JobMatch, JobState, Quality};
 use crate::text::{age, counted};
 
 finding! {
@@ -61,9 +62,20 @@ fn judge(facts: Facts<'_>) -> Judged {
     if parts.is_empty() {
         return Judged::good("none");
     }
-    Judged::bad(quality.counted((jobs.len() + leases.len()) as u64, "job"))
+    let judged = Judged::bad(quality.counted((jobs.len() + leases.len()) as u64, "job"))
         .blaming(culprits)
-        .because(parts.join(" · "))
+        .because(parts.join(" · "));
+    if jobs.is_empty() {
+        return judged;
+    }
+    let mut set = JobMatch::in_state(JobState::Ready);
+    if has_more {
+        // Only jobs that are this old can be too many to list.
+        set.older_than_s = Some(FORGOTTEN_AFTER.as_seconds_f64());
+    } else {
+        set.ids = Some(jobs.iter().map(|job| job.id.clone()).collect());
+    }
+    judged.about(set)
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

@@ -175,7 +175,7 @@ pub(super) fn calm(queue: &str) -> crate::model::Sample {
 
 impl Finding {
     /// Whether all that it says is that many jobs wait, or that they wait for long.
-    pub(crate) fn is_about_backlog(&self) -> bool {
+    pub(in crate::diagnosis) fn is_about_backlog(&self) -> bool {
         [falling_behind::FINDING, oldest_ready::FINDING, very_late::FINDING, type_waits::FINDING]
             .contains(self)
     }

@@ -1,7 +1,7 @@
 //! Jobs look ready, but the library's claim passes over them.
 
 use super::{Facts, Judged, finding};
-use crate::model::Quality;
+use crate::model::{JobMatch, JobState, Quality};
 
 finding! {
     name: "never-claimed",
@@ -32,5 +32,6 @@ fn judge(facts: Facts<'_>) -> Judged {
         .counted(held.unclaimable.iter().map(|group| group.jobs).sum(), "ready job");
     Judged::bad(jobs.clone())
         .blaming(facts.latest_type())
+        .about(JobMatch { is_unclaimable: true, ..JobMatch::in_state(JobState::Ready) })
         .because(format!("{jobs} will never start · job {}: {}", first.example, first.why))
 }

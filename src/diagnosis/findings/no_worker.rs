@@ -7,7 +7,7 @@ use super::{
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::rule::summary::{Step, Summary};
 use crate::diagnosis::state::presence::Presence;
-use crate::model::Trouble;
+use crate::model::{JobMatch, JobState, Trouble};
 use crate::text::{count, counted};
 
 finding! {
@@ -28,7 +28,7 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
-    let judged = find_absence(facts);
+    let judged = find_absence(facts).about(JobMatch::in_state(JobState::Ready));
     if judged.verdict != Verdict::Bad {
         return behind_overdue_jobs(facts).unwrap_or(judged);
     }
@@ -52,7 +52,8 @@ fn behind_overdue_jobs(facts: Facts<'_>) -> Option<Judged> {
     }
     let Presence::Gone { last, why } = facts.presence() else { return None };
     let level = level_of_cause(facts).max(scheduled_overdue::FINDING.level_for(&overdue));
-    let judged = Judged::bad(overdue.figure.clone()).at_level(level);
+    let judged =
+        Judged::bad(overdue.figure.clone()).at_level(level).about(scheduled_overdue::overdue_jobs(facts));
     let culprit = last.map(|name| Culprit::Worker(name.to_owned()));
     Some(judged.blaming(culprit).because(format!("{why} · overdue: {}", overdue.figure)))
 }

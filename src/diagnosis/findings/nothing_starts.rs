@@ -1,6 +1,7 @@
 //! Jobs are due and none starts, for a reason that pgwake can't see.
 
 use super::{Facts, Judged, finding};
+use crate::model::{JobMatch, JobState};
 use crate::text::age;
 
 finding! {
@@ -36,6 +37,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let title = has_beaten.then_some("workers are alive, but take no job");
     Judged { title, ..Judged::bad(age(still.seconds)) }
         .pending_until(facts.is_any_late())
+        .about(JobMatch::in_state(JobState::Ready))
         .because(format!(
             "none has started for {}{} · {} · {}",
             age(still.seconds),

@@ -35,10 +35,12 @@ fn judge(facts: Facts<'_>) -> Judged {
         format!("{job_type} has waited {}, limit {} · ", age(late.seconds), age(late.limit_s))
     });
     let end = facts.forecast().map_or_else(String::new, |end| format!(" · catching up, {end}"));
-    judged.advising(facts.on_demand_advice()).blaming(facts.latest_type()).because(format!(
-        "{of_type}{} · {} in, {} done{end}",
-        facts.about_backlog(),
-        known(facts.trend.now.arrived, &s.flow.arrived),
-        facts.done_text(facts.trend.now.done.or(s.flow.done.current().copied()))
-    ))
+    judged.advising(facts.on_demand_advice()).blaming(facts.latest_type()).about(facts.late_jobs()).because(
+        format!(
+            "{of_type}{} · {} in, {} done{end}",
+            facts.about_backlog(),
+            known(facts.trend.now.arrived, &s.flow.arrived),
+            facts.done_text(facts.trend.now.done.or(s.flow.done.current().copied()))
+        ),
+    )
 }

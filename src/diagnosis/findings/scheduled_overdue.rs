@@ -2,6 +2,7 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::harm::Harm;
+use crate::model::{JobMatch, JobState};
 use crate::text::{age, counted};
 
 finding! {
@@ -33,6 +34,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let late = age(overdue.longest_s);
     let judged = Judged::bad(format!("{jobs}, {late}"))
         .blaming(facts.mover().map(|w| Culprit::Worker(w.name.to_owned())))
+        .about(overdue_jobs(facts))
         .because(format!("{jobs} up to {late} late · {}", facts.about_mover()))
         .pending_until(overdue.longest_s > facts.wait_limit(None));
     let does_harm = facts.work().has(Harm::Stopped) || facts.work().has(Harm::VeryLate);
@@ -45,5 +47,13 @@ fn began(clues: Clues<'_>) -> Option<Since> {
 }
 
 pub(in crate::diagnosis) fn is_late(facts: Facts<'_>, overdue_s: f64) -> bool {
-    overdue_s > facts.shortest_patience(None) * 1.5
+    overdue_s > late_after_s(facts)
+}
+
+fn late_after_s(facts: Facts<'_>) -> f64 {
+    facts.shortest_patience(None) * 1.5
+}
+
+pub(super) fn overdue_jobs(facts: Facts<'_>) -> JobMatch {
+    JobMatch { older_than_s: Some(late_after_s(facts)), ..JobMatch::in_state(JobState::Scheduled) }
 }

@@ -4,6 +4,7 @@ use super::{Facts, Judged, Verdict, finding};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::figures;
 use crate::model::constants::{MANY_HELD, STOPPED_AFTER_S, WAITS_S};
+use crate::model::{JobMatch, JobState};
 use crate::text::{age, count};
 
 finding! {
@@ -50,6 +51,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     // A hint doesn't end the harm, but the words mustn't contradict it.
     let title = facts.probably_moves().then_some("no job is seen to succeed");
     Judged { title, ..Judged::bad(time.clone()) }
+        .about(JobMatch::in_state(JobState::Ready))
         .because(format!("no sign of work for {time} · {owed} · {}", facts.about_workers(),))
         .advising(facts.on_demand_advice().filter(|_| facts.at_work() <= Some(0)))
 }

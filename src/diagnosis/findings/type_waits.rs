@@ -3,7 +3,7 @@
 use super::{Clues, Culprit, FINDINGS, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::rule::finding::StopsClaims;
 use crate::model::constants::{JUST_NOW_S, SAME_AGE_S, SKIPPED_TYPE};
-use crate::model::{Quality, TypeCount};
+use crate::model::{JobMatch, JobState, Quality, TypeCount};
 use crate::text::age;
 
 finding! {
@@ -46,6 +46,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     Judged::bad(format!("{} for {waited}", first.job_type))
         .pending_until(is_late)
         .blaming([culprit])
+        .about(JobMatch::in_state(JobState::Ready).of_type(first))
         .because(format!(
             "{} {} wait for up to {waited} · {reason}",
             backlog
@@ -74,6 +75,10 @@ fn judge_standstill(facts: Facts<'_>, types: &[&TypeCount]) -> Judged {
     };
     Judged { title: Some("probably no worker serves these jobs"), ..Judged::bad(what.clone()) }
         .blaming(named.iter().map(|name| Culprit::Type((*name).to_owned())))
+        .about(match types {
+            [only] => JobMatch::in_state(JobState::Ready).of_type(only),
+            _ => JobMatch::in_state(JobState::Ready),
+        })
         .because(format!("{what}: {} · {why}", facts.waiting()))
 }
 

@@ -40,13 +40,13 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     if let Some(seconds) = overdue_s(facts) {
         return Judged::bad(age(seconds))
+            .about(super::scheduled_overdue::overdue_jobs(facts))
             .because(format!("scheduled jobs are up to {} overdue", age(seconds)));
     }
-    Judged::bad(age(facts.lateness().seconds)).blaming(facts.latest_type()).because(format!(
-        "{}, limit {}",
-        facts.about_backlog(),
-        age(work.queue.wait_limit_s)
-    ))
+    Judged::bad(age(facts.lateness().seconds))
+        .blaming(facts.latest_type())
+        .about(facts.late_jobs())
+        .because(format!("{}, limit {}", facts.about_backlog(), age(work.queue.wait_limit_s)))
 }
 
 /// The wait in the queue's record, if no ready job has it.

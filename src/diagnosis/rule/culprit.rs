@@ -39,7 +39,7 @@ impl Culprit {
     }
 }
 
-impl Facts<'_> {
+impl<'a> Facts<'a> {
     /// The live worker for which `badness` is highest.
     pub(in crate::diagnosis) fn worst_worker(
         &self,
@@ -56,8 +56,13 @@ impl Facts<'_> {
     }
 
     /// The type whose oldest ready job is closest to its limit, or furthest beyond it.
+    pub(super) fn latest_ready_type(&self) -> Option<&'a TypeCount> {
+        let lateness = |of: &TypeCount| of.edge.unwrap_or(0.0) / self.wait_limit(Some(&of.job_type));
+        self.ready_types().max_by(|a, b| lateness(a).total_cmp(&lateness(b)))
+    }
+
     pub(in crate::diagnosis) fn latest_type(&self) -> Option<Culprit> {
-        self.worst_type(|of| of.edge.unwrap_or(0.0) / self.wait_limit(Some(&of.job_type)))
+        self.latest_ready_type().map(|of| Culprit::Type(of.job_type.clone()))
     }
 }
 

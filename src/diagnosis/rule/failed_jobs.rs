@@ -3,10 +3,11 @@
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::culprit::{Culprit, fits_pattern};
+use super::failed_since::{Deaths, Split};
 use super::since::Since;
 use super::summary::{Spell, Step, Summary};
 use crate::diagnosis::state::facts::Facts;
-use crate::model::{Attempts, Cause, JobMatch, JobState, Quality};
+use crate::model::{Cause, JobMatch, JobState, Moment, Quality, TypeCount};
 
 /// Failures that pgwake didn't see count as a past problem from this many jobs with one cause.
 const BURST_JOBS: u64 = 50;
@@ -15,27 +16,44 @@ const BURST_GAP_S: f64 = 6.0;
 const BURST_IS_OVER: TimeDelta = TimeDelta::minutes(1);
 const BURST_IS_FORGOTTEN: TimeDelta = TimeDelta::hours(24);
 
-/// Jobs that have failed for good.
+/// A problem's jobs are those with its usual error, if that share of them has it. The others may be everyday failures.
+const ONE_CAUSE: f64 = 0.8;
+
+/// The jobs of a problem that have failed for good.
 struct Failed {
     jobs: u64,
     quality: Quality,
-    only: JobMatch,
+    /// Like jobs that failed before the problem began.
+    older: u64,
+    set: JobMatch,
 }
 
-/// Jobs that wait for a retry, or run one.
+impl Failed {
+    fn new(all: &Deaths, start: Option<DateTime<Utc>>, quality: Quality, set: JobMatch) -> Self {
+        let Split { own, older, is_estimate } = all.split(start);
+        let quality = if is_estimate { Quality::Estimate } else { quality };
+        Self {
+            jobs: own,
+            quality,
+            older,
+            set: JobMatch { ended_since: start.map(Moment::At), has_failed: true, ..set },
+        }
+    }
+}
+
 #[derive(Clone, Copy)]
-pub(in crate::diagnosis) struct Retrying {
+pub(in crate::diagnosis) struct Counted {
     pub jobs: u64,
     pub quality: Quality,
 }
 
-/// `None` stands for all types.
-pub(in crate::diagnosis) fn retrying(facts: Facts<'_>, job_type: Option<&str>) -> Retrying {
+/// The jobs that wait for a retry, or run one. `None` stands for all types.
+pub(in crate::diagnosis) fn retrying(facts: Facts<'_>, job_type: Option<&str>) -> Counted {
     let listed = facts.outcomes(job_type).map_or(0, |outcomes| outcomes.retrying);
-    let mut found = Retrying { jobs: 0, quality: Quality::Exact };
+    let mut found = Counted { jobs: 0, quality: Quality::Exact };
     if facts.sample.groups.is_unread() {
         // An older recording.
-        return Retrying { jobs: listed, ..found };
+        return Counted { jobs: listed, ..found };
     }
     for state in [JobState::Ready, JobState::Scheduled, JobState::Running] {
         let Some(by_type) = facts.sample.groups.by_type.get(&state).and_then(|it| it.value()) else {
@@ -48,37 +66,74 @@ pub(in crate::diagnosis) fn retrying(facts: Facts<'_>, job_type: Option<&str>) -
         }
     }
     if found.quality != Quality::Exact && listed > found.jobs {
-        return Retrying { jobs: listed, quality: Quality::AtLeast };
+        return Counted { jobs: listed, quality: Quality::AtLeast };
     }
     found
 }
 
 /// Completes the row of a failing type, which is its subject.
-pub(in crate::diagnosis) fn with_damage(facts: Facts<'_>, mut row: Summary, retrying: Retrying) -> Summary {
+pub(in crate::diagnosis) fn with_damage(
+    facts: Facts<'_>,
+    mut row: Summary,
+    since: Since,
+    retrying: Counted,
+) -> Summary {
     if !row.subject.is_empty() {
         row.title = format!("{} {}", row.subject, row.title);
     }
+    let failed = failed_since(facts, &row, since);
     let mut parts = Vec::new();
-    if let Some(failed) = failed_of_type(facts, &row.subject) {
-        row.jobs = failed.jobs.saturating_sub(failed_earlier(facts, &row));
-        if row.jobs > 0 {
-            parts.push(format!("{} failed for good", failed.quality.count(row.jobs)));
-            let cause = causes(facts).iter().find(|cause| is_cause_of(cause, &row));
-            row.failed = Some(cause.map_or(failed.only, careful_match));
-        }
+    if failed.jobs > 0 {
+        parts.push(format!("{} failed for good", failed.quality.count(failed.jobs)));
     }
     if retrying.jobs > 0 {
         parts.push(format!("{} retrying", retrying.quality.count(retrying.jobs)));
     }
-    Summary { damage: parts.join(", "), jobs: row.jobs + retrying.jobs, ..row }
+    if failed.older > 0 && failed.set.cause.is_some() {
+        row.evidence +=
+            &format!(" · {} had this error before", failed.quality.counted(failed.older, "older job"));
+    }
+    Summary {
+        damage: parts.join(", "),
+        jobs: failed.jobs + retrying.jobs,
+        failed_jobs: failed.jobs,
+        set: Some(failed.set),
+        ..row
+    }
+}
+
+fn failed_since(facts: Facts<'_>, row: &Summary, since: Since) -> Failed {
+    let of_type = Deaths::of(causes(facts), &row.subject);
+    let counted = counted_failures(facts, &row.subject);
+    let start = of_type.start(since, facts.sample.taken_at);
+    let mut failed = Failed::new(&of_type, start, counted.quality, of_subject(facts, &row.subject));
+    if start.is_none() {
+        failed.jobs = counted.jobs;
+    }
+    let Some(all) = facts.backlog.and_then(|backlog| backlog.causes.value()) else { return failed };
+    if all.more && failed.quality == Quality::Exact {
+        failed.quality = Quality::Estimate;
+    }
+    let Some(cause) = all.causes.iter().find(|cause| is_cause_of(cause, row)) else { return failed };
+    let set = JobMatch { cause: Some(cause.cause.clone()), ..of_subject(facts, &row.subject) };
+    let of_cause = Failed::new(&Deaths::of([cause], &row.subject), start, all.quality_of(cause), set);
+    // Without times, only the error tells the problem's jobs from old ones.
+    let is_main = start.is_none() || of_cause.jobs as f64 >= failed.jobs as f64 * ONE_CAUSE;
+    if of_cause.jobs > 0 && is_main { of_cause } else { failed }
+}
+
+/// An empty subject stands for all types.
+fn of_subject(facts: Facts<'_>, subject: &str) -> JobMatch {
+    if subject.is_empty() {
+        return JobMatch::default();
+    }
+    // A name may have been cut or cleaned, so the key is better.
+    let key = failed_type(facts, subject).map_or(subject, |of| &of.key);
+    JobMatch { job_type: Some(key.to_owned()), type_title: subject.to_owned(), ..JobMatch::default() }
 }
 
 fn causes(facts: Facts<'_>) -> &[Cause] {
     facts.backlog.and_then(|backlog| backlog.causes.value()).map_or(&[], |all| &all.causes)
-}
-
-fn careful_match(cause: &Cause) -> JobMatch {
-    JobMatch { cause: Some(cause.cause.clone()), careful: true, ..JobMatch::default() }
 }
 
 fn may_have_type(cause: &Cause, job_type: &str) -> bool {
@@ -90,42 +145,30 @@ fn is_cause_of(cause: &Cause, row: &Summary) -> bool {
         && row.error.as_ref().is_some_and(|error| fits_pattern(error, &cause.cause))
 }
 
-/// Without those that were given up. An empty name stands for all types.
-fn failed_of_type(facts: Facts<'_>, job_type: &str) -> Option<Failed> {
-    let mut only = JobMatch { careful: true, ..JobMatch::default() };
-    if job_type.is_empty() {
-        let all = &facts.sample.counts.failed;
-        let types =
-            facts.backlog.and_then(|backlog| backlog.failed.value()).into_iter().flat_map(|it| &it.types);
-        // An older recording has only the types.
-        let counted = facts.sample.counts.given_up.as_ref().and_then(|jobs| jobs.value().copied());
-        let given_up = counted.unwrap_or_else(|| types.map(|of| of.given_up).sum());
-        return Some(Failed { jobs: all.value()?.saturating_sub(given_up), quality: all.quality(), only });
-    }
-    let by_type = facts.backlog?.failed.value()?;
-    let of_type = by_type.types.iter().find(|of| of.job_type == job_type)?;
-    only.job_type = Some(of_type.key.clone());
-    only.type_title = job_type.to_owned();
-    Some(Failed {
-        jobs: of_type.jobs.saturating_sub(of_type.given_up),
-        quality: by_type.quality_of(&of_type.key),
-        only,
-    })
+fn failed_type<'a>(facts: Facts<'a>, job_type: &str) -> Option<&'a TypeCount> {
+    facts.backlog?.failed.value()?.types.iter().find(|of| of.job_type == job_type)
 }
 
-/// Jobs of the row's type with other errors, which have stopped.
-fn failed_earlier(facts: Facts<'_>, row: &Summary) -> u64 {
-    let mut jobs = 0;
-    for cause in causes(facts) {
-        let is_own = row.subject.is_empty() || cause.types == 1 && cause.job_type == row.subject;
-        let is_old = cause
-            .newest()
-            .is_some_and(|at| (facts.sample.taken_at - at).as_seconds_f64() > Attempts::LATELY_S);
-        if is_own && is_old && !cause.is_given_up() && !is_cause_of(cause, row) {
-            jobs += cause.jobs;
-        }
+/// All failed jobs of a type, without those that were given up. An empty name stands for all types.
+fn counted_failures(facts: Facts<'_>, job_type: &str) -> Counted {
+    let by_type = facts.backlog.and_then(|backlog| backlog.failed.value());
+    if job_type.is_empty() {
+        let all = &facts.sample.counts.failed;
+        // An older recording has only the types.
+        let counted = facts.sample.counts.given_up.as_ref().and_then(|jobs| jobs.value().copied());
+        let given_up =
+            counted.unwrap_or_else(|| by_type.iter().flat_map(|it| &it.types).map(|of| of.given_up).sum());
+        return Counted {
+            jobs: all.value().map_or(0, |jobs| jobs.saturating_sub(given_up)),
+            quality: all.quality(),
+        };
     }
-    jobs
+    match by_type.zip(failed_type(facts, job_type)) {
+        Some((by_type, of)) => {
+            Counted { jobs: of.jobs.saturating_sub(of.given_up), quality: by_type.quality_of(&of.key) }
+        }
+        None => Counted { jobs: 0, quality: Quality::Exact },
+    }
 }
 
 /// The rows for jobs that are still failed after their problem is over. `known` has the newest problem first.
@@ -138,14 +181,8 @@ pub(in crate::diagnosis) fn left_behind(facts: Facts<'_>, known: &[Spell]) -> Ve
             .iter()
             .filter(|cause| cause.jobs > 0 && !cause.cause.is_empty() && !cause.is_given_up())
         {
-            if open.iter().any(|spell| may_have_type(cause, &spell.summary.subject)) {
-                continue;
-            }
-            let seen = over.iter().find(|spell| is_cause_of(cause, &spell.summary));
-            if let Some(spell) = seen.map(|spell| (*spell).clone()).or_else(|| burst(facts, cause)) {
-                let failed =
-                    Failed { jobs: cause.jobs, quality: all.quality_of(cause), only: careful_match(cause) };
-                rows.push(left_row(facts, spell, failed));
+            if !open.iter().any(|spell| may_have_type(cause, &spell.summary.subject)) {
+                rows.extend(left_of_cause(facts, cause, all.quality_of(cause), &over));
             }
         }
     }
@@ -156,23 +193,55 @@ pub(in crate::diagnosis) fn left_behind(facts: Facts<'_>, known: &[Spell]) -> Ve
         let is_taken =
             taken.iter().any(|other| *other == job_type || other.is_empty() || job_type.is_empty());
         taken.push(job_type);
-        if !is_taken
-            && spell.summary.error.is_none()
-            && let Some(failed) = failed_of_type(facts, job_type)
-            && failed.jobs > 0
-        {
-            rows.push(left_row(facts, spell.clone(), failed));
+        if let (false, None, Some(since)) = (is_taken, &spell.summary.error, spell.since) {
+            let since = start_of_set(spell).map_or(since, Since::at);
+            let failed = failed_since(facts, &spell.summary, since);
+            if failed.jobs > 0 {
+                rows.push(left_row(facts, spell.clone(), failed));
+            }
         }
     }
     rows
 }
 
+/// When the jobs of a problem began to fail. `None` if they have no times.
+fn start_of_set(spell: &Spell) -> Option<DateTime<Utc>> {
+    match spell.summary.set.as_ref()?.ended_since? {
+        Moment::At(at) => Some(at),
+        _ => None,
+    }
+}
+
+/// The newest problem with this cause that has left jobs behind.
+fn left_of_cause(facts: Facts<'_>, cause: &Cause, quality: Quality, over: &[&Spell]) -> Option<Spell> {
+    let all = Deaths::of([cause], "");
+    let set = JobMatch { cause: Some(cause.cause.clone()), ..JobMatch::default() };
+    let seen: Vec<&&Spell> = over.iter().filter(|spell| is_cause_of(cause, &spell.summary)).collect();
+    for spell in &seen {
+        // One fault may have been a problem of several types.
+        let began = spell.since.map_or(DateTime::<Utc>::MIN_UTC, |since| since.at);
+        let together = seen.iter().filter(|other| other.until.is_some_and(|until| until >= began));
+        let starts = together
+            .filter_map(|other| start_of_set(other).or_else(|| all.start(other.since?, other.until?)));
+        let failed = Failed::new(&all, all.last().and(starts.min()), quality, set.clone());
+        if failed.jobs > 0 {
+            return Some(left_row(facts, (**spell).clone(), failed));
+        }
+    }
+    if !seen.is_empty() {
+        return None;
+    }
+    let spell = burst(facts, cause, &all)?;
+    let failed = Failed::new(&all, spell.since.map(|since| since.at), quality, set);
+    Some(left_row(facts, spell, failed))
+}
+
 /// A problem that was over before pgwake started.
-fn burst(facts: Facts<'_>, cause: &Cause) -> Option<Spell> {
-    let first = cause.first?;
+fn burst(facts: Facts<'_>, cause: &Cause, all: &Deaths) -> Option<Spell> {
+    let first = all.reach_back(all.last()?, 1.0 / BURST_GAP_S);
     let last = cause.newest()?;
-    let is_dense =
-        cause.jobs >= BURST_JOBS && (last - first).as_seconds_f64() <= cause.jobs as f64 * BURST_GAP_S;
+    let Split { own, older, .. } = all.split(Some(first));
+    let is_dense = own >= BURST_JOBS && (last - first).as_seconds_f64() <= own as f64 * BURST_GAP_S;
     if !is_dense || !(BURST_IS_OVER..BURST_IS_FORGOTTEN).contains(&(facts.sample.taken_at - last)) {
         return None;
     }
@@ -184,11 +253,8 @@ fn burst(facts: Facts<'_>, cause: &Cause) -> Option<Spell> {
         culprits: vec![Culprit::Type(cause.job_type.clone()), Culprit::Failures { job_type, error }],
         ..Summary::default()
     };
-    Some(Spell {
-        summary,
-        since: Some(Since { at: first, or_earlier: cause.began_earlier }),
-        until: Some(last),
-    })
+    let since = Since { at: first, or_earlier: cause.began_earlier && older == 0 };
+    Some(Spell { summary, since: Some(since), until: Some(last) })
 }
 
 fn left_row(facts: Facts<'_>, mut spell: Spell, failed: Failed) -> Spell {
@@ -200,7 +266,8 @@ fn left_row(facts: Facts<'_>, mut spell: Spell, failed: Failed) -> Spell {
     let verb = if failed.jobs == 1 { "is" } else { "are" };
     row.damage = format!("{} {verb} still failed", failed.quality.counted(failed.jobs, "job"));
     row.jobs = failed.jobs;
-    row.failed = Some(failed.only);
+    row.failed_jobs = failed.jobs;
+    row.set = Some(JobMatch { state: Some(JobState::Failed), ..failed.set });
     spell
 }
 

@@ -6,7 +6,7 @@ use super::summary::{Spell, Summary};
 use crate::config::keys::Action;
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{CONFIRMED_FOR_S, FACT_IS_OVER_S, MARGIN};
-use crate::model::{Reading, Screen, Trouble, text_enum};
+use crate::model::{JobMatch, Reading, Screen, Trouble, text_enum};
 use crate::text::counted;
 
 text_enum! {
@@ -106,12 +106,16 @@ pub(in crate::diagnosis) enum Rows {
     /// One row with the title, the culprits and the evidence, which has the whole damage.
     Plain,
     By(fn(Facts<'_>, Summary) -> Vec<Summary>),
-    /// Its damage outlasts it. `left` gets its open and solved problems, and returns what's left to do.
+    /// Its damage outlasts it, and counts from its start.
     Lasting {
-        open: fn(Facts<'_>, Summary) -> Vec<Summary>,
+        /// The second argument finds the start of the row with these culprits.
+        open: fn(Facts<'_>, StartOf<'_>, Summary) -> Vec<Summary>,
+        /// Gets the open and solved problems, and returns what's left to do.
         left: fn(Facts<'_>, &[Spell]) -> Vec<Spell>,
     },
 }
+
+pub(in crate::diagnosis) type StartOf<'a> = &'a dyn Fn(&[Culprit]) -> Since;
 
 /// Where the key of a finding's row leads, unless the row has a better step.
 #[derive(Clone, Copy, Debug)]
@@ -349,7 +353,7 @@ impl Verdict {
 }
 
 /// A verdict with the value behind it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Judged {
     pub verdict: Verdict,
     /// The value; `—` if it's unknown.
@@ -362,6 +366,8 @@ pub struct Judged {
     pub title: Option<&'static str>,
     /// The rows that the evidence points to. Empty unless the verdict is bad.
     pub(crate) culprits: Vec<Culprit>,
+    /// The jobs that the problem is about.
+    pub(in crate::diagnosis) set: Option<JobMatch>,
     pub(in crate::diagnosis) gap: Option<Gap>,
     /// Replaces the finding's level.
     pub(in crate::diagnosis) level: Option<Level>,
@@ -370,6 +376,9 @@ pub struct Judged {
     /// What it would say without the user's `ignore`.
     pub(in crate::diagnosis) ignored: Option<Box<Judged>>,
 }
+
+// The seconds in a set are a limit, and never NaN.
+impl Eq for Judged {}
 
 /// A reason for having no verdict that a healthy queue can have, too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -398,6 +407,7 @@ impl Judged {
             advice: None,
             title: None,
             culprits: Vec::new(),
+            set: None,
             gap: None,
             level: None,
             acts_as: None,
@@ -553,6 +563,15 @@ impl Judged {
     pub(in crate::diagnosis) fn blaming(mut self, culprits: impl IntoIterator<Item = Culprit>) -> Self {
         if self.verdict == Verdict::Bad {
             self.culprits.extend(culprits);
+        }
+        self
+    }
+
+    /// Names the jobs of the problem, if the verdict is bad.
+    #[must_use]
+    pub(in crate::diagnosis) fn about(mut self, set: JobMatch) -> Self {
+        if self.verdict == Verdict::Bad {
+            self.set = Some(set);
         }
         self
     }

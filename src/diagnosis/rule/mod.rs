@@ -3,9 +3,11 @@
 pub(super) mod connections;
 pub(super) mod culprit;
 pub(super) mod failed_jobs;
+mod failed_since;
 mod figure_row;
 pub mod figures;
 pub(super) mod finding;
 pub(super) mod range;
 pub(super) mod since;
 pub(super) mod summary;
+mod waiting_jobs;

@@ -5,7 +5,7 @@ use chrono::{DateTime, Utc};
 use super::culprit::Culprit;
 use super::since::Since;
 use crate::diagnosis::state::facts::Facts;
-use crate::model::{Holder, JobMatch};
+use crate::model::{Holder, JobAction, JobMatch};
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Summary {
@@ -22,8 +22,12 @@ pub(crate) struct Summary {
     pub error: Option<String>,
     pub culprits: Vec<Culprit>,
     pub stuck: Option<StuckJobs>,
-    /// The failed jobs that a retry from this row would take.
-    pub failed: Option<JobMatch>,
+    /// The waiting or failed jobs that the problem is about. Its keys take no others.
+    pub set: Option<JobMatch>,
+    /// So many jobs of the set have failed for good.
+    pub failed_jobs: u64,
+    /// Whether the set is most of a very large backlog.
+    pub is_flood: bool,
     pub step: Step,
     /// Whether it keeps the level of its finding, although another row of that explains a harm.
     pub is_harmless: bool,
@@ -90,6 +94,19 @@ pub(in crate::diagnosis) fn offer_to_end(facts: Facts<'_>, mut row: Summary) -> 
 }
 
 impl Summary {
+    /// What the key of an action offers on this row.
+    pub(crate) fn jobs_for(&self, action: JobAction) -> Option<JobMatch> {
+        match action {
+            JobAction::Release => Some(self.stuck.as_ref()?.to_match()),
+            JobAction::Retry if self.failed_jobs == 0 => None,
+            _ => self.set.as_ref()?.for_action(action),
+        }
+    }
+
+    pub(crate) fn cause(&self) -> Option<&String> {
+        self.set.as_ref()?.cause.as_ref()
+    }
+
     pub(crate) fn workers(&self) -> Vec<&str> {
         let mut names: Vec<&str> =
             self.stuck.iter().flat_map(|stuck| &stuck.holders).map(String::as_str).collect();

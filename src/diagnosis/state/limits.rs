@@ -49,7 +49,7 @@ impl<'a> Facts<'a> {
         each.into_iter().max_by(|a, b| a.share().total_cmp(&b.share())).unwrap_or(whole)
     }
 
-    pub(super) fn longest_wait_limit(&self) -> f64 {
+    pub(in crate::diagnosis) fn longest_wait_limit(&self) -> f64 {
         self.wait_limits().fold(0.0, f64::max)
     }
 

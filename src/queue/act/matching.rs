@@ -105,6 +105,11 @@ impl Queue {
         self.inner.library.job.created_at.is_some()
     }
 
+    /// Whether the table says when a job ended.
+    pub(crate) fn knows_time_ended(&self) -> bool {
+        self.builder().dates_failures()
+    }
+
     /// Each statement looks at `limit` candidates.
     async fn find_matches(
         &self,
@@ -117,7 +122,10 @@ impl Queue {
         let in_payload = query.field().map(|(field, value)| payload_pattern(field, value));
         let text = query.text.as_ref().filter(|_| in_payload.is_none());
         let [since, before] = [only.added_since, only.added_before].map(|it| Some(it?.at(Utc::now())));
-        let params: [Param<'_>; 11] = [
+        let [ended_since, ended_before] =
+            [only.ended_since, only.ended_before].map(|it| Some(it?.at(Utc::now())));
+        let state = only.state.map(JobState::word);
+        let params: [Param<'_>; 16] = [
             (&limit, Type::INT8),
             (&only.job_type, Type::TEXT),
             (&only.workers, Type::TEXT_ARRAY),
@@ -129,6 +137,11 @@ impl Queue {
             (&before, Type::TIMESTAMPTZ),
             (&text, Type::TEXT),
             (&in_payload, Type::TEXT),
+            (&ended_since, Type::TIMESTAMPTZ),
+            (&ended_before, Type::TIMESTAMPTZ),
+            (&state, Type::TEXT),
+            (&only.has_failed, Type::BOOL),
+            (&only.is_unclaimable, Type::BOOL),
         ];
         let ids: Option<HashSet<&String>> = only.ids.as_ref().map(|ids| ids.iter().collect());
         let mut found = Matches::default();

@@ -297,7 +297,8 @@ impl LibraryBuilder<'_> {
 
     /// $1 limit, $2 type or its hash, $3 workers, $5 age in seconds, $4 and $6 as in [`choose`], $7 whether unexpired
     /// leases match, $8 and $9 the times between which jobs were added, $10 an id or a part of the type or error, $11 as in
-    /// [`ANY_PAYLOAD`]. `also` adds conditions.
+    /// [`ANY_PAYLOAD`], $12 and $13 the times between which jobs ended, $14 a state, $15 whether their last attempt
+    /// must have failed, $16 whether they must be unclaimable. `also` adds conditions.
     fn matching_where(&self, case: ActionCase, mut also: String, missing: &MissingFigures) -> String {
         let since = if case == ActionCase::Release { &self.l.lease.until } else { &self.l.job.run_at };
         let (kind, holder, since) = (self.kind(), &self.l.lease.holder, self.l.to_timestamptz(since));
@@ -313,6 +314,7 @@ impl LibraryBuilder<'_> {
              and {ANY_PAYLOAD}"
         );
         let select = |state: JobState| {
+            let also = format!("{also}{}", self.conditions_in(state));
             self.select_each(state, "\nunion all\n", |source| {
                 let order = match &source.order {
                     Some(order) => format!(" order by {order}"),
@@ -331,5 +333,18 @@ impl LibraryBuilder<'_> {
         };
         let all: Vec<String> = case.states().map(select).filter(|s| !s.is_empty()).collect();
         if all.is_empty() { String::new() } else { choose(self.types, &all.join("\nunion all\n")) }
+    }
+
+    /// Those conditions of [`Self::matching_where`] that depend on the state.
+    fn conditions_in(&self, state: JobState) -> String {
+        let (ended, word) = (self.ended(state), state.word());
+        let has_failed = self.has_failed_in(state).unwrap_or_else(|| "false".to_owned());
+        let unclaimable =
+            self.l.job.unclaimable.as_deref().filter(|_| state == JobState::Ready).unwrap_or("null");
+        format!(
+            "\n       and ($12::timestamptz is null or {ended} >= $12) and ($13::timestamptz is null or {ended} < $13)\n       \
+             and coalesce($14::text, '{word}') = '{word}' and (not $15::bool or {has_failed})\n       \
+             and (not $16::bool or ({unclaimable}) is not null)"
+        )
     }
 }

@@ -7,6 +7,7 @@ use std::collections::btree_map::Entry;
 use tokio_postgres::types::Type;
 
 use super::groups::{Class, Errors, Group};
+use crate::model::TimeSpan;
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::{Queue, shown_id};
 use crate::text::error::{GAP, PYTHON_FRAME, cause_of, in_full};
@@ -36,6 +37,7 @@ impl Queue {
         groups.sort_by_key(|group| Reverse(group.jobs));
         self.complete_examples(session, &mut groups).await?;
         for errors in groups.iter_mut().filter_map(|group| group.errors.as_mut()) {
+            errors.spans = TimeSpan::joined(std::mem::take(&mut errors.spans));
             errors.example = in_full(&errors.example);
             errors.example_id = shown_id(&errors.example_id);
         }
@@ -78,11 +80,14 @@ fn merge(group: &mut Group, other: Group) {
     group.version += other.version;
     group.ranges += other.ranges;
     group.waited_s = group.waited_s.into_iter().chain(other.waited_s).max_by(f64::total_cmp);
-    if let Some((errors, other)) = group.errors.as_mut().zip(other.errors) {
+    if let Some((errors, mut other)) = group.errors.as_mut().zip(other.errors) {
+        let mut spans = std::mem::take(&mut errors.spans);
+        spans.append(&mut other.spans);
         let first = errors.first.into_iter().chain(other.first).min();
         if other.last > errors.last {
             *errors = other;
         }
         errors.first = first;
+        errors.spans = spans;
     }
 }

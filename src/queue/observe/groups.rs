@@ -9,7 +9,7 @@ use tokio_postgres::types::Type;
 use super::question::{Detail, Question};
 use super::read::lease;
 use super::sql::{GroupsOf, GroupsSql};
-use crate::model::{Holder, JobState, Lease};
+use crate::model::{Holder, JobState, Lease, TimeSpan};
 use crate::postgres::{Error, Param, Session, column, text_column};
 use crate::queue::plans::AS_MONITOR;
 use crate::queue::{Queue, ReadFrom, used_params};
@@ -60,6 +60,7 @@ pub(crate) struct Errors {
     pub example_id: String,
     pub first: Option<DateTime<Utc>>,
     pub last: Option<DateTime<Utc>>,
+    pub spans: Vec<TimeSpan>,
 }
 
 /// What a range of pages counts a job as.
@@ -301,6 +302,7 @@ fn read_group(row: &Row, question: &Question, now: f64) -> Result<Group, Error> 
             example_id: text_column(row, "example_id")?.unwrap_or_default(),
             first: column(row, "first_end")?,
             last: column(row, "last_end")?,
+            spans: read_spans(row)?,
         });
     }
     Ok(Group {
@@ -313,6 +315,16 @@ fn read_group(row: &Row, question: &Question, now: f64) -> Result<Group, Error> 
         bytes: number(row, "bytes")?,
         errors,
     })
+}
+
+fn read_spans(row: &Row) -> Result<Vec<TimeSpan>, Error> {
+    let times = |name: &str| column::<Option<Vec<DateTime<Utc>>>>(row, name).map(Option::unwrap_or_default);
+    let jobs = column::<Option<Vec<i64>>>(row, "span_jobs")?.unwrap_or_default();
+    let mut spans = Vec::new();
+    for ((first, last), jobs) in times("span_firsts")?.into_iter().zip(times("span_lasts")?).zip(jobs) {
+        spans.push(TimeSpan { first, last, jobs: jobs.unsigned_abs() });
+    }
+    Ok(spans)
 }
 
 fn read_holder(row: &Row) -> Result<Holder, Error> {

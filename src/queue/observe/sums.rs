@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::groups::{Errors, Group, Kind};
-use crate::model::{ByType, Cause, Causes, JobState, Quality, TypeCount, as_age};
+use crate::model::{ByType, Cause, Causes, FailureTimes, JobState, Quality, TimeSpan, TypeCount, as_age};
 
 const MAX_CAUSES: usize = 500;
 
@@ -98,6 +98,29 @@ fn sum_up(shares: &[&Share<'_>]) -> Option<Cause> {
         first: errors.iter().filter_map(|errors| errors.first).min(),
         last: newest.last,
         given_up: Some(retrying.is_empty() && failed.iter().all(|group| group.class.is_given_up)),
+        times: failure_times(shares),
         ..cause
     })
+}
+
+/// If a share stands for more jobs than were read, they're taken to have failed at the same times.
+fn failure_times(shares: &[&Share<'_>]) -> Vec<FailureTimes> {
+    let mut by_type: BTreeMap<&str, FailureTimes> = BTreeMap::new();
+    for share in shares {
+        let read: u64 = share.groups.iter().map(|group| group.jobs).sum();
+        let scaled = |jobs: u64| (jobs as f64 * share.jobs as f64 / read.max(1) as f64).round() as u64;
+        for group in &share.groups {
+            let (Some(kind), Some(errors)) = (&group.class.kind, &group.errors) else { continue };
+            if group.class.state != JobState::Failed || group.class.is_given_up {
+                continue;
+            }
+            let times = by_type.entry(&kind.name).or_default();
+            times.job_type.clone_from(&kind.name);
+            times.jobs += scaled(group.jobs);
+            for span in &errors.spans {
+                times.spans.push(TimeSpan { jobs: scaled(span.jobs), ..*span });
+            }
+        }
+    }
+    by_type.into_values().collect()
 }

@@ -38,6 +38,11 @@ const MATCHING: &[Example] = &[
     NEVER,
     NULL,
     NULL,
+    NEVER,
+    NEVER,
+    NULL,
+    NO,
+    NO,
 ];
 const CHANGE: &[Example] =
     &[("text[]", "array['(0,1)']"), ("text[]", "array['1 1']"), NO, NO, TEXT, TEXT, TEXT, TEXT];

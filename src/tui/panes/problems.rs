@@ -41,7 +41,7 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
         stuck_jobs(page, stuck);
     }
     if let Some(error) = &summary.error {
-        let cause = summary.failed.as_ref().and_then(|only| only.cause.as_ref());
+        let cause = summary.cause();
         let whole =
             app.causes().into_iter().find(|it| Some(&it.cause) == cause).and_then(|it| it.example.as_ref());
         page.heading("Error");

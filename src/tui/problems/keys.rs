@@ -52,7 +52,7 @@ pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Option<Off
         return None;
     }
     let is_target = ui.app.problem_for(JobAction::GiveUp).is_some_and(|target| target.key() == row.key());
-    if row.summary.step == Step::Show && is_target && ui.app.is_flood(row) && works_here(ui, GIVE_UP) {
+    if row.summary.step == Step::Show && is_target && row.summary.is_flood && works_here(ui, GIVE_UP) {
         return Some(Offer::new(GIVE_UP, JobAction::GiveUp.word()));
     }
     if ui.app.list() != List::Problems {

@@ -2,7 +2,6 @@
 
 use super::listing::lists::List;
 use super::{App, Screen};
-use crate::diagnosis::{Culprit, Problem};
 use crate::model::{JobAction, JobMatch, JobRow, JobState, Which};
 
 /// The error is a notice for the footer.
@@ -99,30 +98,8 @@ fn of_problem(app: &App, action: JobAction) -> Chosen {
         return Err("other workers may run these jobs by now; return to the present first".to_owned());
     }
     let row = app.problem_for(action).or(app.selected_problem());
-    let only = row.and_then(|row| jobs_of(row, action));
+    let only = row.and_then(|row| row.summary.jobs_for(action));
     only.map(Which::All).ok_or_else(|| format!("the selected problem has no jobs to {}", action.word()))
-}
-
-fn jobs_of(row: &Problem, action: JobAction) -> Option<JobMatch> {
-    match action {
-        JobAction::Release => Some(row.summary.stuck.as_ref()?.to_match()),
-        JobAction::Retry => row.summary.failed.clone(),
-        // A problem that blames no type is about the whole queue. The preview lists the types.
-        JobAction::GiveUp | JobAction::RunNow => Some(blamed_jobs(row).unwrap_or_default()),
-    }
-}
-
-/// The waiting jobs that a problem blames.
-pub(super) fn blamed_jobs(row: &Problem) -> Option<JobMatch> {
-    if let Some(failed) = &row.summary.failed {
-        return Some(JobMatch { careful: false, older_than_s: None, ..failed.clone() });
-    }
-    row.summary.culprits.iter().find_map(|culprit| match culprit {
-        Culprit::Type(name) | Culprit::Failures { job_type: Some(name), .. } => {
-            Some(JobMatch { job_type: Some(name.clone()), type_title: name.clone(), ..JobMatch::default() })
-        }
-        _ => None,
-    })
 }
 
 /// All jobs that the list stands for. A filter narrows that to what the person sees.

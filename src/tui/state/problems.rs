@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use super::job_sets::blamed_jobs;
 use super::listing::lists::{List, arrange};
 use super::listing::selection::Selection;
 use super::listing::sessions::SessionLine;
@@ -35,28 +34,10 @@ impl App {
         let offers = |row: &Problem| match action {
             JobAction::Release => row.summary.stuck.is_some() && !row.is_quiet(),
             JobAction::Retry => row.summary.step == Step::Retry,
-            JobAction::GiveUp => self.screen == Screen::Overview && self.is_flood(row),
+            JobAction::GiveUp => self.screen == Screen::Overview && row.summary.is_flood,
             JobAction::RunNow => false,
         };
         self.top_problem().is_some_and(offers) && !self.row_has(action)
-    }
-
-    /// Whether the problem is about a backlog of very many jobs, most of them of the type that it blames.
-    pub(crate) fn is_flood(&self, row: &Problem) -> bool {
-        const FLOOD: u64 = 1_000;
-        let Some(blamed) = blamed_jobs(row).filter(|_| row.finding.is_about_backlog()) else {
-            return false;
-        };
-        let mut all = 0;
-        let mut of_type = 0;
-        for line in &self.types {
-            let [ready, ..] = line.jobs;
-            all += ready.unwrap_or(0);
-            if line.job_type == blamed.type_title {
-                of_type += ready.unwrap_or(0);
-            }
-        }
-        of_type >= FLOOD && of_type * 2 > all
     }
 
     /// The session that the problem under the cursor offers to end. On other lists than the sessions, that of the top one.
@@ -78,11 +59,15 @@ impl App {
         let selected = self.selected_problem()?;
         let step = match action {
             JobAction::Release if selected.summary.stuck.is_some() => return Some(selected),
-            JobAction::Retry if selected.summary.failed.is_some() => return Some(selected),
+            JobAction::Retry if selected.summary.failed_jobs > 0 => return Some(selected),
             JobAction::Release => Step::Release,
             JobAction::Retry => Step::Retry,
             JobAction::GiveUp => {
-                return Some(selected).filter(|row| !row.is_quiet() && blamed_jobs(row).is_some());
+                // No hint suggests giving up all jobs of the queue, as if that cured a dead worker.
+                let is_narrow = selected.summary.jobs_for(action).is_some_and(|set| {
+                    set.job_type.is_some() || set.ids.is_some() || set.has_failed || set.is_unclaimable
+                });
+                return Some(selected).filter(|row| !row.is_quiet() && is_narrow);
             }
             JobAction::RunNow => return None,
         };

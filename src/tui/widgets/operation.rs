@@ -76,6 +76,9 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
         if popup.completion().is_some() {
             keys.insert(0, ("→", "complete it"));
         }
+        if popup.older_jobs().is_some() {
+            keys.insert(keys.len() - 1, ("o", "older ones, too"));
+        }
         if popup.can_narrow() {
             keys.insert(keys.len() - 1, ("/", "narrow by time added"));
         }

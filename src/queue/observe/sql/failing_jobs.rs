@@ -37,11 +37,35 @@ impl LibraryBuilder<'_> {
         Some(format!("({attempts}) > {earlier} and ({error})::text <> ''"))
     }
 
+    /// The condition that the last attempt of a job in this state has failed. `None` if the table doesn't say.
+    pub(in crate::queue) fn has_failed_in(&self, state: JobState) -> Option<String> {
+        let condition = match state {
+            JobState::Failed => return Some("true".to_owned()),
+            JobState::Ready | JobState::Scheduled => self.has_failed(),
+            JobState::Running => self.runs_a_retry(),
+            JobState::Done | JobState::Cancelled | JobState::Blocked => None,
+        };
+        condition.map(|condition| format!("({condition}) is true"))
+    }
+
+    /// When a job in this state ended. For one that's still open, that's when its last attempt failed.
+    pub(in crate::queue) fn ended(&self, state: JobState) -> String {
+        let finished = self.l.job.finished_at.as_ref();
+        match (state, finished, self.failed_at()) {
+            (JobState::Failed, Some(_), Some(failed)) => {
+                format!("coalesce({}, {})", self.finite(finished), self.finite(Some(failed)))
+            }
+            (JobState::Failed, None, failed) => self.finite(failed),
+            (JobState::Failed | JobState::Done | JobState::Cancelled, ..) => self.finite(finished),
+            (_, _, failed) => self.finite(failed),
+        }
+    }
+
     pub(super) fn failed_at(&self) -> Option<&String> {
         self.l.job.failed_at.as_ref().or(self.l.job.started_at.as_ref())
     }
 
-    pub(super) fn dates_failures(&self) -> bool {
+    pub(in crate::queue) fn dates_failures(&self) -> bool {
         self.l.job.finished_at.is_some() || self.failed_at().is_some()
     }
 

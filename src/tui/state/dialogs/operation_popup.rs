@@ -134,6 +134,14 @@ impl Popup {
         self.preview.as_ref()?.burst.filter(|_| self.can_narrow())
     }
 
+    /// The older jobs that `o` adds.
+    pub(in crate::tui) fn older_jobs(&self) -> Option<u64> {
+        let preview =
+            self.preview.as_ref().filter(|_| self.typed.is_empty() && self.narrowing.is_none())?;
+        let is_open = self.phase == Phase::Asking || preview.refusal.is_some();
+        (is_open && preview.older_jobs > 0).then_some(preview.older_jobs)
+    }
+
     fn preview_again(&mut self) -> Outcome {
         *self = Self::new(self.operation.clone(), None);
         Outcome::Send(Intent::Preview(self.operation.clone()))
@@ -196,6 +204,13 @@ impl Popup {
         {
             only.added_since = Some(Moment::At(burst.since));
             only.added_before = Some(Moment::At(burst.before));
+            return self.preview_again();
+        }
+        if key == Key::Char('o')
+            && self.older_jobs().is_some()
+            && let Operation::Jobs { which: Which::All(only), .. } = &mut self.operation
+        {
+            only.ended_since = None;
             return self.preview_again();
         }
         if let Some(rest) = self.completion().filter(|_| key == Key::Right).map(str::to_owned) {

@@ -204,7 +204,7 @@ impl Row for Problem {
 
     fn key(&self) -> RowKey {
         // One type may have left failed jobs with several causes.
-        let cause = self.until.and(self.summary.failed.as_ref()).and_then(|only| only.cause.clone());
+        let cause = self.until.and(self.summary.cause()).cloned();
         RowKey {
             id: self.finding.name.to_owned(),
             token: cause.unwrap_or_else(|| self.summary.subject.clone()),

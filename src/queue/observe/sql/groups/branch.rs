@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 
 use super::GroupsOf;
-use crate::model::JobState;
+use crate::model::{JobState, TimeSpan};
 use crate::queue::observe::question::{Detail, Question, Rows, Wanted};
 use crate::queue::observe::sql::errors::SHORT;
 use crate::queue::observe::sql::pages::in_range;
@@ -210,7 +210,7 @@ impl Branch<'_> {
             }
             Rows::Newest(_) => {
                 let mut order = Vec::from_iter(self.is_given_up(self.members[0]));
-                order.push(format!("{} desc nulls last", self.ended(wanted.state)));
+                order.push(format!("{} desc nulls last", builder.ended(wanted.state)));
                 order.extend(source.order.as_ref().map(|order| format!("{order} desc")));
                 format!("{from} where {is}{also} order by {} {limit}", order.join(", "))
             }
@@ -387,7 +387,9 @@ impl Branch<'_> {
         levels.add_value("whole", &error);
         levels.keys.push("r.error".to_owned());
         levels.results.insert("error", "g.error".to_owned());
-        levels.add_value("ended", &of_failures(&|state| self.ended(state)).unwrap_or_default());
+        levels.add_value("ended", &of_failures(&|state| builder.ended(state)).unwrap_or_default());
+        let (age, fineness) = ("greatest(date_part('epoch', now() - r.ended), 0)", TimeSpan::FINENESS);
+        levels.keys.push(format!("floor(ln({age} + {fineness}) * {fineness})"));
         levels.add_value("id", &builder.id());
         levels.add_sum("first_end", "min(r.ended)");
         levels.add_sum("last_end", "max(r.ended)");
@@ -413,28 +415,12 @@ impl Branch<'_> {
         }
     }
 
-    fn ended(&self, state: JobState) -> String {
-        let builder = self.builder;
-        builder.finite(if state == JobState::Failed {
-            builder.l.job.finished_at.as_ref()
-        } else {
-            builder.failed_at()
-        })
-    }
-
     fn is_given_up(&self, member: Member<'_>) -> Option<String> {
         let may_be = member.wanted.state == JobState::Failed && self.builder.l.job.given_up.is_some();
         may_be.then(|| self.builder.is_given_up())
     }
 
-    /// The condition that the job's last attempt has failed. `None` if the table doesn't say.
     fn has_failed(&self, member: Member<'_>) -> Option<String> {
-        let condition = match member.wanted.state {
-            JobState::Failed => return Some("true".to_owned()),
-            JobState::Ready | JobState::Scheduled => self.builder.has_failed(),
-            JobState::Running => self.builder.runs_a_retry(),
-            JobState::Done | JobState::Cancelled | JobState::Blocked => None,
-        };
-        condition.map(|condition| format!("({condition}) is true"))
+        self.builder.has_failed_in(member.wanted.state)
     }
 }

@@ -17,6 +17,16 @@ use crate::text::columns_of_row;
 const STATEMENT: &str = include_str!("statement.sql");
 const LEASES: &str = include_str!("leases.sql");
 
+/// With errors, a branch has a row for each [`crate::model::TimeSpan`].
+const SPANS: &str = ",
+             array_agg(first_end) filter (where first_end is not null) as span_firsts,
+             array_agg(last_end) filter (where first_end is not null) as span_lasts,
+             array_agg(jobs) filter (where first_end is not null) as span_jobs";
+const SPAN_COLUMNS: &str = ",
+       case when g.part = 'type' then g.span_firsts end as span_firsts,
+       case when g.part = 'type' then g.span_lasts end as span_lasts,
+       case when g.part = 'type' then g.span_jobs end as span_jobs";
+
 /// Up to this many leases are always listed in full.
 const FEW_LEASES: u32 = 300;
 /// The largest types, errors and ranges that are returned for a state. The others only count in its total.
@@ -70,6 +80,9 @@ impl LibraryBuilder<'_> {
                 ("queue", &self.types.excerpt("min(queue)", NAME)),
                 ("example_id", &self.types.excerpt("g.example[2]", ID)),
                 ("leases", &leases),
+                ("spans", if has_errors { SPANS } else { "" }),
+                ("span_columns", if has_errors { SPAN_COLUMNS } else { "" }),
+                ("ranges", if has_errors { "greatest(count(distinct start), 1)" } else { "count(*)" }),
                 ("size", if has_errors { "jobs desc, kind, error" } else { "type_jobs desc, kind" }),
                 ("same_limits", &same_limits),
                 ("longest_waits", &(if has_errors { 0 } else { LONGEST_WAITS }).to_string()),

@@ -1,0 +1,46 @@
+//! The sets of ready jobs that problems are about. A job that's scheduled for later is never among them.
+
+use crate::diagnosis::state::facts::Facts;
+use crate::model::{JobMatch, JobState, TypeCount};
+
+/// From this many ready jobs, one type floods the queue if they're most of them.
+const FLOOD: u64 = 1_000;
+
+impl<'a> Facts<'a> {
+    fn flood(&self) -> Option<&'a TypeCount> {
+        let all: u64 = self.ready_types().map(|of| of.jobs).sum();
+        self.ready_types().find(|of| of.jobs >= FLOOD && of.jobs * 2 > all)
+    }
+
+    pub(in crate::diagnosis) fn is_flood(&self, set: &JobMatch) -> bool {
+        self.flood().is_some_and(|flood| set.job_type.as_ref() == Some(&flood.key))
+    }
+
+    /// The ready jobs of the type that has most of them.
+    pub(in crate::diagnosis) fn largest_backlog(&self) -> JobMatch {
+        let ready = JobMatch::in_state(JobState::Ready);
+        match self.ready_types().max_by_key(|of| of.jobs) {
+            Some(of) => ready.of_type(of),
+            None => ready,
+        }
+    }
+
+    /// A flood as a whole. Otherwise the jobs of the latest type that have waited for longer than its limit.
+    pub(in crate::diagnosis) fn late_jobs(&self) -> JobMatch {
+        let ready = JobMatch::in_state(JobState::Ready);
+        let latest = self.latest_ready_type();
+        // A flood that has only just come is no reason why a job is hours late.
+        let is_behind_flood = |flood: &&TypeCount| {
+            latest.is_none_or(|latest| flood.edge.unwrap_or(0.0) * 2.0 >= latest.edge.unwrap_or(0.0))
+        };
+        if let Some(flood) = self.flood().filter(is_behind_flood) {
+            return ready.of_type(flood);
+        }
+        match latest {
+            Some(of) => {
+                JobMatch { older_than_s: Some(self.wait_limit(Some(&of.job_type))), ..ready.of_type(of) }
+            }
+            None => JobMatch { older_than_s: Some(self.longest_wait_limit()), ..ready },
+        }
+    }
+}
