@@ -16,7 +16,7 @@ use super::{Connect, Failure, Options, Outcome, print, print_err};
 use crate::model::{Event, Sink};
 use crate::postgres::Backoff;
 use crate::queue::QueueError;
-use crate::text::{count, parse_time};
+use crate::text::{count, counted, parse_time};
 use crate::tui::terminal;
 use crate::worker::{self, Stop, Summary, WorkerError};
 use crate::{config, export, sampler};
@@ -152,7 +152,10 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
     writer.flush();
     let why = match summary.left {
         _ if !worker.setup.until_empty => return Ok(()),
-        Some(0) => return Ok(()),
+        Some(0) if summary.left_running == 0 => return Ok(()),
+        Some(0) => {
+            format!("the table has {} as running that ran here", counted(summary.left_running, "job"))
+        }
         Some(1) => "1 due job is left".to_owned(),
         Some(n) => format!("{} due jobs are left", count(n)),
         None => "due jobs may be left".to_owned(),

@@ -124,6 +124,9 @@ pub enum Operation {
     Undo {
         queue: String,
         file: PathBuf,
+        /// The person says that this is the file's database, although it's on another server or has another name.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        same_database: bool,
     },
 }
 

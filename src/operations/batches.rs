@@ -7,7 +7,7 @@ use super::Stopper;
 use super::undo_file::UndoWriter;
 use crate::model::{ActionEvent, Ended, Event, ShownJob, Sink};
 use crate::postgres::{Error, Session, sqlstate};
-use crate::queue::{Change, Exceptions, Fate, FoundJobs, Queue, SavedBatch, Saver, UndoPlan, by_case};
+use crate::queue::{Change, Exceptions, Fate, FoundJobs, Queue, Restorable, Saver, UndoPlan, by_case};
 use crate::text::{count, counted};
 
 /// Number of jobs changed per transaction. Each batch sends one wake-up.
@@ -29,6 +29,10 @@ pub(super) struct JobsChanged {
 pub(super) struct Saving {
     pub plan: UndoPlan,
     pub file: UndoWriter,
+    /// The jobs that were saved and committed.
+    pub jobs: u64,
+    /// Whether it writes a time that may have only whole seconds.
+    pub has_coarse_time: bool,
 }
 
 /// What a batch does to its jobs.
@@ -36,8 +40,8 @@ pub(super) enum Writer<'a> {
     Plain,
     /// A give-up that can be undone.
     Saving(&'a mut Saving),
-    /// The undo of some jobs of this batch.
-    Restoring(&'a UndoPlan, &'a SavedBatch),
+    /// The undo of some of these jobs.
+    Restoring(&'a UndoPlan, &'a [Restorable<'a>]),
 }
 
 #[derive(Clone, Copy)]
@@ -58,15 +62,14 @@ impl Batches<'_> {
         let Self { session, queue, .. } = self;
         match writer {
             Writer::Plain => queue.change_batch(session, change, jobs, None).await,
-            Writer::Saving(Saving { plan, file }) => {
-                let saver = Saver { plan, save: &mut |batch| file.add(batch) };
+            Writer::Saving(Saving { plan, file, jobs: saved, .. }) => {
+                let saver = Saver { plan, save: &mut |batch| file.add(batch), jobs: saved };
                 queue.change_batch(session, change, jobs, Some(saver)).await
             }
-            Writer::Restoring(plan, batch) => {
+            Writer::Restoring(plan, all) => {
                 let versions: HashSet<&String> = jobs.iter().map(|job| &job.version).collect();
-                let saved: Vec<_> =
-                    batch.jobs.iter().filter(|job| versions.contains(&batch.version_of(job))).collect();
-                queue.restore(session, change, plan, batch, &saved).await
+                let saved: Vec<_> = all.iter().filter(|job| versions.contains(&job.row.version)).collect();
+                queue.restore(session, change, plan, &saved).await
             }
         }
     }

@@ -135,7 +135,7 @@ impl Operator {
             ended.text += &assumption;
         }
         if let Some(saving) = saving {
-            saving.finish(&tally, &options, &mut ended);
+            saving.finish(&tally, &options, &mut ended).await;
         }
         if action == JobAction::GiveUp
             && tally.done > 0

@@ -167,7 +167,9 @@ impl Operator {
             Operation::Jobs { queue, action, which } => self.preview_jobs(queue, *action, which).await,
             Operation::Wake { queue } => self.preview_wake(queue).await,
             Operation::Pause { queue, job_type, on } => self.preview_pause(queue, job_type, *on).await,
-            Operation::Undo { queue, file } => self.preview_undo(queue, file).await,
+            Operation::Undo { queue, file, same_database } => {
+                self.preview_undo(queue, file, *same_database).await
+            }
             Operation::End { .. } => Ok(preview_end(operation.clone())),
         };
         if matches!(&preview, Err(QueueError::Pg(e)) if e.is_session_lost()) {
@@ -194,7 +196,9 @@ impl Operator {
             Operation::Jobs { queue, action, which } => self.run_jobs(preview, queue, *action, which).await,
             Operation::Wake { queue } => self.wake(queue).await.map(plain),
             Operation::Pause { queue, job_type, on } => self.pause(queue, job_type, *on).await.map(plain),
-            Operation::Undo { queue, file } => self.run_undo(preview, queue, file).await,
+            Operation::Undo { queue, file, same_database } => {
+                self.run_undo(preview, queue, file, *same_database).await
+            }
             Operation::End { how, session, .. } => self.end_session(*how, session).await.map(plain),
         };
         self.write_audit(&self.audit_lines(

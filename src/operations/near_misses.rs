@@ -35,7 +35,8 @@ pub(super) async fn count(
         _ if action != JobAction::GiveUp => return Ok(None),
         _ => {
             let Some(why) = why_others_stay(only) else { return Ok(None) };
-            let wider = JobMatch { state: None, older_than_s: None, has_failed: false, ..only.clone() };
+            let cause = only.cause.clone().filter(|_| !only.has_failed);
+            let wider = JobMatch { state: None, older_than_s: None, has_failed: false, cause, ..only.clone() };
             (wider, "other waiting job", why.to_owned())
         }
     };
@@ -57,8 +58,8 @@ pub(super) async fn count(
 }
 
 fn why_others_stay(only: &JobMatch) -> Option<&'static str> {
-    if only.has_failed && only.cause.is_none() {
-        return Some("not failed");
+    if only.has_failed {
+        return Some(if only.cause.is_some() { "not failed with this error" } else { "not failed" });
     }
     match (only.state, only.older_than_s) {
         _ if only.is_unclaimable => None,

@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 use std::path::Path;
+use std::time::Duration;
 
 use super::audit::Line;
 use super::batches::{Batches, JobsChanged, Saving, Tally, Writer};
@@ -10,7 +11,7 @@ use super::{Operator, caveats, operator_name};
 use crate::model::{Ended, JobAction, Operation, Preview, ShownJob};
 use crate::postgres::Error;
 use crate::queue::profile::ActionCase;
-use crate::queue::{Audit, Change, Queue, QueueError, SavedBatch, SavedJob, TableIdentity};
+use crate::queue::{Audit, Change, Queue, QueueError, TableIdentity};
 use crate::text::{ago, clean, counted, quote_shell};
 
 /// What a person must know about the way back from a give-up. `None` if it's open for as long as they like.
@@ -24,23 +25,43 @@ pub(super) fn limit(queue: &Queue, has_folder: bool) -> Option<String> {
     if !has_folder {
         return Some("pgwake can't undo this, because it has no folder for its files".to_owned());
     }
-    queue.undo_deadline().map(|deadline| format!("an undo must come in time: {deadline}"))
+    if let Some(deadline) = queue.undo_deadline() {
+        return Some(format!("an undo must come in time: {deadline}"));
+    }
+    queue
+        .why_undo_needs_same_rows()
+        .map(|why| format!("an undo must come before the table is rewritten, because {why}"))
 }
 
 impl Saving {
     /// Adds the command that undoes the give-up to its result.
-    pub(super) fn finish(self, tally: &Tally, options: &str, ended: &mut Ended) {
+    pub(super) async fn finish(self, tally: &Tally, options: &str, ended: &mut Ended) {
         let path = &self.file.path;
         // Without an answer, one more batch may have been committed.
-        if tally.done == 0 && !tally.trouble.as_ref().is_some_and(Error::is_session_lost) {
+        let is_in_doubt = tally.trouble.as_ref().is_some_and(Error::is_session_lost);
+        if !is_in_doubt {
+            self.file.finish(self.jobs);
+        }
+        if tally.done > self.jobs {
+            let lost = counted(tally.done - self.jobs, "job");
+            ended.text +=
+                &format!("; pgwake can't undo this for {lost}, which it didn't find given up afterwards");
+        }
+        if self.jobs == 0 && !is_in_doubt {
             let _ = std::fs::remove_file(path);
-        } else if path.is_file() {
+            return;
+        }
+        if path.is_file() {
             ended.undo = Some(format!(
                 "pgwake job undo {} --yes{options}",
                 quote_shell(&path.display().to_string())
             ));
         } else {
             ended.text += "; pgwake can't undo this, because its file was removed meanwhile";
+        }
+        if self.has_coarse_time {
+            // An undo tells this give-up from the next one by its time.
+            tokio::time::sleep(Duration::from_secs(1)).await;
         }
     }
 }
@@ -58,39 +79,53 @@ impl Operator {
         if !queue.has_undo() {
             return Ok(None);
         }
-        let plan = queue.plan_undo(session).await?;
-        let header = UndoHeader::new(address, name, queue.identity(session).await?);
+        let plan = queue.plan_undo(session, None).await?;
+        let has_coarse_time = queue.why_undo_needs_same_rows().is_none() && !plan.has_fine_time();
+        let header = UndoHeader::new(address, name, queue.identity(session).await?, plan.columns());
         let file = UndoWriter::create(&audit_file, &header)?;
         let mut line = Line::new(&header.address, name, JobAction::GiveUp.word());
         line.what.clone_from(&preview.target);
         line.outcome = format!("started; the jobs are saved in {}", file.path.display());
         self.write_audit(&[line]);
-        Ok(Some(Saving { plan, file }))
+        Ok(Some(Saving { plan, file, jobs: 0, has_coarse_time }))
     }
 
-    pub(super) async fn preview_undo(&mut self, name: &str, path: &Path) -> Result<Preview, QueueError> {
+    pub(super) async fn preview_undo(
+        &mut self,
+        name: &str,
+        path: &Path,
+        same_database: bool,
+    ) -> Result<Preview, QueueError> {
         let mut file = UndoReader::open(path)?;
         let address = self.conninfo.address();
         let (session, queue) = self.open_queue(name).await?;
-        ensure_same_table(&file.header, &queue.identity(session).await?, &address)?;
+        ensure_same_table(&file.header, &queue.identity(session).await?, &address, same_database)?;
         if let Some(why) = queue
             .case_refusal(ActionCase::GiveUp)
             .or_else(|| limit(queue, true).filter(|_| !queue.has_undo()))
         {
             return Err(Error::NotApplicable(format!("can't do that here: {why}")).into());
         }
-        let operation = Operation::Undo { queue: name.to_owned(), file: path.to_owned() };
+        let operation = Operation::Undo { queue: name.to_owned(), file: path.to_owned(), same_database };
         let mut preview =
             Preview::new(operation, "", "Each job gets back its state, due time, attempts and error.");
-        let mut saved = 0;
+        let plan = queue.plan_undo(session, Some(&file.header.columns)).await?;
+        let mut never_committed = 0;
         let mut were_running = 0;
-        while let Some(batch) = file.next_batch()? {
-            let Some(jobs) = queue.restorable(session, &batch).await? else { continue };
-            saved += batch.jobs.len();
+        let mut seen = HashSet::new();
+        while let Some(batch) = file.next_batch() {
+            let mut jobs = queue.restorable(session, &plan, &batch).await?;
+            if jobs.is_empty()
+                && file.header.jobs.is_none()
+                && queue.was_rolled_back(session, &batch).await?
+            {
+                never_committed += batch.jobs.len() as u64;
+            }
+            jobs.retain(|job| seen.insert(job.row.version.clone()));
             if batch.were_running {
                 were_running += jobs.len() as u64;
             }
-            preview.jobs.extend(jobs.into_iter().map(|job| as_shown(&batch, job)));
+            preview.jobs.extend(jobs.into_iter().map(|job| job.row));
         }
         let since = ago((chrono::Utc::now() - file.header.at).as_seconds_f64());
         let jobs = counted(preview.jobs.len() as u64, "job");
@@ -101,11 +136,16 @@ impl Operator {
                 .warnings
                 .push(format!("{} had started, and may run twice.", counted(were_running, "job")));
         }
-        let others = (saved - preview.jobs.len()) as u64;
+        let saved = file.header.jobs.map_or(file.jobs() - never_committed, |all| all.min(file.jobs()));
+        let others = saved.saturating_sub(preview.jobs.len() as u64);
+        let mut reasons = Vec::from_iter(file.flaw());
         if others > 0 {
-            let others = counted(others, "job");
-            preview.left_out = Some(format!("{others} left alone: changed or deleted since the give-up"));
+            reasons.insert(
+                0,
+                format!("{} left alone: changed or deleted since the give-up", counted(others, "job")),
+            );
         }
+        preview.left_out = (!reasons.is_empty()).then(|| reasons.join("; "));
         if preview.jobs.is_empty() {
             let why = preview.left_out.as_deref().unwrap_or("the give-up ended before it changed a job");
             preview.refusal = Some(format!("nothing to restore; {why}"));
@@ -119,31 +159,37 @@ impl Operator {
         preview: &Preview,
         name: &str,
         path: &Path,
+        same_database: bool,
     ) -> Result<JobsChanged, QueueError> {
         self.stopper.reset();
         let mut file = UndoReader::open(path)?;
         let audit = Audit { operator: operator_name(), reason: self.reason.clone() };
         let (stopper, sink, address) = (self.stopper(), self.sink.clone(), self.conninfo.address());
         let (session, queue) = self.open_queue(name).await?;
-        ensure_same_table(&file.header, &queue.identity(session).await?, &address)?;
-        let plan = queue.plan_undo(session).await?;
+        ensure_same_table(&file.header, &queue.identity(session).await?, &address, same_database)?;
+        let plan = queue.plan_undo(session, Some(&file.header.columns)).await?;
         let change =
             Change { action: JobAction::Retry, many: true, live: false, wake: true, audit: &audit };
         let batches = Batches { session, queue, stopper: &stopper, sink: &*sink };
         let mut shown: HashSet<&String> = preview.jobs.iter().map(|job| &job.version).collect();
         let mut tally = Tally::default();
-        while !tally.has_ended_early() {
-            let batch = match file.next_batch() {
-                Ok(Some(batch)) => batch,
-                Ok(None) => break,
+        while !tally.has_ended_early()
+            && let Some(batch) = file.next_batch()
+        {
+            let mut found = match queue.restorable(session, &plan, &batch).await {
+                Ok(found) => found,
                 Err(e) => {
                     tally.trouble = Some(e);
                     break;
                 }
             };
-            let mut jobs: Vec<ShownJob> = batch.jobs.iter().map(|job| as_shown(&batch, job)).collect();
-            jobs.retain(|job| shown.remove(&job.version));
-            batches.change(change, Writer::Restoring(&plan, &batch), &jobs, &mut tally, |_, _| ()).await;
+            found.retain(|job| shown.remove(&job.row.version));
+            let jobs: Vec<ShownJob> = found.iter().map(|job| job.row.clone()).collect();
+            batches.change(change, Writer::Restoring(&plan, &found), &jobs, &mut tally, |_, _| ()).await;
+        }
+        if !tally.has_ended_early() {
+            // These have changed since the preview.
+            tally.handled += shown.len() as u64;
         }
         let of = preview.jobs.len() as u64;
         let mut text = tally.text("restore", "restored", of) + tally.wake_up_text();
@@ -155,19 +201,23 @@ impl Operator {
     }
 }
 
-fn as_shown(batch: &SavedBatch, job: &SavedJob) -> ShownJob {
-    ShownJob { id: clean(&job.id), place: String::new(), version: batch.version_of(job), state: None }
-}
-
-fn ensure_same_table(saved: &UndoHeader, here: &TableIdentity, address: &str) -> Result<(), Error> {
+fn ensure_same_table(
+    saved: &UndoHeader,
+    here: &TableIdentity,
+    address: &str,
+    same_database: bool,
+) -> Result<(), Error> {
     let was = &saved.identity;
     let is_same_server = match (&was.server, &here.server) {
         (Some(was), Some(is)) => was == is,
         _ => saved.address == address,
     };
-    let (what, advice) = if !is_same_server {
-        ("another server", "connect to that one")
-    } else if was.database != here.database {
+    let (what, advice) = if !is_same_server && !same_database {
+        (
+            "another server",
+            "connect to that one, or add --same-database if it has moved here, as by pg_upgrade",
+        )
+    } else if was.database != here.database && !same_database {
         ("another database", "name it with -d")
     } else if was.table != here.table {
         ("another table", "name it with --table")

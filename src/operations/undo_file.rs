@@ -1,22 +1,30 @@
 //! The file in which a give-up saves its jobs: a line of JSON that says where they are, and then one for each batch.
+//!
+//! When the give-up ends, it puts the number of its jobs into the first line. That tells a file that was cut from one
+//! whose give-up was killed. Format 1 has neither that number, nor the marks by which rows are recognized.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+use super::ids::MAX_JOBS;
 use super::operator_name;
 use crate::config::open_private_log;
 use crate::postgres::Error;
-use crate::queue::{SavedBatch, TableIdentity};
-use crate::text::{clean, quote_shell};
+use crate::queue::{SavedBatch, TableIdentity, UndoColumns};
+use crate::text::{clean, count, counted, quote_shell};
 
-const VERSION: u32 = 1;
+const VERSION: u32 = 2;
 /// Longer than any first line, in bytes.
-const LONGEST_HEADER: u64 = 1 << 16;
+const LONGEST_HEADER: u64 = 1 << 18;
+/// Enough for a batch whose jobs each had an error of a megabyte.
+const LONGEST_LINE_MIB: u64 = 128;
+/// The room that the first line keeps for the number of jobs.
+const JOBS_WIDTH: usize = 12;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct UndoHeader {
@@ -28,18 +36,34 @@ pub(crate) struct UndoHeader {
     pub queue: String,
     #[serde(flatten)]
     pub identity: TableIdentity,
+    #[serde(default)]
+    pub columns: UndoColumns,
+    /// The jobs that were saved and committed. `None` unless the give-up has come to its end.
+    #[serde(default, skip_serializing)]
+    pub jobs: Option<u64>,
 }
 
 impl UndoHeader {
-    pub(super) fn new(address: String, queue: &str, identity: TableIdentity) -> Self {
+    pub(super) fn new(address: String, queue: &str, identity: TableIdentity, columns: UndoColumns) -> Self {
         let queue = queue.to_owned();
-        Self { pgwake_undo: VERSION, at: Utc::now(), operator: operator_name(), address, queue, identity }
+        Self {
+            pgwake_undo: VERSION,
+            at: Utc::now(),
+            operator: operator_name(),
+            address,
+            queue,
+            identity,
+            columns,
+            jobs: None,
+        }
     }
 }
 
 pub(super) struct UndoWriter {
     pub path: PathBuf,
     file: File,
+    /// Where the number of jobs goes.
+    jobs_offset: u64,
 }
 
 impl UndoWriter {
@@ -47,7 +71,9 @@ impl UndoWriter {
     pub(super) fn create(audit_file: &Path, header: &UndoHeader) -> Result<Self, Error> {
         let name = format!("given-up-{}-{}.undo", header.at.format("%Y%m%d-%H%M%S%3f"), std::process::id());
         let path = audit_file.with_file_name(&name);
-        let error = match open_private_log(&path).and_then(|file| Self::begin(&path, file, header)) {
+        // A log can only be appended to.
+        let file = open_private_log(&path).and_then(|_| File::options().write(true).open(&path));
+        let error = match file.and_then(|file| Self::begin(&path, file, header)) {
             Ok(writer) => return Ok(writer),
             Err(error) => error,
         };
@@ -61,19 +87,28 @@ impl UndoWriter {
     }
 
     fn begin(path: &Path, file: File, header: &UndoHeader) -> io::Result<Self> {
-        let mut writer = Self { path: std::path::absolute(path)?, file };
-        writer.write_line(header)?;
+        let mut line = serde_json::to_vec(header)?;
+        line.pop();
+        line.extend(b",\"jobs\":");
+        let mut writer = Self { path: std::path::absolute(path)?, file, jobs_offset: line.len() as u64 };
+        line.extend(format!("{:JOBS_WIDTH$}}}", "null").bytes());
+        writer.write_line(line)?;
         Ok(writer)
+    }
+
+    /// Notes how many jobs the file must have. If that fails, it's like the file of a give-up that was killed.
+    pub(super) fn finish(&self, jobs: u64) {
+        let _ = self.file.write_all_at(format!("{jobs:<JOBS_WIDTH$}").as_bytes(), self.jobs_offset);
     }
 
     /// Returns once the batch is on the disk.
     pub(super) fn add(&mut self, batch: &SavedBatch) -> Result<(), Error> {
-        self.write_line(batch)
+        let line = serde_json::to_vec(batch).map_err(io::Error::from);
+        line.and_then(|line| self.write_line(line))
             .map_err(|e| Error::NotApplicable(clean(&format!("can't write {}: {e}", self.path.display()))))
     }
 
-    fn write_line(&mut self, value: &impl Serialize) -> io::Result<()> {
-        let mut line = serde_json::to_vec(value)?;
+    fn write_line(&mut self, mut line: Vec<u8>) -> io::Result<()> {
         line.push(b'\n');
         self.file.write_all(&line)?;
         self.file.sync_data()
@@ -86,6 +121,9 @@ pub(crate) struct UndoReader {
     shown_path: String,
     file: BufReader<File>,
     lines: u64,
+    jobs: u64,
+    /// The first thing that was wrong with the lines so far.
+    flaw: Option<String>,
 }
 
 impl UndoReader {
@@ -104,28 +142,73 @@ impl UndoReader {
         let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&line);
         let header =
             read_header(line, path).map_err(|why| Error::NotApplicable(format!("{shown_path} {why}")))?;
-        Ok(Self { header, shown_path, file, lines: 1 })
+        Ok(Self { header, shown_path, file, lines: 1, jobs: 0, flaw: None })
     }
 
-    pub(super) fn next_batch(&mut self) -> Result<Option<SavedBatch>, Error> {
+    /// Passes over what can't be read. [`Self::flaw`] tells of that.
+    pub(super) fn next_batch(&mut self) -> Option<SavedBatch> {
         loop {
-            let mut line = Vec::new();
-            let read = self.file.read_until(b'\n', &mut line);
-            read.map_err(|e| Error::NotApplicable(format!("can't read {}: {e}", self.shown_path)))?;
             self.lines += 1;
-            match serde_json::from_slice(&line) {
-                Ok(batch) => return Ok(Some(batch)),
-                // The file ends here. If pgwake was killed in this line, it hasn't committed that batch.
-                Err(_) if !line.ends_with(b"\n") => return Ok(None),
-                Err(_) if line.trim_ascii().is_empty() => {}
-                Err(_) => {
-                    return Err(Error::NotApplicable(format!(
-                        "line {} of {} is damaged; remove it to restore the jobs of the other lines",
-                        self.lines, self.shown_path
-                    )));
+            let line = match self.next_line() {
+                Ok(line) => line?,
+                Err(e) => {
+                    self.note(&format!("can't be read: {e}"));
+                    return None;
                 }
+            };
+            match serde_json::from_slice::<SavedBatch>(&line) {
+                Ok(batch) if self.jobs + batch.jobs.len() as u64 > MAX_JOBS as u64 => {
+                    self.note(&format!(
+                        "goes beyond the {} jobs that a give-up can have",
+                        count(MAX_JOBS as u64)
+                    ));
+                    return None;
+                }
+                Ok(batch) => {
+                    self.jobs += batch.jobs.len() as u64;
+                    return Some(batch);
+                }
+                Err(_) if line.trim_ascii().is_empty() => {}
+                Err(_) if line.ends_with(b"\n") => self.note("is damaged"),
+                // A full disk ends a give-up in the middle of a line, before it commits that batch.
+                Err(_) if self.header.jobs.is_some_and(|jobs| jobs <= self.jobs) => {}
+                Err(_) => self.note("is cut off"),
             }
         }
+    }
+
+    /// `None` at the end. A line that's too long comes back empty.
+    fn next_line(&mut self) -> io::Result<Option<Vec<u8>>> {
+        let mut line = Vec::new();
+        let longest = LONGEST_LINE_MIB << 20;
+        self.file.by_ref().take(longest).read_until(b'\n', &mut line)?;
+        if line.len() as u64 == longest {
+            self.note(&format!("is longer than {LONGEST_LINE_MIB} MiB"));
+            self.file.skip_until(b'\n')?;
+            return Ok(Some(Vec::new()));
+        }
+        Ok((!line.is_empty()).then_some(line))
+    }
+
+    fn note(&mut self, what: &str) {
+        self.flaw.get_or_insert_with(|| format!("line {} of {} {what}", self.lines, self.shown_path));
+    }
+
+    /// The jobs of the batches that were read.
+    pub(super) fn jobs(&self) -> u64 {
+        self.jobs
+    }
+
+    /// After the last batch: why the file may lack jobs, and what to do.
+    pub(super) fn flaw(&self) -> Option<String> {
+        let lacking = self.header.jobs.map_or(0, |all| all.saturating_sub(self.jobs));
+        let what = match (&self.flaw, lacking) {
+            (None, 0) => return None,
+            (None, _) => format!("{} is cut off, and lacks {}", self.shown_path, counted(lacking, "job")),
+            (Some(flaw), 0) => format!("{flaw}, so it may lack jobs"),
+            (Some(flaw), _) => format!("{flaw}, so it lacks {}", counted(lacking, "job")),
+        };
+        Some(format!("{what}; run the undo again with a whole copy"))
     }
 }
 

@@ -1,25 +1,36 @@
-//! Runs a statement whose result must be dealt with before it's committed.
+//! A transaction whose results must be dealt with before it's committed.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use futures_util::FutureExt;
-use tokio::join;
 use tokio_postgres::Row;
+use tokio_postgres::types::Type;
 
 use super::error::Error;
-use super::query::first_row;
 use super::{DEADLINE, Param, Session};
 use crate::model::ErrorDetails;
 
+/// A statement that a transaction may run, with the types of its parameters.
+pub(crate) struct Planned<'a> {
+    pub sql: &'a str,
+    pub types: Vec<Type>,
+}
+
 /// While it exists, the connection takes no guest. Dropping it rolls back what wasn't committed.
-struct OpenTransaction<'a> {
+///
+/// A connection that several sessions share can't keep a transaction open. There, each statement commits at once.
+pub(crate) struct Transaction<'a> {
     session: &'a Session,
+    is_shared: bool,
     is_over: bool,
 }
 
-impl Drop for OpenTransaction<'_> {
+impl Drop for Transaction<'_> {
     fn drop(&mut self) {
+        if self.is_shared {
+            return;
+        }
         if !self.is_over {
             // The first poll sends it.
             let _ = self.session.client.batch_execute("rollback").now_or_never();
@@ -29,35 +40,52 @@ impl Drop for OpenTransaction<'_> {
 }
 
 impl Session {
-    /// Runs a statement that returns one row, and commits only if `before_commit` succeeds with that row.
-    ///
-    /// A connection that several sessions share can't keep a transaction open. There, the commit comes first.
-    pub(crate) async fn query_then_commit(
-        &self,
-        sql: &str,
-        params: &[Param<'_>],
-        before_commit: impl FnOnce(&Row) -> Result<(), Error>,
-    ) -> Result<Row, Error> {
-        let types: Vec<&str> = params.iter().map(|(_, of)| of.name()).collect();
-        let guard = Box::pin(self.approve(sql, &types)).await?;
-        if Arc::strong_count(&self.client) > 1 {
-            let row = self.query_one(sql, params).await?;
-            // An error without a code doesn't claim that nothing was changed.
-            before_commit(&row).map_err(|e| Error::Statement(ErrorDetails::new(None, e)))?;
-            return Ok(row);
+    pub(crate) async fn begin_for(&self, statements: &[Planned<'_>]) -> Result<Transaction<'_>, Error> {
+        let mut guards = String::new();
+        for Planned { sql, types } in statements {
+            let types: Vec<&str> = types.iter().map(Type::name).collect();
+            guards += &Box::pin(self.approve(sql, &types)).await?.to_sql();
         }
-        self.connection.is_reserved.store(true, Ordering::Relaxed);
-        let mut transaction = OpenTransaction { session: self, is_over: false };
-        let begin = format!("begin; {}{}", self.settings.set_local(), guard.to_sql());
-        let run = async {
-            let (begun, rows) =
-                join!(biased; self.client.batch_execute(&begin), self.send(sql, None, params));
-            begun.and(rows)
-        };
-        let row = first_row(Box::pin(self.within(DEADLINE, run)).await?)?;
-        before_commit(&row)?;
-        transaction.is_over = true;
-        self.batch("commit", DEADLINE).await?;
-        Ok(row)
+        let is_shared = Arc::strong_count(&self.client) > 1;
+        let transaction = Transaction { session: self, is_shared, is_over: false };
+        if !is_shared {
+            self.connection.is_reserved.store(true, Ordering::Relaxed);
+            let begin = format!("begin; {}{guards}", self.settings.set_local());
+            self.within(DEADLINE, self.client.batch_execute(&begin)).await?;
+        }
+        Ok(transaction)
+    }
+}
+
+impl Transaction<'_> {
+    /// Runs one of the planned statements.
+    pub(crate) async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
+        if self.is_shared {
+            return self.session.query(sql, params).await;
+        }
+        Box::pin(self.session.within(DEADLINE, self.session.send(sql, None, params))).await
+    }
+
+    /// Runs the triggers that would wait for the commit, so that the next statement sees what they write.
+    pub(crate) async fn run_deferred_triggers(&self) -> Result<(), Error> {
+        if self.is_shared {
+            return Ok(());
+        }
+        self.session
+            .within(DEADLINE, self.session.client.batch_execute("set constraints all immediate"))
+            .await
+    }
+
+    /// Rewords an error that came after a change. One without a code doesn't claim that nothing was changed.
+    pub(crate) fn after_change(&self, error: Error) -> Error {
+        if self.is_shared { Error::Statement(ErrorDetails::new(None, error)) } else { error }
+    }
+
+    pub(crate) async fn commit(mut self) -> Result<(), Error> {
+        self.is_over = true;
+        if !self.is_shared {
+            self.session.batch("commit", DEADLINE).await?;
+        }
+        Ok(())
     }
 }

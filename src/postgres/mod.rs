@@ -39,6 +39,7 @@ pub use error::Error;
 #[doc(hidden)]
 pub use error::{Fields, UntrustedOwner, error_details, raw_text, sqlstate};
 pub(crate) use error::{column, text_column, texts_column};
+pub(crate) use late_commit::{Planned, Transaction};
 #[doc(hidden)]
 pub use listen::ListenState;
 pub use listen::{ListenConfig, Listener};

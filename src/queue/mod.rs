@@ -20,8 +20,8 @@ use std::sync::Arc;
 #[doc(hidden)]
 pub use act::{Audit, Change, Changed, Outcomes};
 pub(crate) use act::{
-    Exceptions, Fate, FoundJobs, Matched, SavedBatch, SavedJob, Saver, Spared, TableIdentity, UndoPlan,
-    by_case,
+    Exceptions, Fate, FoundJobs, Matched, Restorable, SavedBatch, Saver, Spared, TableIdentity,
+    UndoColumns, UndoPlan, by_case,
 };
 pub(crate) use discover::{
     Candidates, CatalogStamp, ChannelSigns, Draft, Found, LeaseDoubt, Reach, SECOND_LOOK, Skipped,

@@ -53,7 +53,8 @@ impl Run {
                     for id in lost {
                         self.stop_lost(at, &id, "renew");
                     }
-                    for id in renewed.busy.into_iter().chain(ended) {
+                    let skipped = renewed.refused.into_iter().map(|(id, _)| id);
+                    for id in renewed.busy.into_iter().chain(skipped).chain(ended) {
                         self.inflight.renew_again(&(at, id));
                     }
                 }
@@ -103,8 +104,7 @@ impl Run {
             self.undo_claims();
         }
         let overdue = self.inflight.overdue(Instant::now());
-        for key @ (at, id) in &overdue {
-            self.unrecorded += u64::from(self.inflight.get(key).is_some_and(|job| job.stage.has_ended()));
+        for (at, id) in &overdue {
             self.stop_lost(*at, id, "renew");
         }
         if !overdue.is_empty() {
@@ -141,6 +141,9 @@ impl Run {
             return;
         }
         counters.jobs_lost += 1;
+        if !job.stage.is_unstarted() {
+            self.unfinished.note_lost(at, id);
+        }
         let (queue, id) = (served.queue.name().to_owned(), crate::text::clean(id));
         self.emit(WorkerEvent::Lost { queue, id, what: what.to_owned(), unanswered: job.unanswered });
     }

@@ -11,7 +11,8 @@ use super::results::{JobResults, Kind, retry_delay};
 use super::run::{HandlerResult, Run};
 use super::served_queue::ServedQueue;
 use super::sessions::{Outcome, SessionId};
-use crate::model::{Trouble, WorkerEvent};
+use super::table_changes::HOPELESS_AFTER;
+use crate::model::{ErrorDetails, Trouble, WorkerEvent};
 use crate::postgres::Error;
 use crate::queue::{self, Failure, Finished};
 
@@ -162,24 +163,20 @@ impl Run {
         {
             self.stop_with_error(at, &format!("job {id} failed and waits again, and {doubt}"));
         }
-        if !finished.refused.is_empty() {
-            self.suspect_change(at);
-        }
+        self.served[at].results_fail_since = None;
         // A retry may be due before the next fallback scan.
         if matches!(results.kind, Kind::Failed | Kind::Deferred) && self.served[at].scan.is_none() {
             self.served[at].scan_by(Instant::now() + self.setup.settings.backoff);
         }
         let lost: HashSet<&str> = finished.lost.iter().map(String::as_str).collect();
-        // The reason for a refusal may go away, so refused results are tried again until the lease is over.
-        let refused = finished.refused.iter().map(|(id, _)| id);
-        let again: HashSet<&str> = finished.busy.iter().chain(refused).map(String::as_str).collect();
-        for (id, loss) in &finished.refused {
-            let Some(result) = results.all.iter().find(|result| result.id == *id) else { continue };
-            if self.inflight.stop_renewing(&(at, id.clone()), &result.token) {
-                self.warn(
-                    at,
-                    format!("can't record the result of job {id}: {loss}; trying until its lease ends"),
-                );
+        let mut again: HashSet<&str> = finished.busy.iter().map(String::as_str).collect();
+        for (id, why) in &finished.refused {
+            if results.kind == Kind::Deleted {
+                // It's marked as done instead.
+                self.stop_deleting(at, why.clone());
+                again.insert(id);
+            } else {
+                self.result_refused(at, id, why);
             }
         }
         for Failure { id, token, .. } in &results.all {
@@ -203,6 +200,20 @@ impl Run {
         self.served[at].moments.finished(Instant::now(), &finished.recorded, results.word(), left);
     }
 
+    /// The job isn't given back, because it would run again at once. And the next ones would end the same way.
+    fn result_refused(&mut self, at: usize, id: &str, why: &ErrorDetails) {
+        self.unfinished.note_refused(id);
+        self.stop_with_error(at, &format!("the table refused a result: {why}"));
+    }
+
+    fn stop_deleting(&mut self, at: usize, loss: ErrorDetails) {
+        let served = &mut self.served[at];
+        if std::mem::take(&mut served.deletes_done) {
+            let queue = served.queue.name().to_owned();
+            self.emit(WorkerEvent::PruneFailed { queue, loss });
+        }
+    }
+
     /// Keeps results that couldn't be recorded, and sends them again with the same tokens.
     pub(super) fn recording_failed(
         &mut self,
@@ -216,14 +227,21 @@ impl Run {
         } else if results.kind == Kind::Deleted && (error.is_about_a_row() || error.is_lasting()) {
             // A foreign key may refer to the row, or the role may have lost its grant. A job must not run again just
             // because it can't be deleted, so this queue's done jobs are kept from now on.
-            let served = &mut self.served[at];
-            if std::mem::take(&mut served.deletes_done) {
-                let (queue, loss) = (served.queue.name().to_owned(), error.details());
-                self.emit(WorkerEvent::PruneFailed { queue, loss });
-            }
+            self.stop_deleting(at, error.details());
         } else {
             if error.trouble() != Trouble::NoPrivilege {
                 self.suspect_change(at);
+            }
+            let is_hopeless = error.is_lasting()
+                && error.trouble() != Trouble::NoPrivilege
+                && self.served[at].results_fail_since.get_or_insert_with(Instant::now).elapsed()
+                    > HOPELESS_AFTER;
+            if is_hopeless {
+                for Failure { id, token, .. } in &results.all {
+                    self.result_refused(at, id, &error.details());
+                    self.inflight.remove_claim(&(at, id.clone()), token);
+                }
+                return;
             }
             self.warn(at, format!("can't record the results of jobs: {}; trying again", error.details()));
         }

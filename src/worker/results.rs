@@ -1,6 +1,6 @@
 //! Results of jobs that one statement records together, and the delay before a job is tried again.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::time::Duration;
 
 use super::inflight::Key;
@@ -31,6 +31,7 @@ impl JobResults {
             self.all.iter().map(|result| (result.id.clone(), result.token.clone())).collect();
         let mut all = Finished::default();
         let mut parts = Vec::from([(0, self.all.len())]);
+        let mut tried_again = HashSet::new();
         while let Some((start, end)) = parts.pop() {
             let outcome = match self.kind {
                 Kind::Done => queue.done(session, &claims[start..end]).await,
@@ -39,20 +40,27 @@ impl JobResults {
                 Kind::Deferred => queue.defer(session, &self.all[start..end]).await,
             };
             match outcome {
-                Ok(finished) => all = all.and(finished),
+                Ok(mut finished) => {
+                    // A statement also passes over a row that somebody has changed just then.
+                    finished.refused.retain(|(id, why)| {
+                        let is_skipped = why.sqlstate.as_deref() == Some(Finished::SKIPPED);
+                        let Some(at) = claims.iter().position(|claim| claim.0 == *id) else { return true };
+                        let tries_again = is_skipped && tried_again.insert(at);
+                        if tries_again {
+                            parts.push((at, at + 1));
+                        }
+                        !tries_again
+                    });
+                    all = all.and(finished);
+                }
                 // Don't bisect a failed delete: the caller then keeps all of this queue's done jobs.
-                Err(e) if self.kind == Kind::Deleted || !e.is_about_a_row() => {
+                Err(e) if self.kind == Kind::Deleted || !queue.is_refusal(session, &e).await => {
                     if all == Finished::default() {
                         return Err(e);
                     }
                     // Some parts are recorded already. The rest is tried again.
                     for (start, end) in parts.into_iter().chain([(start, end)]) {
-                        let rest = claims[start..end].iter().map(|(id, _)| id.clone());
-                        if e.is_lasting() {
-                            all.refused.extend(rest.map(|id| (id, e.details())));
-                        } else {
-                            all.busy.extend(rest);
-                        }
+                        all.busy.extend(claims[start..end].iter().map(|(id, _)| id.clone()));
                     }
                     return Ok(all);
                 }

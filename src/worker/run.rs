@@ -28,6 +28,7 @@ use super::sessions::{Answer, Outcome, Sessions, stop_patience};
 use super::stats::Pace;
 use super::suspects::Suspects;
 use super::trial::Trial;
+use super::unfinished::Unfinished;
 use super::{Setup, Summary, WorkerError};
 use crate::model::{DrainEvent, Event, Note, Sink, TableEvent, WorkerEvent};
 use crate::postgres::{Listener, Session};
@@ -70,15 +71,19 @@ pub(super) struct Run {
     pub(super) tasks: JoinSet<HandlerResult>,
     pub(super) pace: Pace,
     pub(super) deferrals: Deferrals,
-    /// Finished jobs that could not be recorded.
-    pub(super) unrecorded: u64,
+    pub(super) unfinished: Unfinished,
     /// How long the machine had been suspended, as of the last check for overdue jobs.
     pub(super) asleep: Duration,
     /// If it runs only one job.
     pub(super) trial: Option<Trial>,
     pub(super) changes: CatalogCheck,
-    /// Why the worker can't go on.
-    trouble: Option<WorkerError>,
+    trouble: Option<Trouble>,
+}
+
+/// Why the worker can't go on.
+struct Trouble {
+    queue: usize,
+    why: String,
 }
 
 impl Run {
@@ -120,7 +125,7 @@ impl Run {
             tasks: JoinSet::new(),
             pace: Pace::default(),
             deferrals: Deferrals::default(),
-            unrecorded: 0,
+            unfinished: Unfinished::default(),
             asleep: time_asleep(),
             trial: None,
             changes: CatalogCheck::default(),
@@ -135,8 +140,9 @@ impl Run {
         if let Err(panic) = drained {
             resume_unwind(panic);
         }
+        summary.left_running = self.name_jobs_left_running().await;
         if self.setup.until_empty {
-            summary.left = self.count_left().await;
+            summary.left = self.count_left(summary.unrecorded).await;
         }
         if let Some(trial) = self.trial.take() {
             let queues: Vec<&Queue> = self.served.iter().map(|served| &served.queue).collect();
@@ -145,15 +151,20 @@ impl Run {
             self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Tried(report))));
         }
         self.sessions.close().await;
-        self.trouble.map_or(Ok(summary), Err)
+        let Some(Trouble { queue, why }) = self.trouble else { return Ok(summary) };
+        let served = &self.served[queue];
+        let done = counted(served.stats.counters.jobs_done.unsigned_abs(), "done job");
+        let why = format!(
+            "the worker stopped after {done}, because {}{}",
+            crate::text::clean(&why),
+            self.unfinished.about_refused()
+        );
+        Err(WorkerError::UnfitQueue(served.queue.name().to_owned(), why))
     }
 
     /// Makes the worker stop in an orderly way, and end with an error.
     pub(super) fn stop_with_error(&mut self, at: usize, why: &str) {
-        let served = &self.served[at];
-        let done = counted(served.stats.counters.jobs_done.unsigned_abs(), "done job");
-        let why = crate::text::clean(&format!("the worker stopped after {done}, because {why}"));
-        self.trouble.get_or_insert(WorkerError::UnfitQueue(served.queue.name().to_owned(), why));
+        self.trouble.get_or_insert_with(|| Trouble { queue: at, why: why.to_owned() });
     }
 
     pub(super) fn note_for_trial(&mut self, error: &dyn Display) {
@@ -202,7 +213,7 @@ impl Run {
 
     /// Counts due jobs that the worker leaves behind. Unless it was asked to stop, these are jobs that it couldn't
     /// claim or record, or whose type is unknown or paused. New arrivals count only if the table has to be queried.
-    async fn count_left(&self) -> Option<u64> {
+    async fn count_left(&self, unrecorded: u64) -> Option<u64> {
         if self.served.iter().any(|s| s.claims_refused) {
             return None;
         }
@@ -210,7 +221,7 @@ impl Run {
             && self.served.iter().all(|s| s.unknown_types.is_empty() && s.paused.is_empty())
         {
             let refused = self.served.iter().map(|s| s.queue.refused_jobs() as u64).sum::<u64>();
-            return Some(refused + self.unrecorded);
+            return Some(refused + unrecorded);
         }
         if !self.handler.types().is_empty() {
             // Jobs can't be counted by type.

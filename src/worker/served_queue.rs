@@ -73,6 +73,8 @@ pub(super) struct ServedQueue {
     pub claims_refused: bool,
     /// Since when the server refuses claims for another reason than a missing grant.
     pub refused_since: Option<Instant>,
+    /// The same for results.
+    pub results_fail_since: Option<Instant>,
     /// Whether to delete jobs as soon as they are done. Turned off if PostgreSQL refuses the delete.
     pub deletes_done: bool,
     mark: Mark,
@@ -106,6 +108,7 @@ impl ServedQueue {
             locked_until: None,
             claims_refused: false,
             refused_since: None,
+            results_fail_since: None,
             deletes_done,
             mark: Mark::HEAD,
             lookbacks: Lookbacks::new(Instant::now()),

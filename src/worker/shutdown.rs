@@ -8,6 +8,7 @@ use super::Summary;
 use super::inflight::{RETRY_PAUSE, Stage};
 use super::run::Run;
 use super::sessions::stop_patience;
+use super::unfinished::name;
 use crate::model::WorkerEvent;
 use crate::postgres::Error;
 use crate::queue::{self, Giveback};
@@ -26,12 +27,15 @@ impl Run {
         self.handler.wait_for_leftovers().await;
         given_back += self.give_back_all().await;
         let ended = (0..self.served.len()).flat_map(|at| self.inflight.in_queue(at));
-        self.unrecorded += ended.filter(|(_, job)| job.stage.has_ended()).count() as u64;
-        let unrecorded = self.unrecorded;
-        if unrecorded > 0 {
-            let jobs = counted(unrecorded, "job");
-            self.note(true, format!("could not record the results of {jobs}, which will run again"));
+        let ended: Vec<String> =
+            ended.filter(|(_, job)| job.stage.has_ended()).map(|(id, _)| id.to_owned()).collect();
+        if !ended.is_empty() {
+            self.note(
+                true,
+                format!("could not record the results of {}, which will run again", name(&ended)),
+            );
         }
+        let unrecorded = ended.len() as u64 + self.unfinished.refused_jobs();
         if let Some((_, session)) = self.sessions.any().filter(|_| self.heartbeat.reports) {
             let (host, pid) = (super::host_name(), super::process_id());
             let deleted = queue::delete_worker(&session, &self.setup.name, &host, pid);
@@ -174,7 +178,10 @@ impl Run {
                     continue;
                 }
             };
-            for job in rest.into_iter().filter(|job| !outcome.busy.contains(&job.id)) {
+            let is_kept = |id: &String| {
+                outcome.busy.contains(id) || outcome.refused.iter().any(|(other, _)| other == id)
+            };
+            for job in rest.into_iter().filter(|job| !is_kept(&job.id)) {
                 self.inflight.remove(&(at, job.id));
             }
             given_back += outcome.recorded.len() as u64;

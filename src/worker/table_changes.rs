@@ -11,7 +11,7 @@ use crate::queue::{CatalogStamp, Queue, QueueError};
 
 const BETWEEN_LOOKS: Duration = Duration::from_secs(1);
 /// A statement that the server has refused for this long won't work again by itself.
-const HOPELESS_AFTER: Duration = Duration::from_secs(15);
+pub(super) const HOPELESS_AFTER: Duration = Duration::from_secs(15);
 
 impl Run {
     pub(super) fn suspect_change(&mut self, at: usize) {

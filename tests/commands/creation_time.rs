@@ -75,3 +75,27 @@ async fn a_job_can_be_added_but_not_with_a_delay() {
         4
     );
 }
+
+#[tokio::test]
+async fn a_retried_job_waits_since_its_retry_or_else_the_preview_warns() {
+    for has_update_time in [true, false] {
+        let db = database().await;
+        let table = "
+            create table mails (id serial primary key, status text not null, attempts int not null default 0, last_error text,
+              created_at timestamptz not null default now(), updated_at timestamptz not null default now(), sent_at timestamptz);
+            insert into mails (status, attempts, last_error, created_at, updated_at)
+            select 'dead', 10, 'no', now() - interval '2 days', now() - interval '47 h' from generate_series(1, 60);
+            insert into mails (status, created_at, updated_at, sent_at) select 'sent', t, t, t
+            from generate_series(now() - interval '1 h', now() - interval '10 s', '20 s') t;
+            insert into mails (status) values ('pending');";
+        let change = if has_update_time { "" } else { "alter table mails drop updated_at" };
+        sql(&db.connect().await, &format!("{table} {change}")).await;
+        let profile = suggest(&db);
+        let retried = run_with(&db, &profile, &["job", "retry", "--all", "--yes"]);
+        assert!(retried.out.contains("60 jobs retried"), "{retried:?}");
+        assert_eq!(retried.err.contains("won't show when a job was retried"), !has_update_time, "{retried:?}");
+        let status: serde_json::Value = run_with(&db, &profile, &["status", "--json"]).out.parse().unwrap();
+        let waited_s = status["queues"][0]["oldest_ready_job_age_seconds"]["value"].as_f64();
+        assert_eq!(waited_s.unwrap_or_else(|| panic!("{status}")) < 3600.0, has_update_time);
+    }
+}

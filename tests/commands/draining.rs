@@ -201,3 +201,39 @@ async fn a_missing_word_is_named_unless_a_usual_one_may_stand_in() {
     let ran = work(&own, &format!("usual_words = ['failed']\n{profile}"), &["false"]);
     assert_eq!(own.text("select status from tasks where id = 1").await, "errored", "{ran:?}");
 }
+
+#[tokio::test]
+async fn a_refused_result_stops_the_worker_which_names_the_jobs_that_ran() {
+    let trigger = |body: &str| {
+        format!(
+            "create function guard() returns trigger language plpgsql as $$ begin {body}; end $$;
+             create trigger guard before update on tasks for each row when (new.status = 'ok') execute function guard()"
+        )
+    };
+    for (refusal, why) in [
+        ("alter table tasks add check (status <> 'ok')".to_owned(), "23514"),
+        (trigger("raise 'no provider'"), "no provider"),
+        (trigger("raise insufficient_privilege"), "42501"),
+        (trigger("return null"), "skipped the update"),
+        (trigger("new.status = 'new'; return new"), "kept the job open"),
+    ] {
+        let own = Own::new(&format!("{BARE} insert into tasks select from generate_series(1, 30); {refusal}")).await;
+        let log = tempfile::NamedTempFile::new().unwrap();
+        let ran = work(&own, WORDS, &["sh", "-c", "echo $PGWAKE_JOB_ID >>$0", log.path().to_str().unwrap()]);
+        let mut ids: Vec<u32> = std::fs::read_to_string(log.path()).unwrap().lines().map(|id| id.parse().unwrap()).collect();
+        ids.sort_unstable();
+        let named = format!("({})", ids.iter().map(u32::to_string).collect::<Vec<_>>().join(", "));
+        assert!(ran.code != 0 && ran.err.contains(why) && ran.err.contains(&named), "{named}: {ran:?}");
+        assert!(ids.len() < 30 && ran.err.contains("after 0 done jobs"), "{ran:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_job_that_stays_running_is_named_and_a_deleted_one_is_not() {
+    for (change, code) in [("update tasks set status = status", 3), ("delete from tasks", 0)] {
+        let own = Own::new(&format!("{BARE} insert into tasks default values")).await;
+        let psql = crate::support::server().binaries().program("psql");
+        let ran = work(&own, WORDS, &[psql.to_str().unwrap(), "-Xq", own.db.conninfo(), "-c", change]);
+        assert_eq!((ran.code, ran.err.contains("1 job (1) ran here")), (code, code != 0), "{ran:?}");
+    }
+}

@@ -91,7 +91,7 @@ async fn only_jobs_that_are_as_this_give_up_left_them_come_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_copy_of_the_database_is_refused() {
+async fn a_copy_of_the_database_is_refused_unless_the_person_says_it_is_the_same() {
     let scene = Scene::with_jobs(2).await;
     scene.job("give-up --queue jobs --all --yes");
     scene.wait_for_sessions(1, "backend_type = 'client backend'").await;
@@ -102,6 +102,7 @@ async fn a_copy_of_the_database_is_refused() {
     let refused = scene.undo_first("--yes");
     assert!(refused.code == 1 && refused.err.contains("another database"), "{refused:?}");
     assert_eq!(scene.failed().await, "1 2");
+    assert_eq!((scene.undo_first("--yes --same-database").code, scene.failed().await.as_str()), (0, ""));
 }
 
 #[tokio::test]
@@ -143,10 +144,7 @@ async fn a_killed_give_up_has_a_private_file_that_the_log_names() {
     let log = std::fs::read_to_string(file.with_file_name("releases.log")).unwrap();
     assert!(log.contains(file.to_str().unwrap()), "{log}");
     assert_eq!(file.metadata().unwrap().permissions().mode() & 0o777, 0o600);
-    let text = std::fs::read_to_string(&file).unwrap();
-    assert!(!text.contains("secret"));
-    // A kill may also come in the middle of a line.
-    std::fs::write(&file, text + r#"{"transaction":12"#).unwrap();
+    assert!(!std::fs::read_to_string(&file).unwrap().contains("secret"));
     scene.job("give-up --queue jobs 150 --yes");
     let undone = scene.undo_first("--yes");
     assert!(undone.code == 0 && undone.out.contains("100 jobs restored"), "{undone:?}");
@@ -175,8 +173,8 @@ async fn a_file_that_cannot_be_used_gets_one_line_and_changes_nothing() {
     for (name, text, code, advice) in [
         ("old.ids", "1\n2\n".to_owned(), 2, "pgwake job retry - --yes <"),
         ("empty", String::new(), 2, "isn't the file of a give-up"),
-        ("newer", whole.replace("\"pgwake_undo\":1", "\"pgwake_undo\":2"), 2, "newer pgwake"),
-        ("damaged", whole.clone() + "nonsense\n", 1, "line 3"),
+        ("newer", whole.replace("\"pgwake_undo\":2", "\"pgwake_undo\":3"), 2, "newer pgwake"),
+        ("damaged", whole.replace("\"were_running\"", "nonsense"), 1, "line 2"),
     ] {
         let path = scene.state.path().join(name);
         std::fs::write(&path, text).unwrap();
@@ -212,4 +210,69 @@ async fn a_hand_written_table_gets_its_own_words_and_types_back() {
     run(&scene.client, &format!("alter database {} set datestyle = 'SQL, MDY'", scene.db.name)).await;
     let undone = undo(&given_up.err);
     assert_eq!((undone.code, ask(&scene.client, rows).await), (0, before), "{undone:?}");
+}
+
+#[tokio::test]
+async fn what_can_be_read_of_a_cut_file_is_restored_and_the_exit_code_tells_of_the_rest() {
+    for is_mid_line in [false, true] {
+        let scene = Scene::with_jobs(250).await;
+        scene.job("give-up --queue jobs --all --yes");
+        let whole = std::fs::read_to_string(scene.file()).unwrap();
+        let end = whole.match_indices('\n').nth(1).unwrap().0 + if is_mid_line { 50 } else { 1 };
+        std::fs::write(scene.file(), &whole[..end]).unwrap();
+        let ran = scene.undo_first("--yes");
+        assert!(ran.code == 1 && ran.err.contains("100 jobs restored") && ran.err.contains("lacks 150 jobs"), "{ran:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_rewritten_table_keeps_its_undo_and_a_finished_job_with_the_same_version_stays() {
+    let scene = Scene::with_jobs(3).await;
+    scene.job("give-up --queue jobs --all --yes");
+    let rewrite = "set session_replication_role = replica; create temp table copy as table pgwake.jobs; truncate pgwake.jobs;
+                   update copy set status = 'done' where id = 2; update copy set attempts = 1 where id = 3;
+                   insert into pgwake.jobs overriding system value select * from copy order by id desc";
+    run(&scene.client, rewrite).await;
+    // As after a fail-over that has lost the give-up, where another transaction gets its number.
+    let xmin = ask(&scene.client, "select xmin::text from pgwake.jobs limit 1").await.unwrap();
+    let mut lines: Vec<serde_json::Value> =
+        std::fs::read_to_string(scene.file()).unwrap().lines().map(|line| line.parse().unwrap()).collect();
+    for job in &mut lines[1]["jobs"].as_array_mut().unwrap().iter_mut().filter(|job| job["id"] != "1") {
+        job["left"]["xmin"] = xmin.parse().unwrap();
+    }
+    std::fs::write(scene.file(), format!("{}\n{}\n", lines[0], lines[1])).unwrap();
+    let ran = scene.undo_first("--yes");
+    let states = ask(&scene.client, "select string_agg(status::text, ' ' order by id) from pgwake.jobs").await;
+    assert_eq!((ran.code, states.unwrap().as_str()), (1, "ready done failed"), "{ran:?}");
+}
+
+#[tokio::test]
+async fn jobs_come_back_with_any_key_and_after_a_trigger_has_written_them_again() {
+    const COLUMNS: &str = "status text not null default 'ready' check (status in ('ready', 'running', 'done', 'failed')),
+        run_at timestamptz not null default now(), created_at timestamptz not null default clock_timestamp(),
+        attempts int not null default 0, last_error text, finished_at timestamptz, note text";
+    let touch = "create function touch() returns trigger language plpgsql as
+                   'begin update tasks set note = status where id = new.id; return null; exception when others then raise; end';
+                 create constraint trigger touch after update of status on tasks initially deferred for each row execute function touch()";
+    for (table, has_limit) in [
+        (format!("(id serial, {COLUMNS}, primary key (id, status)) partition by list (status);
+                  create table open partition of tasks for values in ('ready'); create table ended partition of tasks default"), false),
+        (format!("(id serial, {COLUMNS}, primary key (created_at, id))"), false),
+        (format!("(id serial primary key, {COLUMNS}); {touch}"), false),
+        (format!("({COLUMNS})"), true),
+    ] {
+        let fill = "insert into tasks (attempts) select n % 2 from generate_series(1, 20) n";
+        let scene = Scene::of(database().await, &format!("create table tasks {table}; {fill}")).await;
+        let profile = scene.state.path().join("tasks.toml");
+        std::fs::write(&profile, program::run(&["profile", "suggest", "tasks", "-d", scene.db.conninfo()], &[], "").out).unwrap();
+        let given_up = scene.job(&format!("give-up --all --yes --profile {}", profile.display()));
+        assert_eq!(given_up.err.contains("warning: An undo must come before"), has_limit, "{table}: {given_up:?}");
+        run(&scene.client, &format!("alter database {} set timezone = 'Asia/Tokyo'", scene.db.name)).await;
+        if !has_limit {
+            run(&scene.client, "vacuum full tasks").await;
+        }
+        let undone = undo(&given_up.err);
+        let ready = number(&scene.client, "select count(*) from tasks where status = 'ready'").await;
+        assert_eq!((undone.code, ready), (0, 20), "{table}: {undone:?}");
+    }
 }

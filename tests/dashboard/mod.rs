@@ -10,6 +10,7 @@ mod one_connection;
 mod one_job_first;
 mod one_watch;
 mod previews;
+mod problem_jobs;
 mod replay;
 mod screen;
 mod shell;

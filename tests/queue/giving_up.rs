@@ -260,3 +260,43 @@ async fn a_job_counts_as_given_up_by_its_profile_and_not_by_the_words_of_its_err
     let causes = |given_up: bool| found.out.matches(&format!("\"given_up\": {given_up}")).count();
     assert_eq!((causes(true), causes(false)), (1, 1), "{found:?}");
 }
+
+/// The names and the forms of values are those of `CallQueuedListener`, `UniqueLock` and `InteractsWithUniqueJobs`.
+#[tokio::test]
+async fn a_laravel_listener_or_the_child_of_a_unique_job_is_not_unique_itself() {
+    let hashed = "0123456789abcdef0123456789abcdef";
+    for (name, command, lock, is_unique) in [
+        ("Listener", r#"s:14:"shouldBeUnique";b:0;s:8:"uniqueId";N;s:9:"uniqueFor";N;"#, None, false),
+        ("Listener", r#"s:14:"shouldBeUnique";b:1;s:8:"uniqueId";N;s:9:"uniqueFor";i:0;"#, None, true),
+        (r"App\Sync", r#"s:15:"uniqueLockOwner";s:16:"aaaaaaaaaaaaaaaa";"#, None, true),
+        (r"App\Sync", "", Some(r"App\Sync"), true),
+        (r"App\Sync", "", Some(r"App\SyncAll"), false),
+        (r"App\Sync", "", Some(hashed), false),
+        ("a name of its own", "", Some(hashed), true),
+    ] {
+        let f = Fixture::of("laravel", "jobs").await;
+        let mut payload = serde_json::json!({ "displayName": name, "data": { "commandName": r"App\Sync", "command": command } });
+        if let Some(lock) = lock {
+            let key = format!("s:9:\"laravel_unique_job:{lock}:7\";");
+            payload["illuminate:log:context"] = serde_json::json!({ "hidden": { "laravel_unique_job_key": key } });
+        }
+        f.run(&format!("update jobs set payload = '{payload}' where id = 1")).await;
+        if is_unique {
+            f.refuses("give-up 1", "unique job").await;
+        } else {
+            f.act("give-up 1");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_hung_workflow_of_an_older_dbos_gets_advice_that_works() {
+    let tables = "create schema dbos;
+        create table dbos.workflow_status (workflow_uuid text primary key, status text, name text, error text, queue_name text,
+          priority int, executor_id text, application_version text, recovery_attempts bigint, created_at bigint, updated_at bigint,
+          owner_xid text, deduplication_id text, delay_until_epoch_ms bigint, started_at_epoch_ms bigint,
+          workflow_deadline_epoch_ms bigint, completed_at bigint);
+        insert into dbos.workflow_status (workflow_uuid, status, created_at) values ('hung', 'PENDING', 1e12)";
+    let f = Fixture::with(tables, "dbos.workflow_status").await;
+    f.refuses("give-up hung --live", "dbos workflow cancel").await;
+}

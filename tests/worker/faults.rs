@@ -283,27 +283,6 @@ async fn an_error_too_long_for_its_column_is_truncated() {
     bench.until(1, "the job has failed", failed).await;
 }
 
-#[tokio::test]
-async fn a_job_whose_result_is_always_rejected_is_claimed_again() {
-    let bench = Bench::new().await;
-    bench
-        .run(
-            "create function refuse() returns trigger language plpgsql as
-               $$ begin raise 'never'; end $$;
-             create trigger refuse before update on pgwake.jobs for each row
-               when (new.status = 'done') execute function refuse()",
-        )
-        .await;
-    bench.insert(1).await;
-    let short = config::WorkerSettings {
-        lease: Duration::from_secs(2),
-        fallback: Duration::from_secs(1),
-        ..settings()
-    };
-    let _worker = bench.start(short, Effects::default().handler()).await;
-    bench.until(1, "another attempt", "select count(*) from pgwake.jobs where attempts > 1").await;
-}
-
 /// The pauses between failed claims soon get longer than the fallback interval, so the timer begins the next scan.
 #[tokio::test]
 async fn jobs_whose_claims_failed_count_as_found_by_their_wakeup() {

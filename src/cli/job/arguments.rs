@@ -97,6 +97,9 @@ pub(super) struct UndoArgs {
     /// The file that the give-up printed.
     #[arg(value_name = "FILE")]
     pub(super) file: PathBuf,
+    /// This is the give-up's database, although it has moved to another server, as by pg_upgrade.
+    #[arg(long)]
+    pub(super) same_database: bool,
     /// Print what would be done, and change nothing.
     #[arg(long)]
     pub(super) dry_run: bool,

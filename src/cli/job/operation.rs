@@ -40,10 +40,11 @@ pub(in crate::cli) async fn pause(connect: &Connect, on: bool, args: PauseArgs) 
 }
 
 pub(super) async fn undo(connect: &Connect, args: UndoArgs) -> Outcome {
-    let UndoArgs { file, dry_run, yes, reason } = args;
+    let UndoArgs { file, same_database, dry_run, yes, reason } = args;
     let saved = UndoReader::open(&file).map_err(Failure::usage)?;
     let args = OperationArgs { dry_run, yes, reason, ..OperationArgs::default() };
-    let operation = |queue: &str| Operation::Undo { queue: queue.to_owned(), file: file.clone() };
+    let operation =
+        |queue: &str| Operation::Undo { queue: queue.to_owned(), file: file.clone(), same_database };
     run_each(connect, "undo", &args, Queues::OfGiveUp(&saved), operation).await
 }
 

@@ -44,3 +44,38 @@ impl<'a> Facts<'a> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use chrono::DateTime;
+
+    use super::*;
+    use crate::config::Thresholds;
+    use crate::model::{Backlog, ByType, Reading, Sample};
+
+    /// For types with their ready jobs and longest wait: the type and least age of the late jobs, and the type of the backlog.
+    fn sets(types: &[(&str, u64, f64)]) -> (String, Option<f64>, String) {
+        let at = DateTime::UNIX_EPOCH;
+        let of = |(name, jobs, waited_s): &(&str, u64, f64)| TypeCount {
+            key: (*name).to_owned(),
+            job_type: (*name).to_owned(),
+            jobs: *jobs,
+            edge: Some(*waited_s),
+            ..TypeCount::default()
+        };
+        let mut backlog = Backlog::empty("jobs", at);
+        backlog.ready = Reading::exact(ByType { types: types.iter().map(of).collect(), ..ByType::default() }, at);
+        let (sample, limits) = (Sample::empty("jobs", at), Thresholds::default());
+        let facts = Facts::new(&sample, Some(&backlog), &limits, 30.0);
+        let (late, largest) = (facts.late_jobs(), facts.largest_backlog());
+        assert_eq!([late.state, largest.state], [Some(JobState::Ready); 2]);
+        (late.type_title, late.older_than_s, largest.type_title)
+    }
+
+    #[test]
+    fn only_late_jobs_are_offered_unless_a_flood_has_made_them_late() {
+        assert_eq!(sets(&[("sync", 30, 2.0), ("mail", 5, 900.0)]), ("mail".into(), Some(60.0), "sync".into()));
+        assert_eq!(sets(&[("sync", 5000, 2.0), ("mail", 5, 900.0)]), ("mail".into(), Some(60.0), "sync".into()));
+        assert_eq!(sets(&[("sync", 5000, 890.0), ("mail", 5, 900.0)]), ("sync".into(), None, "sync".into()));
+    }
+}

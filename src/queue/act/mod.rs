@@ -2,6 +2,7 @@
 
 mod by_id;
 mod changes;
+mod given_up_rows;
 mod job_actions;
 mod matching;
 mod pause;
@@ -13,5 +14,5 @@ mod undo_sql;
 pub use job_actions::{Audit, Change, Changed, Outcomes};
 pub(crate) use job_actions::{Exceptions, Fate, FoundJobs, by_case};
 pub(crate) use matching::{Matched, Spared};
-pub(crate) use saved::{SavedBatch, SavedJob, Saver, UndoPlan};
+pub(crate) use saved::{Restorable, SavedBatch, Saver, UndoColumns, UndoPlan};
 pub(crate) use undo::TableIdentity;

@@ -11,7 +11,7 @@ use crate::text::quote_literal;
 
 /// Identifies one version of a row: partition, ctid, the transaction that wrote it, and the server's start. After a
 /// fail-over or a restore, another job can get the same ctid from a transaction with the same number.
-const VERSION: &str = "t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text \
+pub(super) const VERSION: &str = "t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text \
                        || ' ' || date_part('epoch', pg_postmaster_start_time())::text";
 
 /// The columns of a job for [`crate::model::ShownJob`].
@@ -70,7 +70,7 @@ impl LibraryBuilder<'_> {
         missing: &MissingFigures,
     ) -> Statements {
         Statements {
-            change: ActionCase::ALL.map(|case| self.change(case, "")),
+            change: ActionCase::ALL.map(|case| self.change(case, "", "")),
             foresee: ActionCase::ALL.map(|case| self.foresee(case)),
             matching: ActionCase::ALL.map(|case| self.matching(case, missing)),
             match_given_up: self.match_given_up(missing),
@@ -92,12 +92,12 @@ impl LibraryBuilder<'_> {
         format!("{} as pgwake_version, {skip} as pgwake_skip, {outcome} as pgwake_outcome", self.version())
     }
 
-    /// The CTEs that change the jobs. `freed` returns one row per changed job.
-    pub(super) fn apply(&self, action: &ActionSql) -> String {
+    /// The CTEs that change the jobs. `freed` returns one row per changed job, with `returning` if it's a plain update.
+    pub(super) fn apply(&self, action: &ActionSql, returning: &str) -> String {
         match (&action.set, &action.with_list) {
             (Some(set), _) => format!(
                 "freed as (\n  update {} t set {set}\n  from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part\n  \
-                 returning g.pgwake_id as id\n)",
+                 returning g.pgwake_id as id{returning}\n)",
                 self.p.relation()
             ),
             (None, Some(list)) => list.trim().to_owned(),
@@ -181,7 +181,7 @@ impl LibraryBuilder<'_> {
     /// $1 ctids and $2 versions of the jobs, $3 whether to release unexpired leases, $4 whether to send a wake-up. For
     /// the audit: $5 how, $6 operator, $7 reason, $8 queue. Returns three counts: jobs changed, jobs that were still as
     /// shown and not locked, and wake-ups sent. [`RULES`] follow, and then the columns in `more`.
-    pub(super) fn change(&self, case: ActionCase, more: &str) -> String {
+    pub(super) fn change(&self, case: ActionCase, returning: &str, more: &str) -> String {
         let (action, sql) = (case.action(), self.l.case(case));
         let shown = self.shown_rows(case);
         if shown.is_empty() {
@@ -203,7 +203,7 @@ impl LibraryBuilder<'_> {
              {RULES}{more}\nwhere {path}",
             found = found(&Vec::from_iter(shown.iter().map(select))),
             path = self.library_path(),
-            apply = self.apply(sql),
+            apply = self.apply(sql, returning),
             note = self.note(case, sql),
             woke = self.wake_ups(action),
         )
@@ -300,7 +300,8 @@ impl LibraryBuilder<'_> {
     /// [`ANY_PAYLOAD`], $12 and $13 the times between which jobs ended, $14 a state, $15 whether their last attempt
     /// must have failed, $16 whether they must be unclaimable. `also` adds conditions.
     fn matching_where(&self, case: ActionCase, mut also: String, missing: &MissingFigures) -> String {
-        let since = if case == ActionCase::Release { &self.l.lease.until } else { &self.l.job.run_at };
+        let waits_since = self.waits_since(&RowSource::default());
+        let since = if case == ActionCase::Release { &self.l.lease.until } else { &waits_since };
         let (kind, holder, since) = (self.kind(), &self.l.lease.holder, self.l.to_timestamptz(since));
         let (only, id) = (self.kind_alone(), self.id());
         let added = self.finite(self.l.job.created_at.as_ref());

@@ -1,17 +1,19 @@
 //! Saves what a give-up changes, and puts it back.
 
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use tokio_postgres::Row;
 use tokio_postgres::types::{Json, Type};
 
+use super::given_up_rows::{Rows, mark_rows};
 use super::job_actions::{Change, Fate, Found, FoundJobs, read_counts};
-use super::saved::{SavedBatch, SavedColumn, SavedJob, Saver, UndoPlan};
-use super::undo_sql::{COLUMNS, WAS_ROLLED_BACK};
-use crate::model::JobAction;
-use crate::postgres::{Error, Fields, Param, Session, column};
+use super::saved::{Candidate, Restorable, SavedBatch, SavedColumn, Saver, UndoColumns, UndoPlan};
+use super::undo_sql::{COLUMNS, Lookup, WAS_ROLLED_BACK};
+use crate::model::{JobAction, ShownJob};
+use crate::postgres::{Error, Fields, Param, Planned, Session, column};
 use crate::queue::profile::ActionCase;
 use crate::queue::{Queue, used_params};
-use crate::text::{assigned_columns, clean};
+use crate::text::{assigned_columns, clean, columns_of_row, quote_ident};
 
 /// One table, whatever address leads to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -34,6 +36,31 @@ impl Queue {
         self.inner.library.deletes_given_up.as_deref().map(clean)
     }
 
+    /// Why an undo has to come before the table is rewritten, as by pg_repack. `None` if it needn't.
+    pub(crate) fn why_undo_needs_same_rows(&self) -> Option<&'static str> {
+        if self.has_no_key() {
+            return Some("it has no key");
+        }
+        (!self.writes_time(ActionCase::GiveUp)).then_some("a give-up leaves no time in it")
+    }
+
+    fn has_no_key(&self) -> bool {
+        columns_of_row(&self.inner.library.job.id) == ["ctid"]
+    }
+
+    fn writes_time(&self, case: ActionCase) -> bool {
+        let action = self.case(case);
+        let sql = action
+            .set
+            .as_ref()
+            .or(action.with_list.as_ref())
+            .map(|sql| sql.to_lowercase())
+            .unwrap_or_default();
+        ["now()", "current_timestamp", "localtimestamp", "clock_timestamp()"]
+            .iter()
+            .any(|clock| sql.contains(clock))
+    }
+
     pub(crate) async fn identity(&self, session: &Session) -> Result<TableIdentity, Error> {
         let sql = "select current_database()::text as database,
                           has_function_privilege('pg_control_system()', 'execute') as may_identify";
@@ -50,25 +77,71 @@ impl Queue {
         Ok(TableIdentity { server, database: column(&row, "database")?, table: self.profile().relation() })
     }
 
-    pub(crate) async fn plan_undo(&self, session: &Session) -> Result<UndoPlan, Error> {
-        let mut names = Vec::new();
+    /// `saved` are the columns of a file. Without them, it's the plan for a new give-up.
+    pub(crate) async fn plan_undo(
+        &self,
+        session: &Session,
+        saved: Option<&UndoColumns>,
+    ) -> Result<UndoPlan, Error> {
+        let mut all = Vec::new();
+        if self.inner.library.give_up.set.is_some() {
+            for row in session.query_catalog(COLUMNS, &[(&self.profile().relation(), Type::TEXT)]).await? {
+                all.push(SavedColumn {
+                    name: column(&row, "name")?,
+                    type_name: column(&row, "type_name")?,
+                    is_time: column(&row, "is_time")?,
+                    is_fine_time: column(&row, "is_fine_time")?,
+                });
+            }
+        }
+        let mut written = Vec::new();
         for case in ActionCase::ALL.into_iter().filter(|case| case.action() == JobAction::GiveUp) {
-            names.extend(assigned_columns(self.case(case).set.as_deref().unwrap_or_default()));
+            written.extend(assigned_columns(self.case(case).set.as_deref().unwrap_or_default()));
         }
-        let table = self.profile().relation();
-        let mut columns = Vec::new();
-        for row in
-            session.query_catalog(COLUMNS, &[(&table, Type::TEXT), (&names, Type::TEXT_ARRAY)]).await?
-        {
-            columns.push(SavedColumn {
-                name: column(&row, "name")?,
-                type_name: column(&row, "type_name")?,
-                is_time: column(&row, "is_time")?,
-            });
-        }
-        Ok(UndoPlan { columns })
+        let columns = saved.cloned().unwrap_or_else(|| self.undo_columns(&all, &written));
+        let named = |names: &[String]| -> Vec<SavedColumn> {
+            names
+                .iter()
+                .filter_map(|name| all.iter().find(|column| column.name == *name).cloned())
+                .collect()
+        };
+        written.sort_unstable();
+        written.dedup();
+        Ok(UndoPlan {
+            written: named(&written),
+            key: named(&columns.key),
+            compared: named(&columns.compared),
+        })
     }
 
+    fn undo_columns(&self, all: &[SavedColumn], written: &[String]) -> UndoColumns {
+        let job = &self.inner.library.job;
+        let is_read_by = |column: &SavedColumn, sql: &str| {
+            columns_of_row(sql)
+                .iter()
+                .any(|name| *name == column.name || *name == quote_ident(&column.name))
+        };
+        // A library's `by_id` knows its indexes. And an id may be worked out from a payload, which no file may hold.
+        let is_plain_key =
+            !job.id.contains('(') && !job.id.contains('>') || job.id.starts_with("concat_ws('/', ");
+        let has_key_columns = self.profile().is_of_application() && is_plain_key;
+        // A worker's result changes the first three, even if it writes the same state. A newer job may take the last.
+        let results = [&job.attempts, &job.error, &job.finished_at, &job.key];
+        let mut columns = UndoColumns::default();
+        for column in all {
+            let is_key = is_read_by(column, &job.id);
+            if is_key && has_key_columns {
+                columns.key.push(column.name.clone());
+            }
+            let is_result = results.iter().copied().flatten().any(|sql| is_read_by(column, sql));
+            if is_key || is_result || written.contains(&column.name) || self.has_no_key() {
+                columns.compared.push(column.name.clone());
+            }
+        }
+        columns
+    }
+
+    /// Gives up a batch, looks at the rows as all triggers have left them, saves that, and only then commits.
     pub(super) async fn give_up_saving(
         &self,
         session: &Session,
@@ -77,29 +150,63 @@ impl Queue {
         saver: Saver<'_>,
     ) -> Result<Row, Error> {
         let sql = self.builder().give_up_saving(case, saver.plan);
-        let save = |row: &Row| {
-            let Json::<SavedBatch>(batch) = column(row, "saved")?;
-            if batch.jobs.is_empty() { Ok(()) } else { (saver.save)(&batch) }
-        };
-        session.query_then_commit(&sql, used_params(&sql, params), save).await
+        let params = used_params(&sql, params);
+        let lookups =
+            [Lookup::Place, Lookup::Key].map(|lookup| self.builder().candidates(saver.plan, lookup));
+        let mut planned =
+            vec![Planned { sql: &sql, types: params.iter().map(|(_, of)| of.clone()).collect() }];
+        planned.extend(lookups.iter().map(|sql| Planned { sql, types: vec![Type::JSONB] }));
+        let transaction = session.begin_for(&planned).await?;
+        let row = transaction.query(&sql, params).await?.pop();
+        let row = row.ok_or_else(|| Error::Value("the give-up returned no row".to_owned()))?;
+        let Json::<SavedBatch>(mut batch) = column(&row, "saved")?;
+        let is_only_a_date = |column: &SavedColumn| column.type_name == "date";
+        batch.has_time = self.writes_time(case) && !saver.plan.written.iter().any(is_only_a_date);
+        let mut saved = mark_rows(&transaction, &lookups, &mut batch).await;
+        if saved.is_ok() && !batch.jobs.is_empty() {
+            saved = (saver.save)(&batch);
+        }
+        saved.map_err(|e| transaction.after_change(e))?;
+        transaction.commit().await?;
+        *saver.jobs += batch.jobs.len() as u64;
+        Ok(row)
     }
 
-    /// The jobs that are still as the give-up left them. `None` if this batch was never committed.
+    /// The jobs that are still as the give-up left them.
     pub(crate) async fn restorable<'a>(
         &self,
         session: &Session,
+        plan: &UndoPlan,
         batch: &'a SavedBatch,
-    ) -> Result<Option<Vec<&'a SavedJob>>, Error> {
-        let transaction = batch.transaction.to_string();
-        let params: [Param<'_>; 2] = [(&Json(&batch.jobs), Type::JSONB), (&transaction, Type::TEXT)];
+    ) -> Result<Vec<Restorable<'a>>, Error> {
+        let mut found = Rows::of(batch);
+        for lookup in [Lookup::Place, Lookup::Key] {
+            let sql = self.builder().candidates(plan, lookup);
+            if !found.is_complete() {
+                let rows = session.query_patiently(&sql, &[(&Json(&batch.jobs), Type::JSONB)]).await?;
+                found.add(&rows, |row| batch.is_as_left(row))?;
+            }
+        }
         let mut jobs = Vec::new();
-        for row in session.query_patiently(&self.builder().restorable(), &params).await? {
-            jobs.push(&batch.jobs[column::<i64>(&row, "pgwake_n")? as usize - 1]);
+        for (saved, row) in batch.jobs.iter().zip(found.of_jobs) {
+            if let Some(Candidate { mark, version, .. }) = row {
+                jobs.push(Restorable {
+                    saved,
+                    row: ShownJob { id: clean(&saved.id), place: mark.place, version, state: None },
+                });
+            }
         }
-        if jobs.is_empty() && session.query_catalog_one(WAS_ROLLED_BACK, &params[1..]).await?.field(0)? {
-            return Ok(None);
-        }
-        Ok(Some(jobs))
+        Ok(jobs)
+    }
+
+    /// Whether a batch was saved, and then never committed.
+    pub(crate) async fn was_rolled_back(
+        &self,
+        session: &Session,
+        batch: &SavedBatch,
+    ) -> Result<bool, Error> {
+        let transaction = batch.transaction.to_string();
+        session.query_catalog_one(WAS_ROLLED_BACK, &[(&transaction, Type::TEXT)]).await?.field(0)
     }
 
     /// Restores some jobs of a batch in one transaction. Skips locked rows.
@@ -108,15 +215,19 @@ impl Queue {
         session: &Session,
         change: Change<'_>,
         plan: &UndoPlan,
-        batch: &SavedBatch,
-        jobs: &[&SavedJob],
+        jobs: &[&Restorable<'_>],
     ) -> Result<FoundJobs, Error> {
         let sql = self.builder().restore(plan);
-        let transaction = batch.transaction.to_string();
+        let mut saved = Vec::new();
+        for Restorable { saved: job, row } in jobs {
+            saved.push(
+                json!({ "place": row.place, "version": row.version, "is_due": job.is_due, "was": job.was }),
+            );
+        }
         let name = self.name();
         let params: [Param<'_>; 8] = [
-            (&Json(jobs), Type::JSONB),
-            (&transaction, Type::TEXT),
+            (&Json(saved), Type::JSONB),
+            (&"", Type::TEXT),
             (&change.live, Type::BOOL),
             (&change.wake, Type::BOOL),
             (&"many", Type::TEXT),
@@ -127,7 +238,7 @@ impl Queue {
         let row = session.query_one(&sql, used_params(&sql, &params)).await?;
         let mut found = FoundJobs { changed: read_counts(&row)?, jobs: Vec::new() };
         for number in column::<Vec<i64>>(&row, "numbers")? {
-            let version = batch.version_of(jobs[number as usize - 1]);
+            let version = jobs[number as usize - 1].row.version.clone();
             found.jobs.push(Found { version, fate: Fate::Changed { outcome: None } });
         }
         Ok(found)

@@ -96,6 +96,7 @@ impl<'a> LayoutSql<'a> {
         // Giving up clears the lease.
         library.give_up_running = Some(library.give_up.clone());
         library.job.given_up = self.is_given_up();
+        library.retried_at = self.retried_at();
     }
 
     pub(in crate::queue) fn releasing(self) -> Update<'a> {
@@ -202,12 +203,41 @@ impl<'a> LayoutSql<'a> {
         };
         effect += &self.goes_ahead();
         let mut action = update.into_action(&effect, "no column marks failed jobs");
+        let mut warnings = Vec::new();
         if self.give_up().is_offered() && !self.shows_stops() {
-            let warning =
-                "The table doesn't show which failed jobs somebody gave up, so none is left out for that.";
-            action.warning = Some(warning.to_owned());
+            warnings.push(
+                "The table doesn't show which failed jobs somebody gave up, so none is left out for that.",
+            );
         }
+        if self.waits_since_creation() && self.retried_at().is_none() {
+            warnings.push("The table won't show when a job was retried. It counts as waiting since it was added, so an old one may raise an alert.");
+        }
+        action.warning = (!warnings.is_empty()).then(|| warnings.join(" "));
         action
+    }
+
+    fn waits_since_creation(self) -> bool {
+        self.due_columns().next().is_none() && self.due().is_ok()
+    }
+
+    /// In a table without a due time: when a person retried a waiting job. It's null for other jobs.
+    ///
+    /// The time of the last update alone won't do. A job that fails again and again would never seem to have waited.
+    fn retried_at(self) -> Option<String> {
+        let update = self.retrying().ok().filter(|_| self.waits_since_creation())?.update;
+        let (updated, made) = (self.time(Role::UpdatedAt)?, self.number(Role::Attempts)?);
+        let mut signs = vec![format!("{updated} > {}", self.due().ok()?)];
+        if update.value_of(made) == "0" {
+            signs.push(format!("{} = 0", made.sql()));
+            let kept_error =
+                self.column(Role::LastError).filter(|error| update.value_of(error).contains(&error.sql()));
+            signs.extend(kept_error.map(|error| format!("{} is not null", error.sql())));
+        } else {
+            let most = self.number(Role::MaxAttempts)?;
+            let usual: u32 = most.default.as_ref()?.parse().ok()?;
+            signs.push(format!("{most} > {usual} and {most} = {} + 1", made.sql(), most = most.sql()));
+        }
+        Some(format!("case when {} then {updated} end", signs.join(" and ")))
     }
 
     /// `None` if nothing can mark a job as failed or cancelled.

@@ -338,7 +338,7 @@ impl<'a> LayoutSql<'a> {
     }
 
     /// When a job became due, or why that's unknown.
-    fn due(self) -> Result<String, Trouble> {
+    pub(super) fn due(self) -> Result<String, Trouble> {
         let columns = self.layout.all(Role::RunAt).iter().filter_map(|name| self.shape.column(name));
         let columns: Vec<&Column> = columns.collect();
         let times = columns.iter().map(|column| self.time_of(column)).collect::<Result<Vec<_>, _>>()?;

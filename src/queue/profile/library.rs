@@ -136,6 +136,9 @@ pub struct Library {
     pub give_up_blocked: Option<ActionSql>,
     /// Gives up a running job. `None`: that's refused.
     pub give_up_running: Option<ActionSql>,
+    /// In a hand-written table without a due time: when a person retried a waiting job, or else null.
+    #[serde(skip)]
+    pub(in crate::queue) retried_at: Option<String>,
     pub(in crate::queue) undo: Option<UndoSql>,
     /// When the library deletes jobs that were given up, as a sentence without its full stop.
     pub(in crate::queue) deletes_given_up: Option<String>,

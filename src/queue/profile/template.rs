@@ -12,6 +12,11 @@ const NOW: &str = "\0now\0";
 /// Placeholder for the name of that zone.
 const ZONE: &str = "\0zone\0";
 
+/// How deep pieces may use other pieces.
+const DEEPEST_PIECE: usize = 3;
+/// A piece of this many bytes grows no further.
+const LONGEST_PIECE: usize = 1 << 16;
+
 impl Profile {
     /// Whether each queue has its own table, named after it.
     pub fn has_table_per_queue(&self) -> bool {
@@ -78,9 +83,33 @@ impl Library {
             ("{zone}", if self.has_zone() { ZONE.to_owned() } else { self.zone_sql() }),
             ("{id}", JOB_ID.to_owned()),
         ];
-        let pieces: Vec<_> =
-            self.sql.iter().map(|(name, sql)| (format!("{{{name}}}"), sql.clone())).collect();
+        let pieces = self.pieces();
         self.with_texts(&|text| Some(fill_placeholders(&fill_placeholders(text, &pieces), &names)))
+    }
+
+    /// The pieces of `[sql]`, with those filled in that they use themselves.
+    fn pieces(&self) -> Vec<(String, String)> {
+        let mut pieces: Vec<_> = self.sql.iter().map(|(name, sql)| (format!("{{{name}}}"), sql.clone())).collect();
+        let as_written = pieces.clone();
+        // A piece that uses itself stays unresolved.
+        for _ in 0..DEEPEST_PIECE {
+            for (_, sql) in pieces.iter_mut().filter(|(_, sql)| sql.len() < LONGEST_PIECE) {
+                *sql = fill_placeholders(sql, &as_written);
+            }
+        }
+        pieces
+    }
+
+    /// The first `{name}` that would reach the server as it is.
+    pub(in crate::queue) fn unresolved_piece(&self) -> Option<String> {
+        let filled = self.fill_names("schema", "table", "star")?;
+        let found = std::cell::RefCell::new(None);
+        filled.with_texts(&|text| {
+            let mut found = found.borrow_mut();
+            *found = found.take().or_else(|| placeholder_in(text).map(str::to_owned));
+            None
+        });
+        found.into_inner()
     }
 
     /// A copy in which `change` has replaced the texts of the profile.
@@ -116,6 +145,20 @@ impl Library {
     pub(in crate::queue) fn by_id_in(&self, source: &RowSource, id: &str) -> String {
         source.by_id.as_ref().unwrap_or(&self.job.by_id).replace(JOB_ID, id)
     }
+}
+
+/// The first `{name}` outside of quotes. Inside them, it may be an array or a path.
+fn placeholder_in(sql: &str) -> Option<&str> {
+    for code in sql.split('\'').step_by(2) {
+        for (start, _) in code.match_indices('{') {
+            let rest = &code[start + 1..];
+            let length = rest.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(rest.len());
+            if rest.starts_with(|c: char| c.is_ascii_alphabetic()) && rest[length..].starts_with('}') {
+                return Some(&code[start..start + length + 2]);
+            }
+        }
+    }
+    None
 }
 
 /// Fills in the placeholders of a text. Inserted names aren't searched again, because a schema may be named `{table}`.

@@ -51,6 +51,14 @@ impl<'a> LibraryBuilder<'a> {
         format!("({})", source.due.as_ref().unwrap_or(&self.l.job.run_at))
     }
 
+    /// Since when a job waits. Unlike [`Self::due`], it may have no index.
+    pub(in crate::queue) fn waits_since(&self, source: &RowSource) -> String {
+        match &self.l.retried_at {
+            Some(retried_at) => format!("coalesce({retried_at}, {})", self.due(source)),
+            None => self.due(source),
+        }
+    }
+
     pub(in crate::queue) fn by_id(&self, param: &str) -> String {
         format!("({})", self.l.by_id(&format!("{param}::text")))
     }

@@ -4,8 +4,10 @@
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
 
-use crate::model::ErrorDetails;
-use crate::postgres::{Arg, Error, Session, sqlstate};
+use tokio_postgres::types::Type;
+
+use crate::model::{ErrorDetails, Trouble};
+use crate::postgres::{Arg, Error, Fields, Session, sqlstate};
 use crate::queue::Queue;
 use crate::text::clean_block;
 
@@ -53,6 +55,21 @@ impl Finished {
         self.refused.extend(other.refused);
         self.new_tokens.extend(other.new_tokens);
         self
+    }
+}
+
+impl Finished {
+    /// The code of a refusal without an error: the statement has left the row as it was. It's "no data".
+    pub(crate) const SKIPPED: &str = "02000";
+
+    fn refuse(&mut self, id: &str, why: ErrorDetails) {
+        self.busy.retain(|other| other != id);
+        self.lost.retain(|other| other != id);
+        self.refused.push((id.to_owned(), why));
+    }
+
+    fn refuse_as_skipped(&mut self, id: &str) {
+        self.refuse(id, ErrorDetails::new(Some(Self::SKIPPED), "a trigger or policy skipped the update"));
     }
 }
 
@@ -161,6 +178,20 @@ impl Queue {
         self.finish(session, (&sql.renew, &sql.still_alive), claims, &more).await
     }
 
+    /// Whether a constraint, trigger or policy has caused this error of a result. Another try won't help then.
+    pub(crate) async fn is_refusal(&self, session: &Session, error: &Error) -> bool {
+        // Errors of routines, a change in a trigger's way, a view's check option, and two that triggers like to raise.
+        const CODES: [&str; 7] = ["2F", "38", "39", "27", "44", "0A", "55000"];
+        if error.trouble() == Trouble::NoPrivilege {
+            // A grant that was taken away may come back.
+            let sql = "select has_any_column_privilege(to_regclass($1), 'update') and has_any_column_privilege(to_regclass($1), 'select')";
+            let granted = session.query_catalog_one(sql, &[(&self.profile().relation(), Type::TEXT)]).await;
+            return granted.is_ok_and(|row| row.field(0).unwrap_or(false));
+        }
+        error.is_about_a_row()
+            || error.sqlstate().is_some_and(|code| CODES.iter().any(|start| code.starts_with(start)))
+    }
+
     /// Tries the cheaper statement first, which waits briefly for locked rows. If a row stays locked, runs the one that
     /// skips locked rows.
     async fn finish_at_once(
@@ -176,12 +207,24 @@ impl Queue {
         let pairs = [Arg::Texts(&ids), Arg::Texts(&tokens)];
         match session.query_prepared_with(at_once, &pairs, Some(LOCK_WAIT)).await {
             Ok(lines) => {
-                let places: Vec<usize> = match lines.first().and_then(|line| line.cell(0)) {
-                    Some("all") => (1..=claims.len()).collect(),
+                let places: Vec<isize> = match lines.first().and_then(|line| line.cell(0)) {
+                    Some("all") => (1..=claims.len().cast_signed()).collect(),
                     places => parse_places(places.unwrap_or_default()),
                 };
-                let changed = places.into_iter().map(|place| (place, false)).collect();
-                self.sort_outcomes(session, &self.inner.sql.still, claims, changed).await
+                let changed = places
+                    .iter()
+                    .filter_map(|place| Some((usize::try_from(*place).ok()?, false)))
+                    .collect();
+                let mut finished =
+                    self.sort_outcomes(session, &self.inner.sql.still, claims, changed).await?;
+                for (id, _) in places.iter().filter_map(|place| claim_behind(*place, claims)) {
+                    finished.refuse(id, ErrorDetails::new(None, "a trigger kept the job open"));
+                }
+                // This statement waits for locked rows, so no lock has kept it from these.
+                for id in finished.busy.clone() {
+                    finished.refuse_as_skipped(&id);
+                }
+                Ok(finished)
             }
             Err(e) if e.sqlstate() == Some(sqlstate::LOCK_NOT_AVAILABLE) || e.is_retryable() => {
                 self.finish(session, (skipping, &self.inner.sql.still), claims, &[]).await
@@ -208,6 +251,10 @@ impl Queue {
         let changed = lines.iter().filter_map(|line| Some((line.number(0)?, line.is_true(1))));
         let mut finished = self.sort_outcomes(session, still, claims, changed.collect()).await?;
         for line in &lines {
+            if let Some((id, _)) = line.cell(0).and_then(|place| claim_behind(place.parse().ok()?, claims))
+            {
+                finished.refuse_as_skipped(id);
+            }
             if let Some(token) = line.cell(2)
                 && let Some((id, _)) = line.number(0).and_then(|place| claim_at(place, claims))
             {
@@ -259,6 +306,11 @@ fn claim_at(place: usize, claims: &Claims) -> Option<&(String, String)> {
     claims.get(place.checked_sub(1)?)
 }
 
-fn parse_places(array: &str) -> Vec<usize> {
+/// The claim that a negative position stands for.
+fn claim_behind(place: isize, claims: &Claims) -> Option<&(String, String)> {
+    claim_at(usize::try_from(-place).ok()?, claims)
+}
+
+fn parse_places(array: &str) -> Vec<isize> {
     array.trim_matches(['{', '}']).split(',').filter_map(|place| place.parse().ok()).collect()
 }

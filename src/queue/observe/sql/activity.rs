@@ -139,7 +139,7 @@ impl LibraryBuilder<'_> {
             let is_ready = state == JobState::Ready;
             let why = if is_ready { &unclaimable } else { "null::text" };
             let rows = |source: &RowSource| {
-                let (id, due, rows) = (self.id(), self.ago(&self.due(source)), self.rows(source));
+                let (id, due, rows) = (self.id(), self.ago(&self.waits_since(source)), self.rows(source));
                 format!("(select {id}, {key}, {why}, {due}, {is_ready}\n   from {rows} limit $1)")
             };
             let is_read = !missing.lacks_state(state) && (is_ready || blocked.is_some());
@@ -231,7 +231,7 @@ impl LibraryBuilder<'_> {
                 selects.push(format!(
                     "(select {}, {}, {} from {}{} limit $1)",
                     self.id(),
-                    self.ago(&self.due(source)),
+                    self.ago(&self.waits_since(source)),
                     state == JobState::Ready,
                     self.rows(source),
                     self.cheap_order(source, state, missing)

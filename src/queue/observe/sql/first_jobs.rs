@@ -33,9 +33,10 @@ impl LibraryBuilder<'_> {
                 false => (self.due(source), source.order.clone().unwrap_or_else(|| self.due(source))),
             };
             format!(
-                "(select {id}, {due}, {attempts} from {rows}\n   \
+                "(select {id}, {since}, {attempts} from {rows}\n   \
                  and {due} >= {now} - make_interval(secs => date_part('epoch', now()) - $2::float8) order by {order} limit $1)",
                 id = self.id(),
+                since = if is_undated { due.clone() } else { self.waits_since(source) },
                 attempts = Self::whole(self.l.job.attempts.as_ref()),
                 rows = self.rows(source),
             )

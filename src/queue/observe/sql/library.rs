@@ -157,7 +157,8 @@ impl LibraryBuilder<'_> {
             } else {
                 String::new()
             };
-            format!("(select {due} as due from {rows}{from_mark}{is_finite} order by {order} limit 1)")
+            let since = self.waits_since(source);
+            format!("(select {since} as due from {rows}{from_mark}{is_finite} order by {order} limit 1)")
         })
     }
 

@@ -17,7 +17,8 @@ const PART: u32 = 262_144;
 
 impl Builder<'_> {
     /// Updates or deletes the jobs whose id, token and state show that the caller still holds the lease. Returns each
-    /// changed job's position in the input arrays, and whether the job has now failed permanently.
+    /// changed job's position in the input arrays, and whether the job has now failed permanently. The position is negative
+    /// if the row was locked and yet not changed, as when a trigger skips it.
     ///
     /// Rows locked by another session are skipped, which also avoids deadlocks. Waiting for one row that somebody holds
     /// in an open transaction would let the whole batch's leases expire. For jobs missing from the result,
@@ -37,7 +38,9 @@ impl Builder<'_> {
              ), did as (\n  \
                {change} held f\n  where {at}\n  returning f.place::text as place, ({gave_up}) as gave_up{new_token}\n\
              )\n\
-             select * from did where {usual_path}",
+             select * from did where {usual_path}\n\
+             union all select (-f.place)::text, false{no_token} from held f where f.place::text not in (select place from did)",
+            no_token = if new_token.is_empty() { "" } else { ", null" },
             // A handler may have inserted a row with a foreign key to its job. That lock conflicts only with a delete.
             lock = if change.starts_with("delete") { "for update" } else { "for no key update" },
             usual_path = self.usual_path_for_triggers(),
@@ -68,14 +71,27 @@ impl Builder<'_> {
     /// it waits, the server checks the conditions again. Manual: "Read Committed Isolation Level".
     ///
     /// Returning one row per job would cost more than checking the tokens, so the result is a single row: `all`, or an
-    /// array with the input positions of the changed jobs.
+    /// array with the input positions of the changed jobs. A position is negative if a trigger has kept the job open.
     pub(super) fn finish_at_once(&self, change: &str) -> String {
+        let (mut place, mut changed) = ("f.place".to_owned(), "");
+        if self.p.is_hand_written() && !change.starts_with("delete") {
+            // A trigger may well schedule a recurring job again.
+            let is_due = match self.work {
+                Some(work) => work.is_ready.clone(),
+                None => format!("{} and {} <= now()", self.p.is_ready(), self.p.run_at()),
+            };
+            place = format!(
+                "case when {} or {is_due} then -f.place else f.place end as place",
+                self.p.is_running_by_key()
+            );
+            changed = " where place > 0";
+        }
         format!(
             "with did as (\n  \
                {change} unnest({PAIRS}\n  where {is_leased}\n  \
-               returning f.place\n\
+               returning {place}\n\
              )\n\
-             select case when (select count(*) from did) = cardinality($1::text[]) then 'all' else array(select place from did)::text end\n\
+             select case when (select count(*) from did{changed}) = cardinality($1::text[]) then 'all' else array(select place from did)::text end\n\
              where {usual_path}",
             usual_path = self.usual_path_for_triggers(),
             is_leased = self.is_leased("f.job", "f.token"),

@@ -315,7 +315,8 @@ impl Branch<'_> {
             waits(it) && is_ordered_by_id && it.source.from.is_none() && builder.has_whole_ids()
         };
         let mut firsts = Vec::new();
-        if let Some(due) = self.by_source(|it| (waits(it) && !is_by_id(it)).then(|| builder.due(it.source)))
+        if let Some(due) =
+            self.by_source(|it| (waits(it) && !is_by_id(it)).then(|| builder.waits_since(it.source)))
         {
             levels.add_value("due", &due);
             levels.add_sum("first_due", "min(r.due) filter (where isfinite(r.due))");

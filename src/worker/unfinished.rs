@@ -1,0 +1,85 @@
+//! The jobs that ran, and whose rows don't say so. The worker names them at its end, because they may run again.
+
+use std::time::Duration;
+
+use tokio::time::timeout;
+
+use super::run::Run;
+use crate::model::JobState;
+use crate::text::{clean, count, counted};
+
+/// So many lost jobs are remembered, and so many jobs are named.
+const MOST: usize = 100;
+const LOOKUP_TIME: Duration = Duration::from_secs(5);
+
+#[derive(Default)]
+pub(super) struct Unfinished {
+    /// Jobs whose result the table has refused.
+    refused: Vec<String>,
+    /// The last jobs whose lease was lost, with their queues. Most of them end in another worker's hands.
+    lost: Vec<(usize, String)>,
+}
+
+impl Unfinished {
+    pub(super) fn note_refused(&mut self, id: &str) {
+        self.refused.push(id.to_owned());
+    }
+
+    pub(super) fn note_lost(&mut self, queue: usize, id: &str) {
+        self.lost.retain(|other| *other != (queue, id.to_owned()));
+        if self.lost.len() >= MOST {
+            self.lost.remove(0);
+        }
+        self.lost.push((queue, id.to_owned()));
+    }
+
+    pub(super) fn refused_jobs(&self) -> u64 {
+        self.refused.len() as u64
+    }
+
+    /// Continues the error with which the worker ends.
+    pub(super) fn about_refused(&self) -> String {
+        if self.refused.is_empty() {
+            return String::new();
+        }
+        format!(
+            "; {} ran without a recorded result, and may run again unless you mark that by hand",
+            name(&self.refused)
+        )
+    }
+}
+
+impl Run {
+    /// Names the lost jobs that are still running, and returns how many they are.
+    pub(super) async fn name_jobs_left_running(&mut self) -> u64 {
+        let Some((_, session)) = self.sessions.any() else { return 0 };
+        let mut running = Vec::new();
+        let look = async {
+            for (at, id) in &self.unfinished.lost {
+                let job = self.served[*at].queue.job(&session, id, false).await;
+                if job.is_ok_and(|job| job.is_some_and(|job| job.row.state == Some(JobState::Running))) {
+                    running.push(id.clone());
+                }
+            }
+        };
+        let _ = timeout(LOOKUP_TIME, look).await;
+        if !running.is_empty() {
+            let text = format!(
+                "{} ran here, but the table still says running; look before you release",
+                name(&running)
+            );
+            self.note(true, text);
+        }
+        running.len() as u64
+    }
+}
+
+/// Such as `3 jobs (7, 8, 9)`.
+pub(super) fn name(ids: &[String]) -> String {
+    let mut named: Vec<String> = ids.iter().take(MOST).map(|id| clean(id)).collect();
+    named.sort_by(|a, b| crate::queue::compare_ids(a, b));
+    if ids.len() > MOST {
+        named.push(format!("and {} more", count((ids.len() - MOST) as u64)));
+    }
+    format!("{} ({})", counted(ids.len() as u64, "job"), named.join(", "))
+}
