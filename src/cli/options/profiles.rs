@@ -4,17 +4,18 @@ use super::Options;
 use super::settings::{self, LoadedSettings};
 use crate::cli::{Failure, Outcome};
 use crate::queue;
-use crate::queue::profile::Profile;
+use crate::queue::profile::{Profile, builtin_where};
 
 pub(super) fn choose(options: &Options) -> Result<Vec<Profile>, Failure> {
     let Options { connect, config, target, .. } = options;
     let of_target = target.as_ref().map(|t| t.profiles.clone()).unwrap_or_default();
     let asked =
         if connect.profile.is_empty() && connect.table.is_empty() { &of_target } else { &connect.profile };
-    let known = known_profiles(config)?;
+    let saved = saved_profiles(config)?;
+    let named = with_saved(builtin_where(|name| asked.iter().any(|asked| asked == name)), &saved);
     let mut found: Vec<Profile> = asked
         .iter()
-        .map(|name| match known.iter().find(|p| p.name == *name) {
+        .map(|name| match named.iter().find(|p| p.name == *name) {
             Some(profile) => Ok(Profile { optional: false, ..profile.clone() }),
             None => load_profile(name),
         })
@@ -22,12 +23,15 @@ pub(super) fn choose(options: &Options) -> Result<Vec<Profile>, Failure> {
     let limits = &config.settings.limits;
     for table in &connect.table {
         let builtin = with_limits(queue::profile::all_builtin(), limits);
-        found.push(Profile::to_guess(table, with_limits(saved_profiles(config)?, limits), builtin));
+        found.push(Profile::to_guess(table, with_limits(saved.clone(), limits), builtin));
     }
     if found.is_empty() {
-        found = known;
+        found = with_saved(queue::profile::all_builtin(), &saved);
     } else {
-        queue::profile::add_older_releases(&mut found, &known);
+        // The profile of an older release has a longer name that begins with its library's.
+        let is_related = |name: &str| found.iter().any(|p| name != p.name && name.starts_with(&p.name));
+        let related = with_saved(builtin_where(is_related), &saved);
+        queue::profile::add_older_releases(&mut found, &related);
     }
     set_rescue_times(&mut found, limits)?;
     set_zones(&mut found, limits)?;
@@ -66,8 +70,11 @@ fn saved_profiles(config: &LoadedSettings) -> Result<Vec<Profile>, Failure> {
 
 /// The built-in profiles and the saved ones. A file replaces a built-in profile of the same name.
 pub(in crate::cli) fn known_profiles(config: &LoadedSettings) -> Result<Vec<Profile>, Failure> {
-    let mut known = crate::queue::profile::all_builtin();
-    for own in saved_profiles(config)? {
+    Ok(with_saved(queue::profile::all_builtin(), &saved_profiles(config)?))
+}
+
+fn with_saved(mut known: Vec<Profile>, saved: &[Profile]) -> Vec<Profile> {
+    for own in saved.iter().cloned() {
         match known.iter_mut().find(|p| p.name == own.name) {
             Some(place) => *place = own,
             // A table goes to the first profile that fits, and a file may be older than a built-in profile.
@@ -77,7 +84,7 @@ pub(in crate::cli) fn known_profiles(config: &LoadedSettings) -> Result<Vec<Prof
     for profile in &mut known {
         profile.optional = true;
     }
-    Ok(known)
+    known
 }
 
 /// Profiles that may not be used at all, so that a setting that doesn't fit one is no error.

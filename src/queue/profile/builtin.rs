@@ -24,9 +24,14 @@ pub const BUILTIN: &[(&str, &str)] = files! {
 const KNOWN_TO_OLD_SCRIPTS: usize = 19;
 
 pub fn all_builtin() -> Vec<Profile> {
-    static ALL: LazyLock<Vec<Profile>> =
-        LazyLock::new(|| BUILTIN.iter().filter_map(|(name, _)| builtin(name)?.ok()).collect());
+    static ALL: LazyLock<Vec<Profile>> = LazyLock::new(|| builtin_where(|_| true));
     ALL.clone()
+}
+
+/// Parses only the profiles whose name is wanted.
+pub(crate) fn builtin_where(is_wanted: impl Fn(&str) -> bool) -> Vec<Profile> {
+    let wanted = BUILTIN.iter().filter(|(name, _)| is_wanted(name));
+    wanted.filter_map(|(name, _)| builtin(name)?.ok()).collect()
 }
 
 pub fn builtin(name: &str) -> Option<Result<Profile, ProfileError>> {
@@ -46,6 +51,7 @@ mod tests {
         for (name, _) in BUILTIN {
             let profile = builtin(name).unwrap().unwrap();
             assert_eq!(profile.name, *name);
+            assert!(name.starts_with(profile.usual_name()), "--profile finds older releases by that");
             assert!(profile.shows_leases());
         }
     }

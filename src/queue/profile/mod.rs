@@ -43,6 +43,7 @@ pub(in crate::queue) use action::UndoSql;
 pub use action::{ActionCase, ActionSql, Compared, OutcomeRule, SkipRule};
 pub(in crate::queue) use assumed::Unknown;
 pub use builtin::builtin;
+pub(crate) use builtin::builtin_where;
 #[doc(hidden)]
 pub use builtin::{BUILTIN, all_builtin};
 #[doc(hidden)]
