@@ -42,11 +42,13 @@ with recursive ours(oid) as (
   select oid from ours union select oid from pg_roles where rolsuper
 )";
 
-/// Relations that this transaction has locked, whether the statement writes to them, and their names.
+/// Relations that this transaction has locked, whether the statement writes to them, and their names. It follows every new
+/// statement, so it doesn't join the catalog, which takes longer to plan. A relation that was dropped has no names.
 const LOCKED_RELATIONS: &str = "\
-select c.oid, bool_or(l.mode = 'RowExclusiveLock'), n.nspname, c.relname
-from pg_locks l join pg_class c on c.oid = l.relation join pg_namespace n on n.oid = c.relnamespace
-where l.pid = pg_backend_pid() and l.locktype = 'relation' and l.relation >= 16384 group by c.oid, n.nspname, c.relname
+select l.relation, bool_or(l.mode = 'RowExclusiveLock'), o.object_names[1], o.object_names[2]
+from pg_lock_status() l, pg_identify_object_as_address('pg_class'::regclass, l.relation, 0) o
+where l.pid = pg_backend_pid() and l.locktype = 'relation' and l.relation >= 16384 and o.object_names is not null
+group by l.relation, o.object_names
 limit 1001";
 
 /// Functions of all triggers on a relation and its partitions. Foreign keys have triggers, too.
@@ -160,7 +162,7 @@ pub(crate) struct Checked(Option<Box<OwnerCheck>>);
 pub(super) struct OwnerCheck {
     trusted: TrustedOwners,
     approvals: Mutex<Approvals>,
-    parsed: Mutex<HashMap<String, Parsed>>,
+    parsed: Mutex<BTreeMap<String, Parsed>>,
     /// Held during a catalog lookup. Requests that arrive meanwhile collect in [`Approvals::wanted`] and are batched
     /// into the next lookup, because planning that query takes longer than running it.
     turn: sync::Mutex<()>,
@@ -174,7 +176,7 @@ struct Approvals {
     /// When all approvals expire and must be checked again.
     valid_until: Option<Instant>,
     /// Each statement's guard.
-    guards: HashMap<String, Guard>,
+    guards: BTreeMap<String, Guard>,
     /// Cached lookups, keyed by the object's row in `asked` (see [`OBJECTS`]).
     objects: HashMap<String, Object>,
     wanted: BTreeSet<String>,

@@ -26,6 +26,7 @@ select f.nr, f.schema, f.name, f.found, f.absent from (
         from unnest($1::text[], $2::text[], $3::text[], $6::text[], $7::int4[])
              with ordinality p(pattern, schema, columns, lacks, needed, nr) offset 0) p
   join pg_class c on c.relname like p.pattern and c.relkind in ('r', 'p', 'f', 'v') and not c.relispartition
+                 and c.oid >= 16384
   join pg_namespace n on n.oid = c.relnamespace and (p.schema = '' or n.nspname = p.schema)
   cross join lateral (
     select cardinality(p.names) - count(*)::int4 from pg_attribute a
@@ -103,6 +104,9 @@ impl Listing {
 
     /// Profiles of the user-defined queues in the `pgwake` schema.
     pub(super) fn own_profiles(&self) -> Vec<Profile> {
+        if self.own.is_empty() {
+            return Vec::new();
+        }
         let (jobs, outbox) = (Profile::find("jobs").ok(), Profile::find("outbox").ok());
         let profile = |OwnQueue { name, is_outbox }: &OwnQueue| {
             let like = if *is_outbox { outbox.clone() } else { jobs.clone() }?;
