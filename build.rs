@@ -44,6 +44,11 @@ fn main() {
             })
             .unwrap_or_default(),
     };
+    let is_linux = std::env::var("TARGET").is_ok_and(|target| target.ends_with("-linux-gnu"));
+    if debug && is_linux {
+        // Unoptimized code has so many addresses that relocating them takes half of the program's start.
+        println!("cargo:rustc-link-arg-bins=-no-pie");
+    }
     let version = std::env::var("CARGO_PKG_VERSION").unwrap_or_default();
     println!("cargo:rustc-env=BUILD_PROFILE={}", if debug { "debug" } else { "release" });
     println!("cargo:rustc-env=BUILD_COMMIT={}", sources.commit);

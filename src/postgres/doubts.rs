@@ -3,7 +3,7 @@
 //! Running one would write an ERROR to the server's log. So the server first parses it in a block that catches the
 //! error, and the caller gets that error without the log entry. Parsing runs nothing. Manual: "Trapping Errors".
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 
 use parking_lot::Mutex;
 
@@ -17,9 +17,9 @@ const CAUGHT: &str =
     "select current_setting('pgwake.caught_state'), current_setting('pgwake.caught_message')";
 const MAX_STATEMENTS: usize = 10_000;
 
-/// For each statement that was ever in doubt, whether it still is.
+/// For each statement that was ever in doubt, whether it still is. Statements are long, so they're compared and not hashed.
 #[derive(Debug, Default)]
-pub(super) struct Doubts(Mutex<HashMap<String, bool>>);
+pub(super) struct Doubts(Mutex<BTreeMap<String, bool>>);
 
 impl Doubts {
     pub(super) fn contains(&self, sql: &str) -> bool {

@@ -1,6 +1,6 @@
 //! A session with the server: every statement has a time limit, and a lost session knows why it ended.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
@@ -60,7 +60,7 @@ pub struct Session {
     pub(super) connection: Arc<Connection>,
     lock_timeouts: AtomicU32,
     /// Prepared statements, keyed by SQL text. `None` until [`Session::plan_once`] enables the cache.
-    pub(super) plans: Option<Mutex<HashMap<String, Statement>>>,
+    pub(super) plans: Option<Mutex<BTreeMap<String, Statement>>>,
     pub(super) doubts: Box<Doubts>,
     pub(super) index_paths: Box<IndexPaths>,
 }

@@ -77,7 +77,12 @@ pub(crate) const BATCH: usize = 64;
 
 /// Drops the trailing parameters that `sql` doesn't use, for example when there is no audit table.
 fn used_params<'a, 'b>(sql: &str, params: &'a [Param<'b>]) -> &'a [Param<'b>] {
-    let used = (1..=params.len()).rev().find(|n| sql.contains(&format!("${n}"))).unwrap_or(0);
+    let after_signs: Vec<&str> = sql.split('$').skip(1).collect();
+    let is_used = |n: &usize| {
+        let digits = n.to_string();
+        after_signs.iter().any(|text| text.starts_with(&digits))
+    };
+    let used = (1..=params.len()).rev().find(is_used).unwrap_or(0);
     &params[..used]
 }
 

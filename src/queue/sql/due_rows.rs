@@ -47,17 +47,21 @@ pub(in crate::queue) fn nested(sql: &str, spaces: usize) -> String {
     let mut out = String::new();
     let mut quote = None;
     let mut line_start = 0;
-    for (at, byte) in sql.as_bytes().iter().enumerate() {
-        match (*byte, quote) {
+    let bytes = sql.as_bytes();
+    let mut at = 0;
+    // Opening a queue passes all its statements through this loop, and an iterator is slow in a debug build.
+    while at < bytes.len() {
+        match (bytes[at], quote) {
             (b'\n', None) => {
                 out += &sql[line_start..=at];
                 out += &indent;
                 line_start = at + 1;
             }
-            (b'\'' | b'"', None) => quote = Some(*byte),
-            (_, Some(open)) if *byte == open => quote = None,
+            (byte @ (b'\'' | b'"'), None) => quote = Some(byte),
+            (byte, Some(open)) if byte == open => quote = None,
             _ => {}
         }
+        at += 1;
     }
     out + &sql[line_start..]
 }
