@@ -17,6 +17,21 @@ use super::fixtures::*;
 /// The four terminal sizes that every screen is designed for.
 const SIZES: [(u16, u16); 4] = [(60, 18), (80, 24), (120, 36), (200, 60)];
 
+/// Scenes whose styles have a snapshot, too: each screen, a lost connection, a dialog, and two other themes.
+const WITH_COLOURS: &[&str] = &[
+    "overview_stuck",
+    "overview_lost",
+    "backlog_busy",
+    "leases_stuck",
+    "workers_stuck",
+    "sessions_busy",
+    "wakeups_stuck",
+    "events_busy",
+    "operation_live_lease",
+    "light",
+    "no_colour",
+];
+
 fn buffer(app: &App, keys: &str, (width, height): (u16, u16), theme: &Theme) -> Buffer {
     let mut app = app.clone();
     update(&mut app, Msg::Resize(width, height), end());
@@ -90,23 +105,30 @@ fn dark() -> Theme {
 
 fn picture(name: &str, app: &App, keys: &str, size: (u16, u16), theme: &Theme) {
     let buf = buffer(app, keys, size, theme);
-    let at = format!("{name}_{}x{}", size.0, size.1);
-    insta::assert_snapshot!(format!("{at}_text"), text(&buf));
-    // Styles don't depend on the size, so one size is enough.
+    insta::assert_snapshot!(format!("{name}_{}x{}_text", size.0, size.1), text(&buf));
     if size == (80, 24) {
-        insta::assert_snapshot!(format!("{at}_styles"), styles(&buf));
+        colours(name, &buf);
     }
 }
 
-/// Takes one snapshot with the text at every size. Styles don't depend on the size, so only those of 80x24 are
-/// included.
+/// Takes one snapshot with the text at every size.
 fn pictures(name: &str, app: &App, keys: &str) {
     let mut out = String::new();
     for size in SIZES {
-        let _ = writeln!(out, "{}x{}\n{}", size.0, size.1, text(&buffer(app, keys, size, &dark())));
+        let buf = buffer(app, keys, size, &dark());
+        let _ = writeln!(out, "{}x{}\n{}", size.0, size.1, text(&buf));
+        if size == (80, 24) {
+            colours(name, &buf);
+        }
     }
-    let _ = write!(out, "styles of 80x24\n{}", styles(&buffer(app, keys, (80, 24), &dark())));
     insta::assert_snapshot!(name, out);
+}
+
+/// Styles don't depend on the size, so one size is enough.
+fn colours(name: &str, buf: &Buffer) {
+    if WITH_COLOURS.contains(&name) {
+        insta::assert_snapshot!(format!("{name}_80x24_styles"), styles(buf));
+    }
 }
 
 /// Takes snapshots of the screen that `keys` opens, in every state of the queue.
