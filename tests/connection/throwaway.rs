@@ -210,7 +210,7 @@ fn without_binaries_the_error_names_the_package_to_install() {
 #[test]
 fn stopping_or_dropping_the_server_leaves_nothing_behind() {
     for stop in [|server: Server| server.stop().unwrap(), |server: Server| drop(server)] {
-        let server = start();
+        let server = start_copy();
         let (postmaster, reaper) = (server.pid().unwrap(), reaper_pid(&server));
         let folder = server.folder().to_owned();
         assert!(lives(postmaster) && lives(reaper) && folder.exists());
@@ -221,7 +221,7 @@ fn stopping_or_dropping_the_server_leaves_nothing_behind() {
 
 #[test]
 fn dropping_the_server_removes_its_folder_even_if_the_reaper_died() {
-    let server = start();
+    let server = start_copy();
     let (reaper, folder) = (reaper_pid(&server), server.folder().to_owned());
     let reaper = Pid::from_raw(i32::try_from(reaper).unwrap()).unwrap();
     rustix::process::kill_process(reaper, rustix::process::Signal::KILL).unwrap();

@@ -5,10 +5,10 @@ use std::ffi::OsString;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use super::light;
 use crate::effort::effort;
 use crate::flawed_worker::{Flaw, Twin};
 use crate::support::figures::{is_benchmark, report_time};
+use crate::support::premigrated;
 use crate::support::proxy::far_away;
 use pgwake::demo::drill::{self, DrillOptions, PgwakeWorker, Report, RunningWorker, Worker, WorkerArgs};
 use pgwake::postgres::Host;
@@ -55,7 +55,7 @@ fn patience() -> Duration {
 /// Runs one drill with a worker.
 async fn run(name: &str, worker: &dyn Worker, patience: Duration) -> Report {
     let drills = drill::find_drills(&[name.to_owned()]).unwrap();
-    let options = DrillOptions { server: light::server(), worker, patience };
+    let options = DrillOptions { server: premigrated(), worker, patience };
     drill::run(&drills, &options, |_| ()).await.unwrap().remove(0)
 }
 

@@ -1,38 +1,23 @@
 //! Demos and servers that leave the processor to each other.
 
 use std::ops::Deref;
-use std::sync::LazyLock;
 
-use pgwake::demo::{Demo, DemoOptions, Halt, Options, Server};
+use pgwake::demo::{Demo, DemoOptions};
 use pgwake::model::Fault;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio_postgres::Client;
 
-use crate::program;
 use crate::support::figures::sized;
 use crate::support::queue::{number, run};
-use crate::support::{DEADLINE, in_memory, turns, wait_until};
+use crate::support::{DEADLINE, premigrated, wait_until};
 
 /// With more demos at once, their workers fall behind on a busy machine.
 static TURNS: Semaphore = Semaphore::const_new(5);
 
-/// Options for a server whose new databases are migrated already.
-pub fn server() -> Options {
-    static CLUSTER: LazyLock<Server> = LazyLock::new(|| {
-        let mut server = Server::start(in_memory()).unwrap();
-        let ran = program::run(&["migrate", &server.conninfo("template1")], &[], "");
-        assert_eq!(ran.code, 0, "{ran:?}");
-        server.stop_only(Halt::Fast).unwrap();
-        server
-    });
-    turns::wait_for_turn();
-    Options { copy_of: Some(CLUSTER.folder().to_owned()), ..in_memory() }
-}
-
 /// A demo with few jobs.
 pub fn options() -> DemoOptions {
     let usual = DemoOptions::default();
-    DemoOptions { server: server(), rate: sized(12.0, usual.rate), lesson_patience: DEADLINE, ..usual }
+    DemoOptions { server: premigrated(), rate: sized(12.0, usual.rate), lesson_patience: DEADLINE, ..usual }
 }
 
 /// A demo that has waited for its turn.

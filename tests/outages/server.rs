@@ -114,7 +114,7 @@ async fn the_database_is_dropped_and_recreated() {
         run(&s.outside().await, &format!("drop database {} with (force)", s.db.name)).await;
     };
     let make = async |s: &mut Stage| {
-        run(&s.outside().await, &format!("create database {}", s.db.name)).await;
+        run(&s.outside().await, &format!("create database {} template template0", s.db.name)).await;
         assert_eq!(program::run(&["migrate", s.db.conninfo()], &[], "").code, 0);
         s.begin_anew();
     };

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::support::figures::report_time;
 use crate::support::queue::patient;
 use crate::support::queue::*;
-use crate::support::{DEADLINE, Db, backend_pid, copied, database_on, wait_until};
+use crate::support::{DEADLINE, Db, backend_pid, database_on, premigrated, wait_until};
 use pgwake::config::Thresholds;
 use pgwake::config::keys::Key;
 use pgwake::demo::{Options, Server};
@@ -94,17 +94,11 @@ async fn until(db: &Db, what: &str, shows: impl Fn(&Value) -> bool) -> (Look, Va
     .await
 }
 
-async fn migrate(db: &Db) {
-    let session = session_for(db, pgwake::postgres::Purpose::Command).await;
-    pgwake::queue::migrate(&session).await.unwrap();
-}
-
 /// Starts a dedicated server, for tests whose setup affects every database on it.
 async fn alone(settings: &[(&str, &str)]) -> (Server, Db) {
     let settings = settings.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
-    let server = Server::start(Options { settings, ..copied() }).unwrap();
+    let server = Server::start(Options { settings, ..premigrated() }).unwrap();
     let db = database_on(&server).await;
-    migrate(&db).await;
     (server, db)
 }
 

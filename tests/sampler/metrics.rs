@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use crate::exporter::{Exporter, value};
 use crate::support::queue::{ask, migrated, run as sql};
-use crate::support::{DEADLINE, copied, database_on, wait_until};
+use crate::support::{DEADLINE, database_on, premigrated, wait_until};
 use pgwake::demo::{Halt, Server};
 use pgwake::diagnosis::FINDINGS;
 use pgwake::export::metrics::FAMILIES;
@@ -171,9 +171,8 @@ async fn a_queue_whose_name_has_quotes_is_escaped() {
 
 #[tokio::test]
 async fn when_the_database_is_down_the_page_says_so_and_drops_stale_figures() {
-    let mut server = Server::start(copied()).unwrap();
+    let mut server = Server::start(premigrated()).unwrap();
     let db = database_on(&server).await;
-    assert_eq!(program::run(&["migrate", db.conninfo()], &[], "").code, 0);
     let exporter = Exporter::start(db.conninfo(), &[]);
     wait_until("it is ready", DEADLINE, async || (exporter.get("/ready").0 == 200).then_some(())).await;
     server.stop_only(Halt::Immediate).unwrap();
@@ -204,9 +203,8 @@ async fn when_the_database_is_down_the_page_says_so_and_drops_stale_figures() {
 
 #[tokio::test]
 async fn an_exporter_that_starts_before_its_database_waits_for_it() {
-    let mut server = Server::start(copied()).unwrap();
+    let mut server = Server::start(premigrated()).unwrap();
     let db = database_on(&server).await;
-    assert_eq!(program::run(&["migrate", db.conninfo()], &[], "").code, 0);
     server.stop_only(Halt::Fast).unwrap();
     let mut exporter = Exporter::start(&format!("{} password=hunter2", db.conninfo()), &[]);
     let page = exporter.page();

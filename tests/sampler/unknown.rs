@@ -5,8 +5,8 @@ use crate::support::figures::{report_time, sized};
 use std::time::Instant;
 
 use crate::exporter::{Exporter, value};
-use crate::support::queue::{ask, migrate_in, migrated, run as sql};
-use crate::support::{DEADLINE, connect, copied, database_on, wait_until};
+use crate::support::queue::{ask, migrated, run as sql};
+use crate::support::{DEADLINE, connect, database_on, premigrated, wait_until};
 use pgwake::demo::Server;
 
 const READY: &str = r#"pgwake_jobs{queue="jobs",state="ready"}"#;
@@ -65,9 +65,8 @@ async fn worker_metrics_are_absent_while_the_workers_table_cannot_be_read() {
 
 #[tokio::test]
 async fn long_transactions_are_a_lower_bound_if_sessions_are_hidden() {
-    let server = Server::start(copied()).unwrap();
+    let server = Server::start(premigrated()).unwrap();
     let db = database_on(&server).await;
-    migrate_in(&db).await;
     let client = db.connect().await;
     sql(
         &client,
@@ -88,9 +87,8 @@ async fn long_transactions_are_a_lower_bound_if_sessions_are_hidden() {
 
 #[tokio::test]
 async fn an_unread_replication_slot_is_found_among_many_snapshots() {
-    let server = Server::start(copied()).unwrap();
+    let server = Server::start(premigrated()).unwrap();
     let db = database_on(&server).await;
-    migrate_in(&db).await;
     let mut snapshots = Vec::new();
     for _ in 0..35 {
         let client = connect(db.conninfo()).await;
@@ -110,9 +108,8 @@ async fn an_unread_replication_slot_is_found_among_many_snapshots() {
 #[tokio::test]
 async fn a_hung_server_leaves_no_stale_gauges_and_does_not_block_shutdown() {
     // A frozen backend would hold up DROP DATABASE on the shared server.
-    let server = Server::start(copied()).unwrap();
+    let server = Server::start(premigrated()).unwrap();
     let db = database_on(&server).await;
-    migrate_in(&db).await;
     let client = db.connect().await;
     // The figures go stale long before the sampler gives up on the session, after 10 s.
     let mut exporter =

@@ -22,7 +22,7 @@ pub struct Exporter {
 impl Exporter {
     /// Starts an exporter that samples ten times a second.
     pub fn start(conninfo: &str, more: &[&str]) -> Self {
-        Self::every("100ms", conninfo, more)
+        Self::every(sized("250ms", "100ms"), conninfo, more)
     }
 
     pub fn every(interval: &str, conninfo: &str, more: &[&str]) -> Self {

@@ -52,13 +52,30 @@ pub fn server() -> &'static Server {
         let settings =
             [("max_connections", "300"), ("autovacuum_naptime", "1h"), ("max_wal_size", "128MB")];
         let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
-        Server::start(Options { settings, ..copied() }).expect("a throwaway server")
+        let server = Server::start(Options { settings, ..copied() }).expect("a throwaway server");
+        // The first session of a database writes a cache of its catalog. From now on, copies have that already.
+        let mut psql = Command::new(server.binaries().program("psql"));
+        assert!(psql.args(["-Xqc", "", &server.conninfo("template1")]).status().expect("psql").success());
+        server
     })
 }
 
 /// Options for a server that starts from a copy of a cluster. Creating a cluster takes ten times as long.
 pub fn copied() -> Options {
     static CLUSTER: LazyLock<Server> = LazyLock::new(|| stopped_cluster(&PASSWORD));
+    turns::wait_for_turn();
+    Options { copy_of: Some(CLUSTER.folder().to_owned()), ..in_memory() }
+}
+
+/// Options for a server whose new databases are migrated already.
+pub fn premigrated() -> Options {
+    static CLUSTER: LazyLock<Server> = LazyLock::new(|| {
+        let mut server = Server::start(copied()).expect("a throwaway server");
+        let ran = crate::program::run(&["migrate", &server.conninfo("template1")], &[], "");
+        assert_eq!(ran.code, 0, "{ran:?}");
+        server.stop_only(Halt::Fast).expect("a stop");
+        server
+    });
     turns::wait_for_turn();
     Options { copy_of: Some(CLUSTER.folder().to_owned()), ..in_memory() }
 }
@@ -174,8 +191,12 @@ pub async fn wait_until<T>(what: &str, deadline: Duration, mut probe: impl Async
             return answer;
         }
         assert!(began.elapsed() < deadline, "not within {deadline:?}: {what}");
-        // A long wait polls less often, which leaves the processor to other tests.
-        let pause = (began.elapsed() / 40).clamp(Duration::from_millis(10), Duration::from_millis(50));
+        // A long wait polls less often, which leaves the processor to other tests. The benchmark needs exact times.
+        let pause = if figures::is_benchmark() {
+            (began.elapsed() / 40).clamp(Duration::from_millis(10), Duration::from_millis(50))
+        } else {
+            (began.elapsed() / 8).clamp(Duration::from_millis(10), Duration::from_millis(250))
+        };
         tokio::time::sleep(pause).await;
     }
 }

@@ -15,10 +15,10 @@ use std::time::{Duration, Instant};
 use pgwake::demo::{Options, Server};
 use tokio_postgres::Client;
 
-use super::program::{self, Screen};
+use super::program::Screen;
 use super::support::figures::{assert_no_busy_loop, report, report_time};
 use super::support::queue::{number, run};
-use super::support::{DEADLINE, Db, database_on, on_tcp, wait_until};
+use super::support::{DEADLINE, Db, database_on, on_tcp, premigrated, wait_until};
 use crate::support::processes::busy;
 
 /// The figure for the time until the dashboard reports a fault that causes an error.
@@ -91,9 +91,8 @@ impl Stage {
         env: &[(&str, &str)],
     ) -> Self {
         let settings = settings.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
-        let server = on_tcp(Options { settings, ..Options::default() });
+        let server = on_tcp(Options { settings, ..premigrated() });
         let db = database_on(&server).await;
-        assert_eq!(program::run(&["migrate", db.conninfo()], &[], "").code, 0);
         let text = way(&server, &db).await;
         let folder =
             PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("outage-{}", std::process::id()));

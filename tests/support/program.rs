@@ -20,6 +20,12 @@ pub const LIMIT: Duration = Duration::from_secs(120);
 /// Longer than any test runs the binary.
 const ENDLESS: Duration = Duration::from_secs(300);
 
+/// A long wait looks less often, which leaves the processor to other tests. The benchmark needs exact times.
+fn pause_after(waited: Duration) -> Duration {
+    let most = Duration::from_millis(if is_patient() { 100 } else { 10 });
+    (waited / 8).clamp(Duration::from_millis(10), most)
+}
+
 /// The exit code and output of a run.
 #[derive(Debug)]
 pub struct Ran {
@@ -220,7 +226,7 @@ impl Screen {
 
     /// Waits until the screen's text satisfies `seen`, if only for one frame. On a timeout, fails and prints the screen.
     pub fn wait(&self, what: &str, mut seen: impl FnMut(&str) -> bool) -> String {
-        let end = Instant::now() + LIMIT;
+        let began = Instant::now();
         loop {
             let frames = self.emulator.lock().unwrap().take_frames();
             let text = self.text();
@@ -228,8 +234,8 @@ impl Screen {
                 self.emulator.lock().unwrap().stop_collecting_frames();
                 return found.clone();
             }
-            assert!(Instant::now() < end, "not on the screen within {LIMIT:?}: {what}\n{text}");
-            std::thread::sleep(Duration::from_millis(10));
+            assert!(began.elapsed() < LIMIT, "not on the screen within {LIMIT:?}: {what}\n{text}");
+            std::thread::sleep(pause_after(began.elapsed()));
         }
     }
 

@@ -16,7 +16,7 @@ use pgwake::worker::{self, Handler, HandlerError, Setup, Stop, Summary, WorkerEr
 use tokio::task::JoinHandle;
 use tokio_postgres::Client;
 
-use crate::support::queue::{migrate_in, migrated};
+use crate::support::queue::migrated;
 use crate::support::{DEADLINE, Db, database_on, wait_until};
 
 /// A lease whose renewal a test can wait for. It's renewed after 5 s, and the renewal may be 7.5 s late.
@@ -53,10 +53,9 @@ impl Bench {
         Self::over(migrated().await).await
     }
 
+    /// The server must be [`premigrated`](super::support::premigrated).
     pub async fn on(server: &Server) -> Self {
-        let db = database_on(server).await;
-        migrate_in(&db).await;
-        Self::over(db).await
+        Self::over(database_on(server).await).await
     }
 
     async fn over(db: Db) -> Self {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use crate::support::figures::{assert_no_busy_loop, report, report_time};
-use crate::support::{DEADLINE, connect, copied, wait_until};
+use crate::support::{DEADLINE, connect, premigrated, wait_until};
 use crate::work::{Bench, Do, Effects, Running, busy, settings};
 use pgwake::config;
 use pgwake::demo::{Halt, Options, Server};
@@ -16,7 +16,7 @@ use tokio::sync::Notify;
 
 fn own_server(settings: &[(&str, &str)]) -> Server {
     let settings = settings.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
-    Server::start(Options { settings, ..copied() }).unwrap()
+    Server::start(Options { settings, ..premigrated() }).unwrap()
 }
 
 #[tokio::test]

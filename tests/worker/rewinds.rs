@@ -13,7 +13,7 @@ use tokio::sync::{Semaphore, watch};
 use super::tables::{Table, count, insert};
 use crate::support::figures::side_by_side;
 use crate::support::queue::{LONG, act, key, open, open_profile, patient, run, session, shown};
-use crate::support::{DEADLINE, connect, copied, server, wait_until};
+use crate::support::{DEADLINE, connect, premigrated, server, wait_until};
 use crate::work::{Bench, Do, Effects, Running, profile, settings};
 
 async fn until_note(events: &Mutex<Vec<Event>>, words: &str) {
@@ -85,7 +85,7 @@ async fn an_old_result_does_not_end_a_new_job_that_another_worker_runs() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_failover_is_an_event_and_an_open_dialog_does_not_reach_the_job_with_the_same_id() {
-    let mut primary = Server::start(copied()).unwrap();
+    let mut primary = Server::start(premigrated()).unwrap();
     let bench = Bench::on(&primary).await;
     let standby = Standby::start(&mut primary).unwrap();
     standby.fall_behind(bench.db.conninfo()).await.unwrap();

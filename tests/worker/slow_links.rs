@@ -36,11 +36,12 @@ fn defaults() -> config::WorkerSettings {
     config::WorkerSettings { grace: DEADLINE, ..config::WorkerSettings::default() }
 }
 
-/// Inserts jobs with a payload that can't be compressed: its pattern repeats too rarely.
+/// Inserts jobs with a payload that can't be compressed: its pattern repeats too rarely. The server needn't try.
 async fn insert_large(bench: &Bench, jobs: usize, bytes: usize) {
     bench
         .run(&format!(
-            "with pattern as (select string_agg(md5(random()::text), '') as text from generate_series(1, 3125)),
+            "alter table pgwake.jobs alter payload set storage external;
+             with pattern as (select string_agg(md5(random()::text), '') as text from generate_series(1, 3125)),
                   payload as materialized (select to_jsonb(repeat(text, {bytes} / 100000)) as json from pattern)
              insert into pgwake.jobs (job_type, payload) select 'large', json from payload, generate_series(1, {jobs})"
         ))
