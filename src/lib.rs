@@ -53,3 +53,6 @@ extern crate self as pgwake;
 #[cfg(test)]
 #[path = "../tests/screens/mod.rs"]
 mod screens;
+#[cfg(test)]
+#[path = "../tests/support/sets.rs"]
+mod sets;

@@ -29,6 +29,8 @@ mod pooler;
 mod ports;
 #[path = "support/program.rs"]
 mod program;
+#[path = "support/sets.rs"]
+mod sets;
 #[path = "support/shop.rs"]
 mod shop;
 mod support;

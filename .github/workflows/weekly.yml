@@ -27,6 +27,7 @@ jobs:
       - uses: actions/checkout@v6
       - run: rustup update stable && ./setup --ci
       - run: PGWAKE_THOROUGH=1 cargo test --locked
+      - run: PGWAKE_THOROUGH=1 cargo test --locked --lib -- --ignored ::also_
       - run: PGWAKE_THOROUGH=1 cargo test --locked --test live -- --ignored --skip ::timed_
       - run: target/debug/pgwake drill all
 
@@ -37,6 +38,7 @@ jobs:
       - uses: actions/checkout@v6
       - run: rustup update stable && ./setup --ci
       - run: tests/stalls/run --locked
+      - run: tests/stalls/run --locked --test live -- --ignored ::also_
 
   newest-libraries:
     runs-on: ubuntu-latest

@@ -5,6 +5,7 @@ use chrono::{DateTime, Utc};
 use super::library_scene::{Scene, come_to_rest};
 use super::own_table::{MAILS, Own};
 use crate::effort::every_third;
+use crate::sets::{Set, in_two_sets};
 use crate::support::library::fixture;
 use crate::support::queue::{ask, migrated, run as sql};
 
@@ -111,13 +112,12 @@ async fn a_report_on_somebody_elses_table_creates_nothing() {
     assert_eq!(own.text("select count(*) from pg_namespace where nspname = 'pgwake'").await, "0");
 }
 
-#[tokio::test]
-async fn the_last_hour_can_be_read_in_every_library() {
+async fn the_last_hour_can_be_read_in_every_library(set: Set) {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/peers/fixtures");
     let mut scenes = Vec::new();
     let mut files: Vec<_> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     files.sort();
-    for file in every_third(files) {
+    for file in set.share(1, every_third(files)) {
         scenes.push((Scene::new(&std::fs::read_to_string(&file).unwrap(), "").await, file));
     }
     for some in scenes.chunks(6) {
@@ -133,3 +133,4 @@ async fn the_last_hour_can_be_read_in_every_library() {
         });
     }
 }
+in_two_sets!(the_last_hour_can_be_read_in_every_library);

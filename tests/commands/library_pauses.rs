@@ -108,7 +108,8 @@ async fn chancy_queues_are_paused_until_their_time_to_resume() {
 }
 
 #[tokio::test]
-async fn awa_queues_are_paused_and_resumed() {
+#[ignore = "second set"]
+async fn also_awa_queues_are_paused_and_resumed() {
     let more = "create table awa.queue_meta (
                   queue text primary key, paused boolean not null, paused_at timestamptz, paused_by text);
                 insert into awa.queue_meta values ('mail', true, null, null);

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::PathBuf;
 
 use crate::program::{self, Screen};
+use crate::sets::{Set, in_two_sets};
 use crate::support::queue::migrated;
 use crate::support::{self, DEADLINE, Db, wait_until};
 
@@ -67,13 +68,12 @@ fn save(screen: &mut Screen) {
     screen.wait("the saved queue", |text| text.contains("saved its profile") && !text.contains("guessed"));
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn a_stuck_lease_is_released_with_three_keys() {
+async fn a_stuck_lease_is_released_with_three_keys(set: Set) {
     let released = [
         (JOBS, "(select status = 'ready' and locked_by is null from jobs where id = 1)"),
         (OUTBOX, "(select bool_and(status = 'PENDING' and lease_token is null) from outbox_message)"),
     ];
-    for (table, is_released) in released {
+    for (table, is_released) in set.share(1, released) {
         let scene = Scene::new(support::database().await, table).await;
         let mut screen = scene.screen();
         screen.wait_for("r release");
@@ -85,6 +85,7 @@ async fn a_stuck_lease_is_released_with_three_keys() {
         scene.until(is_released).await;
     }
 }
+in_two_sets!(a_stuck_lease_is_released_with_three_keys, flavor = "multi_thread");
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_answer_about_a_state_is_saved_for_other_commands() {

@@ -1,6 +1,7 @@
 //! Odd values in an application's own table: infinite and BC times, counters at the limits of their type, times without
 //! a zone. An odd row may only affect itself, never a panel or the whole queue.
 
+use crate::sets::{Set, in_two_sets};
 use crate::shop;
 use crate::shop::{Shape, figure, shop, unknown};
 use crate::support;
@@ -226,9 +227,8 @@ async fn attempt_counts_of_a_domain_type_do_not_block_the_queue() {
     lives_with("shop.tries", "token", "claims", shop_ends).await;
 }
 
-#[tokio::test]
-async fn times_without_a_zone_give_no_negative_age_in_any_time_zone() {
-    for zone in ["UTC", "Pacific/Kiritimati", "Pacific/Marquesas"] {
+async fn times_without_a_zone_give_no_negative_age_in_any_time_zone(set: Set) {
+    for zone in set.share(1, ["Pacific/Kiritimati", "UTC", "Pacific/Marquesas"]) {
         let shop = shop(Shape { time: "timestamp", ..Shape::default() }).await;
         shop.sql(&format!("alter database {} set timezone = '{zone}'", shop.db.name)).await;
         // The rows are written by a session whose time zone is UTC.
@@ -266,6 +266,7 @@ async fn times_without_a_zone_give_no_negative_age_in_any_time_zone() {
         }
     }
 }
+in_two_sets!(times_without_a_zone_give_no_negative_age_in_any_time_zone);
 
 #[tokio::test]
 async fn claim_renew_finish_and_release_work_on_times_without_a_zone() {

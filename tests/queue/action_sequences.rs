@@ -8,6 +8,7 @@ use pgwake::queue::profile::Profile;
 use tokio_postgres::Client;
 
 use crate::effort::effort;
+use crate::sets::{Set, in_two_sets};
 use crate::support::queue::{act, act_on_all, ask, open_profile, run, session, shown};
 use crate::support::{self, Db};
 
@@ -216,11 +217,11 @@ impl Scene {
     }
 }
 
-#[tokio::test]
-async fn a_stopped_job_stays_stopped_and_no_job_is_lost_or_doubled() {
+async fn a_stopped_job_stays_stopped_and_no_job_is_lost_or_doubled(set: Set) {
     let db = support::database().await;
     let mut random = fastrand::Rng::with_seed(SEED);
-    for table in tables() {
+    // The last five have markers, words for stopped jobs, and fencing.
+    for table in set.share(5, tables().into_iter().rev()) {
         let mut scene = Scene::new(&db, table).await;
         for _ in 0..effort(20, 40) {
             let (id, action) = (random.usize(..JOBS), random.choice(JobAction::ALL).unwrap());
@@ -234,6 +235,7 @@ async fn a_stopped_job_stays_stopped_and_no_job_is_lost_or_doubled() {
         }
     }
 }
+in_two_sets!(a_stopped_job_stays_stopped_and_no_job_is_lost_or_doubled);
 
 #[tokio::test]
 async fn a_retry_by_id_takes_the_giving_up_back() {

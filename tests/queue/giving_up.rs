@@ -4,6 +4,7 @@ use pgwake::sampler::Sampler;
 
 use super::library_actions::{Fixture, SOLID_JOBS};
 use crate::program::undo;
+use crate::sets::{Set, in_two_sets};
 use crate::support::one_sample::figures;
 use crate::support::queue::{ask, patient};
 
@@ -17,9 +18,8 @@ fn waiting(f: &Fixture) -> u64 {
     queue["ready"]["value"].as_u64().unwrap() + queue["scheduled"]["value"].as_u64().unwrap()
 }
 
-#[tokio::test]
-async fn given_up_jobs_come_back_by_the_printed_command_and_not_by_retrying_all() {
-    for library in ["river", "solid-queue", "oban", "laravel", "delayed-job"] {
+async fn given_up_jobs_come_back_by_the_printed_command_and_not_by_retrying_all(set: Set) {
+    for library in set.share(1, ["river", "solid-queue", "oban", "laravel", "delayed-job"]) {
         let f = Fixture::of(library, "").await;
         f.pgwake("job retry --all --yes");
         let before = waiting(&f);
@@ -31,10 +31,10 @@ async fn given_up_jobs_come_back_by_the_printed_command_and_not_by_retrying_all(
         assert_eq!((undone.code, waiting(&f)), (0, before), "{library}: {undone:?}");
     }
 }
+in_two_sets!(given_up_jobs_come_back_by_the_printed_command_and_not_by_retrying_all);
 
-#[tokio::test]
-async fn a_watcher_takes_no_job_that_somebody_else_gave_up_for_a_failure() {
-    for library in ["solid-queue", "laravel", "delayed-job", "good-job", "que"] {
+async fn a_watcher_takes_no_job_that_somebody_else_gave_up_for_a_failure(set: Set) {
+    for library in set.share(1, ["solid-queue", "laravel", "delayed-job", "good-job", "que"]) {
         let f = Fixture::of(library, "").await;
         let mut sampler = Box::pin(Sampler::connect(patient(f.db.conninfo()))).await.unwrap();
         let before = Box::pin(sampler.sample()).await.unwrap().remove(0);
@@ -53,6 +53,7 @@ async fn a_watcher_takes_no_job_that_somebody_else_gave_up_for_a_failure() {
         assert!(failed(&after) <= failed(&before), "{library}");
     }
 }
+in_two_sets!(a_watcher_takes_no_job_that_somebody_else_gave_up_for_a_failure);
 
 #[tokio::test]
 async fn a_flood_that_good_job_has_discarded_raises_no_warning() {
@@ -116,13 +117,12 @@ async fn messages_that_a_long_give_up_archives_are_no_work_of_pgmq() {
     a_long_give_up_is_no_work(&empty("pgmq", "pgmq.q_orders").await).await;
 }
 
-#[tokio::test]
-async fn a_long_give_up_is_no_work_although_the_failed_jobs_are_too_many_to_count() {
-    for f in [empty("laravel", "jobs").await, graphile().await] {
-        f.run("select add_failed(10100, 'old', 'boom')").await;
-        a_long_give_up_is_no_work(&f).await;
-    }
+async fn a_long_give_up_is_no_work_although_the_failed_jobs_are_too_many_to_count(set: Set) {
+    let f = if set == Set::First { empty("laravel", "jobs").await } else { graphile().await };
+    f.run("select add_failed(10100, 'old', 'boom')").await;
+    a_long_give_up_is_no_work(&f).await;
 }
+in_two_sets!(a_long_give_up_is_no_work_although_the_failed_jobs_are_too_many_to_count);
 
 #[tokio::test]
 async fn only_messages_that_a_reader_has_archived_overtake_the_first_ones_of_pgmq() {

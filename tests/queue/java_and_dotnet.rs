@@ -7,6 +7,7 @@ use pgwake::queue::{Queue, open_all};
 use serde_json::{Value, json};
 
 use crate::program;
+use crate::sets::{Set, in_two_sets};
 use crate::support::one_sample::figures;
 use crate::support::queue::{run, session};
 use crate::support::{Db, database};
@@ -101,17 +102,19 @@ fn alert_figure<'a>(status: &'a Value, name: &str) -> &'a Value {
     &status["alerts"].as_array().unwrap().iter().find(|alert| alert["name"] == name).unwrap()["figure"]
 }
 
-#[tokio::test]
-async fn every_listed_job_is_found_by_its_id_and_no_action_is_offered() {
-    for (name, fixture, jobs, way) in [
-        ("hangfire", HANGFIRE, 13, "BackgroundJob.Requeue"),
-        ("db-scheduler", DB_SCHEDULER, 5, "SchedulerClient.reschedule"),
-        ("jobrunr", JOBRUNR, 9, "Requeue in JobRunr's dashboard"),
-        ("quartz", QUARTZ, 10, "resetTriggerFromErrorState"),
-        ("spring-modulith", MODULITH, 6, "FailedEventPublications"),
-        ("cap", CAP, 7, "Requeue in CAP's dashboard"),
-        ("cap-received", CAP, 4, "Re-execute in CAP's dashboard"),
-    ] {
+async fn every_listed_job_is_found_by_its_id_and_no_action_is_offered(set: Set) {
+    for (name, fixture, jobs, way) in set.share(
+        1,
+        [
+            ("hangfire", HANGFIRE, 13, "BackgroundJob.Requeue"),
+            ("db-scheduler", DB_SCHEDULER, 5, "SchedulerClient.reschedule"),
+            ("jobrunr", JOBRUNR, 9, "Requeue in JobRunr's dashboard"),
+            ("quartz", QUARTZ, 10, "resetTriggerFromErrorState"),
+            ("spring-modulith", MODULITH, 6, "FailedEventPublications"),
+            ("cap", CAP, 7, "Requeue in CAP's dashboard"),
+            ("cap-received", CAP, 4, "Re-execute in CAP's dashboard"),
+        ],
+    ) {
         // Which of CAP's messages are due depends on the zone, and one that was added just now shows it.
         let show_zone = r#"update cap.published set "Added" = localtimestamp where "Id" = 7;
                            update cap.received set "Added" = localtimestamp where "Id" = 7"#;
@@ -130,9 +133,9 @@ async fn every_listed_job_is_found_by_its_id_and_no_action_is_offered() {
         assert!(checked.contains("works here"), "{checked}");
     }
 }
+in_two_sets!(every_listed_job_is_found_by_its_id_and_no_action_is_offered);
 
-#[tokio::test]
-async fn hangfire_is_read_from_its_side_tables_in_old_and_new_schemas() {
+async fn hangfire_is_read_from_its_side_tables_in_old_and_new_schemas(set: Set) {
     let before_version_19 = "
         set timezone = 'UTC';
         alter table hangfire.job alter createdat type timestamp, alter invocationdata type text;
@@ -140,7 +143,7 @@ async fn hangfire_is_read_from_its_side_tables_in_old_and_new_schemas() {
         alter table hangfire.jobqueue alter fetchedat type timestamp;
         alter table hangfire.server alter lastheartbeat type timestamp, alter data type text;
         alter schema hangfire rename to \"Back Office\"";
-    for changes in ["", before_version_19] {
+    for changes in set.share(1, ["", before_version_19]) {
         let w = Watched::new("hangfire", HANGFIRE, changes).await;
         assert_eq!(w.counts().await, "3 2 3 1 1 1 2");
         w.assert_times().await;
@@ -161,6 +164,7 @@ async fn hangfire_is_read_from_its_side_tables_in_old_and_new_schemas() {
         assert_eq!(alert_figure(&status, "jobs-blocked"), "1 job", "only the failed parent is in the way");
     }
 }
+in_two_sets!(hangfire_is_read_from_its_side_tables_in_old_and_new_schemas);
 
 #[tokio::test]
 async fn hangfire_shows_failures_that_led_to_a_retry_and_a_schedule_that_nobody_reads() {

@@ -8,6 +8,7 @@ use tokio::sync::mpsc;
 use tokio_postgres::{AsyncMessage, Client, NoTls};
 
 use crate::program::{self, Ran};
+use crate::sets::{Set, in_two_sets};
 use crate::support::library::database_of;
 use crate::support::one_sample::figures;
 use crate::support::queue::{ask, run};
@@ -123,8 +124,7 @@ async fn a_good_job_that_was_claimed_but_never_started_can_be_released() {
     f.is(10, "locked_by_id is null").await;
 }
 
-#[tokio::test]
-async fn a_good_job_is_left_alone_while_its_lock_is_held_with_any_built_in_hash() {
+async fn a_good_job_is_left_alone_while_its_lock_is_held_with_any_built_in_hash(set: Set) {
     let f = Fixture::of("good-job", "good_jobs").await;
     let first_bits = |hex: &str| format!("('x' || substr({hex}, 1, 16))::bit(64)::bigint");
     let keys = [
@@ -133,7 +133,7 @@ async fn a_good_job_is_left_alone_while_its_lock_is_held_with_any_built_in_hash(
         first_bits("encode(sha256(('good_jobs-' || id)::bytea), 'hex')"),
         "hashtext('good_jobs-' || id)::bigint".to_owned(),
     ];
-    for key in keys {
+    for key in set.share(1, keys) {
         f.run(&format!("select pg_advisory_unlock_all(); select pg_advisory_lock({key}) from good_jobs"))
             .await;
         for (action, n) in [("release", 10), ("give-up", 1), ("run-now", 6)] {
@@ -141,6 +141,7 @@ async fn a_good_job_is_left_alone_while_its_lock_is_held_with_any_built_in_hash(
         }
     }
 }
+in_two_sets!(a_good_job_is_left_alone_while_its_lock_is_held_with_any_built_in_hash);
 
 #[tokio::test]
 async fn a_good_job_whose_process_was_cleaned_up_is_running_while_its_lock_is_held() {
@@ -163,9 +164,8 @@ async fn giving_up_a_good_job_discards_it_with_or_without_the_column_for_the_eve
     f.is(6, "scheduled_at <= now() at time zone 'utc'").await;
 }
 
-#[tokio::test]
-async fn cancelled_jobs_of_oban_and_river_are_retried_only_by_id() {
-    for (library, table) in [("oban", "oban_jobs"), ("river", "river_job")] {
+async fn cancelled_jobs_of_oban_and_river_are_retried_only_by_id(set: Set) {
+    for (library, table) in set.share(1, [("oban", "oban_jobs"), ("river", "river_job")]) {
         let f = Fixture::of(library, table).await;
         f.counts(&[("failed", 2), ("cancelled", 1)]);
         f.act("retry --all");
@@ -175,6 +175,7 @@ async fn cancelled_jobs_of_oban_and_river_are_retried_only_by_id() {
         f.is(14, "state = 'available' and max_attempts = 4").await;
     }
 }
+in_two_sets!(cancelled_jobs_of_oban_and_river_are_retried_only_by_id);
 
 #[tokio::test]
 async fn run_now_leaves_oban_jobs_that_are_suspended_or_on_hold() {

@@ -8,6 +8,7 @@ use pgwake::postgres::Session;
 use pgwake::queue::Queue;
 
 use crate::program::{self, Ran};
+use crate::sets::{Set, in_two_sets};
 use crate::support::library::{monitor, the_one};
 use crate::support::queue::run;
 use crate::support::{Db, database};
@@ -145,8 +146,7 @@ async fn a_listen_behind_a_comment_counts_as_a_listener() {
     assert!(status.code == 0 && !status.out.contains("no session is known to listen"), "{status:?}");
 }
 
-#[tokio::test]
-async fn the_suggested_indexes_make_a_large_backlog_readable() {
+async fn the_suggested_indexes_make_a_large_backlog_readable(set: Set) {
     let rows = "from generate_series(1, 60000) n";
     let bullmq = format!(
         "insert into job (id, state, added_at_ms, process_at_ms)
@@ -161,7 +161,7 @@ async fn the_suggested_indexes_make_a_large_backlog_readable() {
          select n, (array['ENQUEUED', 'DELAYED'])[n % 2 + 1], n, nullif(n % 2, 0) * 4e12 {rows}"
     );
     for (name, fixture, backlog) in
-        [("bullmq", BULLMQ, bullmq), ("django-tasks", DJANGO, django), ("dbos", DBOS, dbos)]
+        set.share(1, [("bullmq", BULLMQ, bullmq), ("django-tasks", DJANGO, django), ("dbos", DBOS, dbos)])
     {
         let loaded = Loaded::new(name, fixture, &backlog).await;
         let client = loaded.db.connect().await;
@@ -177,6 +177,7 @@ async fn the_suggested_indexes_make_a_large_backlog_readable() {
         assert_eq!(ready, Some((100, true)), "{name}");
     }
 }
+in_two_sets!(the_suggested_indexes_make_a_large_backlog_readable);
 
 #[tokio::test]
 async fn django_tasks_without_a_time_are_ready_since_they_were_enqueued() {

@@ -5,6 +5,7 @@ use pgwake::model::{JobFacts, JobState};
 use tokio_postgres::Client;
 
 use crate::program::{self, Ran};
+use crate::sets::{Set, in_two_sets};
 use crate::support::Db;
 use crate::support::library::{database_of, monitor, the_one};
 use crate::support::one_sample::figures;
@@ -68,9 +69,8 @@ fn uuid(n: u32) -> String {
     format!("00000000-0000-4000-8000-00000000000{n}")
 }
 
-#[tokio::test]
-async fn jobs_are_counted_in_any_time_zone() {
-    for library in LIBRARIES {
+async fn jobs_are_counted_in_any_time_zone(set: Set) {
+    for library in set.share(1, LIBRARIES) {
         let fixture = Fixture::of(library).await;
         for zone in ["America/New_York", "Europe/Berlin"] {
             fixture.run(&format!("alter database {} set timezone = '{zone}'", fixture.db.name)).await;
@@ -82,11 +82,11 @@ async fn jobs_are_counted_in_any_time_zone() {
         assert_eq!(ran.code, 0, "{ran:?}");
     }
 }
+in_two_sets!(jobs_are_counted_in_any_time_zone);
 
-#[tokio::test]
-async fn tables_are_found_under_other_names_and_in_other_schemas() {
+async fn tables_are_found_under_other_names_and_in_other_schemas(set: Set) {
     let tables = [&["jobs", "failed_jobs"][..], &["messenger_messages"], &["delayed_jobs"]];
-    for (library, tables) in LIBRARIES.into_iter().zip(tables) {
+    for (library, tables) in set.share(1, LIBRARIES.into_iter().zip(tables)) {
         let fixture = Fixture::of(library).await;
         fixture.run(r#"create schema "Shop""#).await;
         for table in tables {
@@ -98,6 +98,7 @@ async fn tables_are_found_under_other_names_and_in_other_schemas() {
         assert_eq!(fixture.counts(), [6, 4, 1, 0, 3].map(Some), "{library}");
     }
 }
+in_two_sets!(tables_are_found_under_other_names_and_in_other_schemas);
 
 #[tokio::test]
 async fn tables_that_only_look_alike_are_left_to_others() {

@@ -217,7 +217,8 @@ async fn the_outbox_is_read_by_its_indexes() {
 }
 
 #[tokio::test]
-async fn the_outbox_is_read_by_its_indexes_on_stale_statistics() {
+#[ignore = "second set"]
+async fn also_the_outbox_is_read_by_its_indexes_on_stale_statistics() {
     check("outbox", true).await;
 }
 

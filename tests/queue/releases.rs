@@ -6,6 +6,7 @@ use pgwake::queue::profile::Profile;
 use serde_json::Value;
 
 use crate::program::{self, Ran};
+use crate::sets::{Set, in_two_sets};
 use crate::support::queue::run;
 use crate::support::{Db, database};
 
@@ -59,17 +60,18 @@ fn names(db: &Db, args: &[&str]) -> Vec<String> {
     queues(db, args).iter().map(|queue| queue["queue"].as_str().unwrap().to_owned()).collect()
 }
 
-#[tokio::test]
-async fn an_older_release_is_shown_and_chosen_by_the_name_of_its_library() {
-    for (profile, columns, version) in
-        [("pg-boss-10", BOSS_10, 24), ("pg-boss-11", BOSS_11, 26), ("pg-boss-12.12", BOSS_12_12, 30)]
-    {
+async fn an_older_release_is_shown_and_chosen_by_the_name_of_its_library(set: Set) {
+    for (profile, columns, version) in set.share(
+        1,
+        [("pg-boss-10", BOSS_10, 24), ("pg-boss-11", BOSS_11, 26), ("pg-boss-12.12", BOSS_12_12, 30)],
+    ) {
         let db = database_with(&boss("pgboss", columns, version)).await;
         for args in [&[][..], &["--profile", "pg-boss"], &["--profile", profile], &["--queue", "pg-boss"]] {
             assert_eq!(names(&db, args), ["pg-boss"], "{profile} {args:?}");
         }
     }
 }
+in_two_sets!(an_older_release_is_shown_and_chosen_by_the_name_of_its_library);
 
 #[tokio::test]
 async fn the_name_of_a_library_reaches_no_older_release_beside_the_current_one() {

@@ -380,12 +380,14 @@ async fn follow(library: &Library) {
 }
 
 #[tokio::test]
-async fn figures_follow_a_library_that_keeps_its_successes() {
+#[ignore = "second set"]
+async fn also_figures_follow_a_library_that_keeps_its_successes() {
     follow(&OBAN).await;
 }
 
 #[tokio::test]
-async fn figures_follow_a_library_that_deletes_its_successes() {
+#[ignore = "second set"]
+async fn also_figures_follow_a_library_that_deletes_its_successes() {
     follow(&GRAPHILE).await;
 }
 
@@ -395,6 +397,7 @@ async fn figures_follow_a_library_with_a_table_for_each_state() {
 }
 
 #[tokio::test]
-async fn figures_follow_a_hand_written_table() {
+#[ignore = "second set"]
+async fn also_figures_follow_a_hand_written_table() {
     follow(&HAND_WRITTEN).await;
 }

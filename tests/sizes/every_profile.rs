@@ -169,10 +169,16 @@ async fn try_sizes(name: &str) {
 }
 
 macro_rules! tables {
-    ($($test:ident)*; weekly: $($weekly:ident)*) => {
+    ($($test:ident)*; second set: $($also:ident)*; weekly: $($weekly:ident)*) => {
         $(#[tokio::test]
         async fn $test() {
             try_sizes(&file_of(stringify!($test))).await;
+        })*
+
+        $(#[tokio::test]
+        #[ignore = "second set"]
+        async fn $also() {
+            try_sizes(&file_of(stringify!($also))).await;
         })*
 
         $(#[tokio::test]
@@ -181,17 +187,19 @@ macro_rules! tables {
             try_sizes(&file_of(stringify!($weekly))).await;
         })*
 
-        const TESTS: &[&str] = &[$(stringify!($test),)* $(stringify!($weekly)),*];
+        const TESTS: &[&str] = &[$(stringify!($test),)* $(stringify!($also),)* $(stringify!($weekly)),*];
     };
 }
 
 /// `pg_boss_12_dot_12` has the file `pg-boss-12.12`.
 fn file_of(test: &str) -> String {
-    test.replace("_dot_", ".").replace('_', "-")
+    test.trim_start_matches("also_").replace("_dot_", ".").replace('_', "-")
 }
 
 tables! {
-    absurd good_job graphile_worker jobs laravel oban own_status pg_boss pgmq procrastinate river solid_queue;
+    jobs oban own_status;
+    second set: also_absurd also_good_job also_graphile_worker also_laravel also_pg_boss also_pgmq
+    also_procrastinate also_river also_solid_queue;
     weekly: apalis awa bullmq cap cap_received chancy db_scheduler dbos dbos_1 delayed_job django_tasks
     good_job_3 graphile_worker_0_dot_15 hangfire jobrunr jobs_plain outbox own_processed_at own_uuid
     pg_boss_10 pg_boss_11 pg_boss_12_dot_12 pg_boss_9 pgqueuer procrastinate_2 procrastinate_3_dot_0 quartz

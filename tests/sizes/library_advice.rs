@@ -6,6 +6,7 @@ use super::table::Reach::Whole;
 use super::table::{Table, json};
 use crate::advice::harmful;
 use crate::effort::every_third;
+use crate::sets::{Set, in_two_sets};
 
 /// Gives every table and sequence the problems for which a table of pgwake's gets DDL.
 const SPOIL: &str = "
@@ -31,10 +32,11 @@ do $$ declare r record; begin
   end loop;
 end $$";
 
-#[tokio::test]
-async fn a_library_is_only_advised_an_index_a_grant_vacuum_or_its_own_setting() {
+async fn a_library_is_only_advised_an_index_a_grant_vacuum_or_its_own_setting(set: Set) {
     let mut wrong = Vec::new();
-    for profile in every_third(all_builtin().iter().filter(|profile| profile.library.is_some())) {
+    for profile in
+        set.share(1, every_third(all_builtin().iter().filter(|profile| profile.library.is_some())))
+    {
         let table = Table::of(&profile.name).await;
         table.sql(SPOIL).await;
         let report = json(&table.run(Whole, &["doctor", "--json"]));
@@ -44,6 +46,7 @@ async fn a_library_is_only_advised_an_index_a_grant_vacuum_or_its_own_setting() 
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
+in_two_sets!(a_library_is_only_advised_an_index_a_grant_vacuum_or_its_own_setting);
 
 #[tokio::test]
 async fn people_with_a_table_of_their_own_are_not_sent_to_migrate() {

@@ -1,12 +1,13 @@
 //! Traps that have the name of a built-in function, operator, relation or type.
 
 use super::commands::{Command, READING, WRITING, on_library, run_all, run_on};
-use super::queues::{LIBRARIES, add_libraries, fill_own};
+use super::queues::{Id, LIBRARIES, add_libraries, fill_own};
 use super::scene::{self, Findings, Log, readers, sql, wait_until_left};
 use super::tour::tour;
 use crate::effort::every_third;
 use crate::pooler::Pooler;
 use crate::program;
+use crate::sets::{Set, in_two_sets};
 use crate::support::{Db, connect};
 
 /// Runs `migrate`, the first command that meets the traps, and adds jobs.
@@ -20,52 +21,59 @@ fn outside_public() -> Vec<Command> {
     every_third(WRITING.iter().filter(|command| !command.line.contains("jobs-plain"))).cloned().collect()
 }
 
-/// A database with the traps in `public`, our own queues and those of the libraries.
-async fn with_all_queues() -> (Db, Findings) {
+/// A database with the traps in `public`, our own queues and those of these libraries.
+async fn with_queues(libraries: &[(&str, Id)]) -> (Db, Findings) {
     let db = scene::database().await;
     let mut findings = Findings::default();
     migrate_and_fill(&db, &mut findings).await;
-    add_libraries(&db).await;
+    add_libraries(&db, libraries).await;
     (db, findings)
 }
 
-async fn assert_reading_springs_no_trap(role: &str, commands: &[Command]) {
-    let (db, mut findings) = with_all_queues().await;
+async fn assert_reading_springs_no_trap(role: &str, commands: &[Command], libraries: &[(&str, Id)]) {
+    let (db, mut findings) = with_queues(libraries).await;
     run_all(&db, role, commands, &[], &mut findings).await;
     findings.judge();
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn no_command_that_reads_as_a_superuser_calls_a_function_or_operator_in_public() {
-    assert_reading_springs_no_trap("postgres", READING).await;
+async fn no_command_that_reads_as_a_superuser_calls_a_function_or_operator_in_public(set: Set) {
+    assert_reading_springs_no_trap("postgres", READING, &set.share(1, LIBRARIES.to_vec())).await;
 }
+in_two_sets!(
+    no_command_that_reads_as_a_superuser_calls_a_function_or_operator_in_public,
+    flavor = "multi_thread"
+);
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "weekly"]
 async fn no_command_that_reads_as_a_watcher_calls_a_function_or_operator_in_public() {
-    assert_reading_springs_no_trap("watcher", &Vec::from_iter(every_third(READING).cloned())).await;
+    assert_reading_springs_no_trap("watcher", &Vec::from_iter(every_third(READING).cloned()), LIBRARIES)
+        .await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn no_command_that_writes_calls_a_function_or_operator_in_public() {
-    let (db, mut findings) = with_all_queues().await;
-    run_all(&db, "postgres", WRITING, &[], &mut findings).await;
-    for (profile, id) in every_third(LIBRARIES) {
-        run_all(&db, "postgres", &on_library(profile, *id), &[], &mut findings).await;
+async fn no_command_that_writes_calls_a_function_or_operator_in_public(set: Set) {
+    let libraries = set.share(1, every_third(LIBRARIES).copied());
+    let (db, mut findings) = with_queues(&libraries).await;
+    if set == Set::First {
+        run_all(&db, "postgres", WRITING, &[], &mut findings).await;
+    }
+    for (profile, id) in libraries {
+        run_all(&db, "postgres", &on_library(profile, id), &[], &mut findings).await;
     }
     findings.judge();
 }
+in_two_sets!(no_command_that_writes_calls_a_function_or_operator_in_public, flavor = "multi_thread");
 
-#[tokio::test(flavor = "multi_thread")]
-async fn no_screen_calls_a_function_or_operator_in_public() {
-    let (db, mut findings) = with_all_queues().await;
+async fn no_screen_calls_a_function_or_operator_in_public(set: Set) {
+    let (db, mut findings) = with_queues(LIBRARIES).await;
     for &role in readers() {
-        for profile in ["jobs", "jobs-plain", "river", "solid-queue"] {
+        for profile in set.share(2, ["jobs", "river", "jobs-plain", "solid-queue"]) {
             tour(&db, role, profile, &mut findings).await;
         }
     }
     findings.judge();
 }
+in_two_sets!(no_screen_calls_a_function_or_operator_in_public, flavor = "multi_thread");
 
 /// mallory owns the database and picks its settings: `public` comes before pg_catalog, and backslashes escape quotes.
 #[tokio::test(flavor = "multi_thread")]
@@ -74,7 +82,7 @@ async fn objects_in_public_cannot_shadow_built_in_ones() {
     let db = scene::her_database().await;
     let mut findings = Findings::default();
     migrate_and_fill(&db, &mut findings).await;
-    add_libraries(&db).await;
+    add_libraries(&db, LIBRARIES).await;
     // The administrator's trigger calls a built-in function without naming its schema.
     let trigger = "create function pgwake.on_change() returns trigger language plpgsql as
         $$ begin perform pg_backend_pid(); return new; end $$;

@@ -54,8 +54,8 @@ pub async fn fill_own(db: &Db) {
 }
 
 /// Creates each library's tables in a schema of their own.
-pub async fn add_libraries(db: &Db) {
-    for (name, _) in LIBRARIES {
+pub async fn add_libraries(db: &Db, libraries: &[(&str, Id)]) {
+    for (name, _) in libraries {
         let admin = session(db, "postgres").await;
         sql(&admin, &format!("create schema \"app {name}\"; set search_path = \"app {name}\", pg_catalog"))
             .await;

@@ -9,6 +9,7 @@ use super::scene::{self, Findings, Log, as_role, lay, readers, wait_until_left};
 use super::tour::tour;
 use crate::effort::every_third;
 use crate::program::{Ran, Screen, patient_config, run};
+use crate::sets::{Set, in_two_sets};
 use crate::support::Db;
 
 /// A queue that mallory owns, without a trap.
@@ -80,10 +81,9 @@ async fn a_trusted_queue_works_alongside_untrusted_relations() {
     findings.judge();
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn refusing_the_only_queue_names_its_owner_and_the_trust_option() {
+async fn refusing_the_only_queue_names_its_owner_and_the_trust_option(set: Set) {
     let mut findings = Findings::default();
-    for trap in every_third(TRAPS.iter().filter(|t| t.admin.is_empty())) {
+    for trap in set.share(1, every_third(TRAPS.iter().filter(|t| t.admin.is_empty()))) {
         let db = scene::bare_database().await;
         lay(&db, trap).await;
         for &role in readers() {
@@ -112,6 +112,7 @@ async fn refusing_the_only_queue_names_its_owner_and_the_trust_option() {
     }
     findings.judge();
 }
+in_two_sets!(refusing_the_only_queue_names_its_owner_and_the_trust_option, flavor = "multi_thread");
 
 /// `--trust` lets pgwake read her table, but our own statements still must not call her functions.
 #[tokio::test(flavor = "multi_thread")]

@@ -5,6 +5,7 @@ use super::model::{Model, Watcher};
 use super::world::{Setting, Traffic, Workers};
 use crate::diagnosis::Level;
 use crate::diagnosis::headline::Diagnosis;
+use crate::sets::{Set, in_two_sets};
 
 const MINUTE: i64 = 60;
 const STEP_S: i64 = 15;
@@ -242,18 +243,20 @@ impl Day {
     }
 }
 
-fn seeds() -> std::ops::Range<u64> {
+fn seeds(set: Set) -> std::ops::Range<u64> {
+    if set == Set::Second {
+        return 40..200;
+    }
     let Ok(text) = std::env::var("PGWAKE_SEEDS") else {
-        return if std::env::var_os("PGWAKE_THOROUGH").is_some() { 0..2_000 } else { 0..200 };
+        return if std::env::var_os("PGWAKE_THOROUGH").is_some() { 0..2_000 } else { 0..40 };
     };
     let (first, end) = text.split_once("..").expect("PGWAKE_SEEDS is FIRST..END");
     first.parse().unwrap()..end.parse().unwrap()
 }
 
-#[test]
-fn a_working_queue_does_not_page_and_a_fault_pages_once_in_time() {
+fn a_working_queue_does_not_page_and_a_fault_pages_once_in_time(set: Set) {
     let mut wrong = Vec::new();
-    for seed in seeds() {
+    for seed in seeds(set) {
         let mut day = Day::draw(seed);
         if let Err(what) = day.play() {
             let world = &day.model.world;
@@ -265,3 +268,4 @@ fn a_working_queue_does_not_page_and_a_fault_pages_once_in_time() {
     }
     assert!(wrong.is_empty(), "{} days went wrong:\n{}", wrong.len(), wrong.join("\n"));
 }
+in_two_sets!(sync a_working_queue_does_not_page_and_a_fault_pages_once_in_time);
