@@ -7,9 +7,9 @@ const SCHEMES: [&str; 7] = ["postgres", "postgresql", "postgis", "ecto", "pgsql"
 
 /// libpq's keywords, and their names elsewhere. Names are compared in lower case, without `_`, `-` and spaces.
 const OTHER_NAMES: [(&str, &str); 12] = [
-    ("host", "host server"),
-    ("port", "port"),
-    ("dbname", "dbname database db"),
+    ("host", "host server pghost"),
+    ("port", "port pgport"),
+    ("dbname", "dbname database db pgdbname"),
     ("user", "user username userid uid"),
     ("password", "password pwd psw"),
     ("passfile", "passfile"),
@@ -41,8 +41,32 @@ const WITHOUT_EFFECT: &str = "\
     minpoolsize minimumpoolsize maxpoolsize maximumpoolsize commandtimeout connectionidlelifetime connectionlifetime \
     includeerrordetail multiplexing maxautoprepare noresetonclose enlist persistsecurityinfo uselibpqcompat";
 
+/// The same for the rest of pgJDBC's `PGProperty`. Its `replication` and `socketFactory` would lead somewhere else.
+const OF_JDBC: &str = "\
+    adaptivefetch adaptivefetchmaximum adaptivefetchminimum allowencodingchanges assumeminserverversion autosave \
+    binarytransfer binarytransferdisable binarytransferenable cancelsignaltimeout classloaderstrategy cleanupsavepoints \
+    connectexecutor connectexecutorarg convertbooleantonumeric databasemetadatacachefields \
+    databasemetadatacachefieldsmib defaultrowfetchsize disablecolumnsanitiser escapesyntaxcallmode flushcacheonddl \
+    groupstartupparameters gsslib gssresponsetimeout gssusedefaultcreds hideunprivilegedobjects hostrecheckseconds \
+    jaasapplicationname jaaslogin loadbalancehosts localsocketaddress loggerfile loggerlevel loglevel \
+    logservererrordetail logunclosedconnections maxresultbuffer maxsendbuffersize pemkeyalgorithm preferquerymode \
+    preparedstatementcachequeries preparedstatementcachesizemib protocolversion querytimeout quotereturningidentifiers \
+    readonly readonlymode receivebuffersize rewritebatchedinsertssize scrammaxiterations sendbuffersize \
+    sslresponsetimeout sspiserviceclass tcpnodelay unknownlength usespnego xmlfactoryfactory \
+    useunicode characterencoding servertimezone";
+
+/// The same for the rest of Npgsql's `NpgsqlConnectionStringBuilder`, also in older releases.
+const OF_NPGSQL: &str = "\
+    clientencoding includerealm logparameters includefailedbatchedcommand connectionpruninginterval loadbalancetimeout \
+    cancellationtimeout internalcommandtimeout tcpkeepalivetime tcpkeepaliveinterval readbuffersize writebuffersize \
+    socketreceivebuffersize socketsendbuffersize autoprepareminusages arraynullabilitymode loadtablecomposites \
+    servercompatibilitymode writecoalescingbufferthresholdbytes convertinfinitydatetime entitytemplatedatabase \
+    entityadmindatabase useperfcounters includeerrordetails";
+
 /// Parameters about TLS and authentication, with the one value that asks for nothing, if they have one.
-const ABOUT_SECURITY: [(&str, &str); 12] = [
+const ABOUT_SECURITY: [(&str, &str); 14] = [
+    ("sslpasswordcallback", ""),
+    ("krbsrvname", "postgres"),
     ("sslaccept", "acceptinvalidcerts"),
     ("trustservercertificate", "true"),
     ("integratedsecurity", "false"),
@@ -53,8 +77,8 @@ const ABOUT_SECURITY: [(&str, &str); 12] = [
     ("sslidentity", ""),
     ("requireauth", ""),
     ("authenticationpluginclassname", ""),
-    ("kerberosservicename", ""),
-    ("kerberosservername", ""),
+    ("kerberosservicename", "postgres"),
+    ("kerberosservername", "postgres"),
 ];
 
 pub(super) fn squash(name: &str) -> String {
@@ -126,7 +150,8 @@ fn unquoted(text: &str) -> &str {
 }
 
 pub(super) fn is_without_effect(key: &str) -> bool {
-    is_among(&squash(key), WITHOUT_EFFECT)
+    let name = squash(key);
+    [WITHOUT_EFFECT, OF_JDBC, OF_NPGSQL].iter().any(|names| is_among(&name, names))
 }
 
 /// Whether this is a URI for PostgreSQL, also with a driver (`postgresql+psycopg://`) or for JDBC.
@@ -162,6 +187,7 @@ pub(super) fn set_parameter(
             "{place}, {key}, isn't supported; say the same with sslmode, sslrootcert or require_auth"
         )),
         None if is_without_effect(key) => Ok(()),
+        None if name == "replicationmode" && squash(&value) == "off" => Ok(()),
         None => s.set(key, value, Source::Conninfo).map_err(|e| match e.0.contains("did you mean") {
             true => e,
             false => ConninfoError(format!(

@@ -13,6 +13,8 @@ pub(super) struct Parameters<'a> {
     /// What other spellings of `sslmode` ask for. A driver may ignore them, so they never weaken another parameter.
     at_least: Option<SslMode>,
     has_mode: bool,
+    /// Whether `ssl` asks for a check of the certificate only by a driver's default.
+    checks_if_it_can: bool,
     /// Hosts that came with their ports, and an empty port for those that didn't.
     hosts: Vec<HostAndPort>,
 }
@@ -24,13 +26,28 @@ struct HostAndPort {
 
 impl<'a> Parameters<'a> {
     pub(super) fn new(scheme: Scheme, settings: &'a mut Settings) -> Self {
-        Self { settings, scheme, by_switch: None, at_least: None, has_mode: false, hosts: Vec::new() }
+        Self {
+            settings,
+            scheme,
+            by_switch: None,
+            at_least: None,
+            has_mode: false,
+            checks_if_it_can: false,
+            hosts: Vec::new(),
+        }
     }
 
     /// `place` names the parameter in errors, because its own name may be a part of a password.
     pub(super) fn set(&mut self, key: &str, value: String, place: &str) -> Result<(), ConninfoError> {
         match dialects::squash(key).as_str() {
-            "ssl" => self.by_switch = self.by_switch.max(self.switch(&value, place)?),
+            "ssl" => {
+                let mode = self.switch(&value, place)?;
+                let is_a_switch = ["true", "1", ""].contains(&value.to_ascii_lowercase().as_str());
+                self.checks_if_it_can = mode == Some(SslMode::VerifyFull)
+                    && is_a_switch
+                    && (self.scheme != Scheme::Jdbc || value == "1");
+                self.by_switch = self.by_switch.max(mode);
+            }
             "sslmode" if key == "sslmode" || self.scheme == Scheme::List => self.set_mode(value)?,
             "sslmode" => self.at_least = self.at_least.max(Some(mode(&value, place)?)),
             // With this, node-postgres reads `sslmode` as libpq does, but it still never falls back to plain text.
@@ -90,6 +107,11 @@ impl<'a> Parameters<'a> {
         }
         if let Some(mode) = wanted.max(known) {
             self.settings.set("sslmode", mode.word().to_owned(), Source::Conninfo)?;
+        }
+        // The drivers of Ecto and Node have root certificates of their own. Services that lack one here must keep running.
+        let stated = self.at_least.max(known).unwrap_or(SslMode::Require);
+        if self.checks_if_it_can && self.by_switch.is_some() && stated <= SslMode::Require {
+            self.settings.allow_without_roots(SslMode::Require.word());
         }
         Ok(())
     }
