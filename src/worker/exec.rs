@@ -146,7 +146,7 @@ impl Handler for Exec {
             HandlerError::later(format!("the job's row could not be written to a file: {e}"))
         })?;
         match &row {
-            Some(path) => command.env(row_file::VARIABLE, path),
+            Some(file) => command.env(row_file::VARIABLE, file.path()),
             None => command.env_remove(row_file::VARIABLE),
         };
         let started = process_group::start(&mut command, &self.groups, cleanup_time(job.lease), |child| {

@@ -57,22 +57,17 @@ pub(super) async fn open(
     }
     let mut reviews = Vec::new();
     for queue in queues.iter_mut().filter(|queue| queue.profile().is_hand_written()) {
-        if handler.runs_command()
-            && let Err(error) = row_file::create()
-        {
-            let why = format!(
-                "the command can't get a job's row: {error}; set TMPDIR to a folder that you can write"
-            );
-            return Err(WorkerError::UnfitQueue(queue.name().to_owned(), clean(&why)));
-        }
-        *queue = queue.sending_rows(SentRows { claimed: handler.runs_command(), before: is_trial });
+        let support = handler.runs_command().then(row_file::support);
+        let has_rows = support.as_ref().is_some_and(|support| support.has_rows);
+        *queue = queue.sending_rows(SentRows { claimed: has_rows, before: is_trial });
         let Some(mut review) = queue.review_work(session).await? else { continue };
         if let Some(why) = review.refusal {
             return Err(WorkerError::UnfitQueue(review.queue, why));
         }
-        if handler.runs_command() {
+        review.warnings.extend(support.and_then(|support| support.warning));
+        if has_rows {
             review.gives += &format!(", and the whole row as JSON in the file ${}", row_file::VARIABLE);
-        } else {
+        } else if !handler.runs_command() {
             review.gives.clear();
         }
         if !handler.types().is_empty() {

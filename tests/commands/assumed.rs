@@ -195,16 +195,6 @@ async fn the_worker_holds_only_jobs_that_run_and_says_how_binary_payloads_come()
     assert_eq!(own.text("select max(jobs) from most").await, "1", "jobs in one claim");
 }
 
-#[tokio::test]
-async fn without_a_folder_for_the_row_no_job_is_claimed() {
-    let own = Own::new(MAILS).await;
-    let work =
-        ["work", "-d", own.db.conninfo(), "--profile", &own.suggested(), "--until-empty", "--", "true"];
-    let ran = program::run(&work, &[("TMPDIR", "/nonexistent")], "");
-    assert!(ran.code == 1 && ran.err.contains("TMPDIR"), "{ran:?}");
-    assert_eq!(own.text("select sum(attempts) from tasks").await, "0");
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn the_worker_follows_a_changed_column_and_ends_when_one_is_gone() {
     let own = Own::new(MAILS).await;

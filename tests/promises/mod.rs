@@ -10,5 +10,6 @@ mod names;
 mod old_names;
 mod recordings;
 mod schema;
+mod services;
 mod settings;
 mod stored;

@@ -18,6 +18,7 @@ pub(super) fn describe_work(table: LayoutSql<'_>, is_like_own: bool) -> WorkRevi
         writes: clean(&writes(table)),
         gives: clean(&format!("{} on standard input", layout.column(Role::Payload).unwrap_or("nothing"))),
         ignores: if unused.is_empty() { "no column".to_owned() } else { clean(&unused.join(", ")) },
+        warnings: endless_retries(table).into_iter().collect(),
         notes: about_failures(table).into_iter().chain(ageing_lock(table)).collect(),
         ..WorkReview::default()
     }
@@ -64,14 +65,16 @@ fn writes(table: LayoutSql<'_>) -> String {
     let layout = table.layout;
     let word = |state: JobState| layout.words(state).first().cloned().unwrap_or_default();
     let failed = word(JobState::Failed);
-    let end = match (layout.column(Role::Attempts), layout.column(Role::MaxAttempts)) {
-        _ if layout.failure_doubt().is_some() => String::new(),
-        (Some(_), Some(most)) => format!(", or '{failed}' at {most}"),
-        (Some(_), None) => {
-            format!(", or '{failed}' after {}", counted(table.attempt_limit().into(), "attempt"))
-        }
-        (None, _) => format!(", or '{failed}' at the first failure"),
-    };
+    let end =
+        match (layout.column(Role::Attempts), layout.column(Role::MaxAttempts), layout.default_limit()) {
+            _ if layout.failure_doubt().is_some() => String::new(),
+            (Some(_), Some(most), _) => format!(", or '{failed}' at {most}"),
+            (_, _, None) => String::new(),
+            (Some(_), None, Some(limit)) => {
+                format!(", or '{failed}' after {}", counted(limit.into(), "attempt"))
+            }
+            (None, _, Some(_)) => format!(", or '{failed}' at the first failure"),
+        };
     let mut text = format!("'{}', then '{}'{end}", word(JobState::Running), word(JobState::Done));
     let updates = [table.claiming(), table.finishing(&[]), table.giving_up(&[], "''"), table.backing_off()];
     let mut names = Vec::new();
@@ -94,12 +97,21 @@ fn about_failures(table: LayoutSql<'_>) -> Option<String> {
     }
     let is_default =
         layout.has(Role::Attempts) && !layout.has(Role::MaxAttempts) && layout.attempt_limit.is_none();
-    is_default.then(|| {
-        format!(
-            "The limit of {} attempts is only pgwake's default. Set yours as attempt_limit.",
-            table.attempt_limit()
-        )
-    })
+    let limit = layout.default_limit().filter(|_| is_default)?;
+    Some(format!("The limit of {limit} attempts is only pgwake's default. Set yours as attempt_limit."))
+}
+
+fn endless_retries(table: LayoutSql<'_>) -> Option<String> {
+    let layout = table.layout;
+    let has_own_limits = layout.has(Role::Attempts) && layout.has(Role::MaxAttempts);
+    if has_own_limits || layout.default_limit().is_some() || layout.failure_doubt().is_some() {
+        return None;
+    }
+    let remedy = match layout.has(Role::Attempts) {
+        true => "Set attempt_limit in the profile.",
+        false => "Set attempt_limit = 1 in the profile. A higher limit needs a column for the attempts.",
+    };
+    Some(format!("A job that always fails is tried for ever. {remedy}"))
 }
 
 /// Many applications take a job back once its lock has some age. Only their code says which.

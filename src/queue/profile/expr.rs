@@ -1,5 +1,6 @@
 //! SQL expressions for the columns and states of a plain profile, over a row `t` of its table.
 
+use super::layout::{Layout, Role};
 use super::{AttemptsCount, Profile};
 use crate::model::Fencing;
 use crate::text::{qualified, quote_ident, quote_literal};
@@ -9,22 +10,43 @@ pub const MAX_EXPIRIES: &str = "pgwake.max_expiries";
 /// A job fails for good after this many attempts, unless a column or the profile says otherwise.
 pub(super) const FAILURES: u32 = 5;
 
-/// Without a count, a job that always fails would run for ever. So it gets one attempt.
+/// `limit` is for jobs that have none of their own. Without any, a job is tried for ever.
+///
+/// With a limit and without a count, it gets one attempt.
 pub(super) fn is_last_attempt(
     made: Option<String>,
     most: Option<String>,
     counts_claims: bool,
-    limit: u32,
+    limit: Option<u32>,
 ) -> String {
-    let Some(made) = made else { return "true".to_owned() };
+    let Some(made) = made else { return limit.is_some().to_string() };
     let uncounted = if counts_claims { "" } else { "::numeric + 1" };
-    let most = most.map_or_else(|| limit.to_string(), |most| format!("coalesce({most}, {limit})"));
-    format!("coalesce({made}, 0){uncounted} >= {most}")
+    let made = format!("coalesce({made}, 0){uncounted}");
+    match (most, limit) {
+        (Some(most), Some(limit)) => format!("{made} >= coalesce({most}, {limit})"),
+        (None, Some(limit)) => format!("{made} >= {limit}"),
+        (Some(most), None) => format!("coalesce({made} >= {most}, false)"),
+        (None, None) => "false".to_owned(),
+    }
 }
 
 pub(super) fn has_expired_too_often(expiries: Option<String>) -> String {
     let Some(expiries) = expiries else { return "false".to_owned() };
     format!("coalesce({expiries} + 1 >= nullif(current_setting('{MAX_EXPIRIES}', true), '')::int, false)")
+}
+
+impl Layout {
+    /// The attempts of a job without a limit of its own. A profile with `fencing` has a limit only if it states one, or
+    /// counts failures.
+    pub(in crate::queue) fn default_limit(&self) -> Option<u32> {
+        let counts_failures =
+            self.has(Role::Attempts) && self.attempts_count == Some(AttemptsCount::Failures);
+        let needs_default = counts_failures && !self.has(Role::MaxAttempts);
+        if self.fencing.is_some() && !self.has_own_rules() && !needs_default {
+            return None;
+        }
+        Some(self.attempt_limit.unwrap_or(FAILURES))
+    }
 }
 
 impl Profile {
@@ -180,7 +202,7 @@ impl Profile {
             sql(&self.columns.attempts),
             sql(&self.columns.max_attempts),
             counts_claims,
-            FAILURES,
+            self.plain_layout().default_limit(),
         )
     }
 

@@ -2,7 +2,7 @@
 //!
 //! These are SET lists for the statements in `work/sql`, which explain the parameters and the input rows `d` and `f`.
 
-use super::expr::{FAILURES, has_expired_too_often, is_last_attempt};
+use super::expr::{has_expired_too_often, is_last_attempt};
 use super::layout::{AttemptsCount, Role};
 use super::layout_actions::{LEASE, MAX_ATTEMPTS};
 use super::layout_sql::LayoutSql;
@@ -51,11 +51,6 @@ impl<'a> LayoutSql<'a> {
         }
     }
 
-    /// For a job that has no limit of its own.
-    pub(in crate::queue) fn attempt_limit(self) -> u32 {
-        self.layout.attempt_limit.unwrap_or(FAILURES)
-    }
-
     pub(in crate::queue) fn counts_claims(self) -> bool {
         self.layout.attempts_count != Some(AttemptsCount::Failures)
     }
@@ -71,7 +66,7 @@ impl<'a> LayoutSql<'a> {
         }
         let made = self.number(Role::Attempts).map(Column::sql);
         let most = self.number(Role::MaxAttempts).map(Column::sql);
-        is_last_attempt(made, most, self.counts_claims(), self.attempt_limit())
+        is_last_attempt(made, most, self.counts_claims(), self.layout.default_limit())
     }
 
     fn is_exhausted(self) -> String {
