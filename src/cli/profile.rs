@@ -194,7 +194,10 @@ fn as_json(queue: &Queue, statements: &[CheckedStatement], writes: &WriteReview)
 async fn report_mistakes(session: &Session, profiles: &[Profile], is_json: bool) -> Outcome {
     let mut found = 0;
     for profile in profiles.iter().filter(|profile| !profile.optional) {
-        let mistakes = queue::find_mistakes(session, profile).await?;
+        let mistakes = match profile.library.as_ref().and_then(|library| library.unresolved_piece()) {
+            Some(piece) => vec![clean(&piece)],
+            None => queue::find_mistakes(session, profile).await?,
+        };
         found += mistakes.len() as u64;
         if is_json {
             super::print_warnings(&mistakes);

@@ -37,7 +37,16 @@ pub(crate) fn builtin_where(is_wanted: impl Fn(&str) -> bool) -> Vec<Profile> {
 pub fn builtin(name: &str) -> Option<Result<Profile, ProfileError>> {
     let at = BUILTIN.iter().position(|(known, _)| *known == name)?;
     let is_newly_known = at >= KNOWN_TO_OLD_SCRIPTS;
-    Some(Profile::parse(BUILTIN[at].1, name).map(|profile| Profile { is_newly_known, ..profile }))
+    Some(parse_strictly(BUILTIN[at].1, name).map(|profile| Profile { is_newly_known, ..profile }))
+}
+
+/// A statement with an unresolved piece would fail on the server, where a fallback may hide that.
+fn parse_strictly(text: &str, name: &str) -> Result<Profile, ProfileError> {
+    let profile = Profile::parse(text, name)?;
+    match profile.library.as_ref().and_then(|library| library.unresolved_piece_in(text)) {
+        Some(problem) => Err(ProfileError { origin: name.to_owned(), problem }),
+        None => Ok(profile),
+    }
 }
 
 #[cfg(test)]
@@ -54,6 +63,23 @@ mod tests {
             assert!(name.starts_with(profile.usual_name()), "--profile finds older releases by that");
             assert!(profile.shows_leases());
         }
+    }
+
+    #[test]
+    fn every_piece_is_resolved_also_within_other_pieces() {
+        for profile in all_builtin() {
+            let Some(mut library) =
+                profile.for_table("s", &profile.table.replace('*', "x")).unwrap().library
+            else {
+                continue;
+            };
+            library.sql.clear();
+            assert_eq!(library.unresolved_piece(), None, "{}", profile.name);
+        }
+        let text = BUILTIN.iter().find(|(name, _)| *name == "good-job").unwrap().1;
+        let error =
+            parse_strictly(&text.replace("not {is_discarded}", "not {is_discardd}"), "x").unwrap_err();
+        assert!(error.problem.contains("{is_discardd}"), "{error}");
     }
 
     /// Every reason for which a profile leaves a job or a pause alone, in all releases.

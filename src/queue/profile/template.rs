@@ -2,7 +2,7 @@
 
 use super::partner::{PARTNER, PARTNER_LITERAL};
 use super::{Library, Profile, RowSource};
-use crate::text::{change_strings, qualified, quote_ident, quote_literal};
+use crate::text::{change_strings, did_you_mean, qualified, quote_ident, quote_literal};
 
 /// Placeholder for a job's id until a statement is built. No PostgreSQL identifier can contain a NUL.
 pub(in crate::queue) const JOB_ID: &str = "\0";
@@ -12,8 +12,21 @@ const NOW: &str = "\0now\0";
 /// Placeholder for the name of that zone.
 const ZONE: &str = "\0zone\0";
 
+/// The placeholders that every profile has.
+const NAMES: [&str; 10] = [
+    "rescue_after",
+    "schema",
+    "schema_name",
+    "schema_literal",
+    "table",
+    "partner",
+    "partner_literal",
+    "now",
+    "zone",
+    "id",
+];
 /// How deep pieces may use other pieces.
-const DEEPEST_PIECE: usize = 3;
+const DEEPEST_PIECE: usize = 5;
 /// A piece of this many bytes grows no further.
 const LONGEST_PIECE: usize = 1 << 16;
 
@@ -89,27 +102,33 @@ impl Library {
 
     /// The pieces of `[sql]`, with those filled in that they use themselves.
     fn pieces(&self) -> Vec<(String, String)> {
-        let mut pieces: Vec<_> = self.sql.iter().map(|(name, sql)| (format!("{{{name}}}"), sql.clone())).collect();
+        let mut pieces: Vec<_> =
+            self.sql.iter().map(|(name, sql)| (format!("{{{name}}}"), sql.clone())).collect();
         let as_written = pieces.clone();
-        // A piece that uses itself stays unresolved.
-        for _ in 0..DEEPEST_PIECE {
-            for (_, sql) in pieces.iter_mut().filter(|(_, sql)| sql.len() < LONGEST_PIECE) {
-                *sql = fill_placeholders(sql, &as_written);
+        for (_, sql) in &mut pieces {
+            // A piece that uses itself stays unresolved.
+            for _ in 0..DEEPEST_PIECE {
+                let filled = fill_placeholders(sql, &as_written);
+                if filled == *sql || filled.len() > LONGEST_PIECE {
+                    break;
+                }
+                *sql = filled;
             }
         }
         pieces
     }
 
-    /// The first `{name}` that would reach the server as it is.
-    pub(in crate::queue) fn unresolved_piece(&self) -> Option<String> {
-        let filled = self.fill_names("schema", "table", "star")?;
-        let found = std::cell::RefCell::new(None);
-        filled.with_texts(&|text| {
-            let mut found = found.borrow_mut();
-            *found = found.take().or_else(|| placeholder_in(text).map(str::to_owned));
-            None
-        });
-        found.into_inner()
+    /// Describes the first `{name}` in `text` that stands for nothing, and so would reach the server as it is.
+    pub(super) fn unresolved_piece_in(&self, text: &str) -> Option<String> {
+        let name =
+            placeholders_in(text).find(|name| !NAMES.contains(name) && !self.sql.contains_key(*name))?;
+        let near = did_you_mean(name, self.sql.keys().map(String::as_str).chain(NAMES));
+        Some(format!("{{{name}}} isn't defined in [sql]{near}"))
+    }
+
+    /// The same for the whole profile.
+    pub(crate) fn unresolved_piece(&self) -> Option<String> {
+        self.unresolved_piece_in(&serde_json::to_string(self).ok()?)
     }
 
     /// A copy in which `change` has replaced the texts of the profile.
@@ -147,18 +166,16 @@ impl Library {
     }
 }
 
-/// The first `{name}` outside of quotes. Inside them, it may be an array or a path.
-fn placeholder_in(sql: &str) -> Option<&str> {
-    for code in sql.split('\'').step_by(2) {
-        for (start, _) in code.match_indices('{') {
-            let rest = &code[start + 1..];
-            let length = rest.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(rest.len());
-            if rest.starts_with(|c: char| c.is_ascii_alphabetic()) && rest[length..].starts_with('}') {
-                return Some(&code[start..start + length + 2]);
-            }
-        }
-    }
-    None
+/// The name of each `{name}`. `'{name}'` is an array or a path, and `\p{name}` a part of a pattern.
+fn placeholders_in(text: &str) -> impl Iterator<Item = &str> {
+    text.match_indices('{').filter_map(|(start, _)| {
+        let (before, rest) = (&text[..start], &text[start + 1..]);
+        let length = rest.find(|c: char| !c.is_ascii_alphanumeric() && c != '_')?;
+        let (name, after) = rest.split_at(length);
+        let is_data = (before.ends_with('\'') && after.starts_with("}'")) || before.ends_with("\\p");
+        (name.starts_with(|c: char| c.is_ascii_alphabetic()) && after.starts_with('}') && !is_data)
+            .then_some(name)
+    })
 }
 
 /// Fills in the placeholders of a text. Inserted names aren't searched again, because a schema may be named `{table}`.
