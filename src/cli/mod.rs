@@ -78,6 +78,7 @@ pub fn main() -> ExitCode {
 
 fn run(cli: Cli) -> Outcome {
     logging::start();
+    crate::postgres::on_plain_text(output::warn_when_visible);
     let url = database_url::find(&cli.connect, database_url::argument_of(&cli));
     let Some(url) = url.filter(|_| !cli.is_fleet()) else {
         return run_and_explain(cli);

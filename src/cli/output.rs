@@ -1,10 +1,40 @@
 //! Writes results to standard output, and warnings to standard error.
 
+use std::io::IsTerminal;
+
+use parking_lot::Mutex;
+
 use super::{Failure, Outcome, print_err};
 
 pub(super) fn print_warnings(lines: &[String]) {
     for line in lines {
         print_err(format_args!("pgwake: warning: {line}"));
+    }
+}
+
+/// The warnings that wait for the end of a dashboard. `None` while standard error can be seen.
+static HELD: Mutex<Option<Vec<String>>> = Mutex::new(None);
+
+pub(super) fn warn_when_visible(line: &str) {
+    match &mut *HELD.lock() {
+        Some(held) => held.push(line.to_owned()),
+        None => print_warnings(&[line.to_owned()]),
+    }
+}
+
+/// Holds warnings back until it's dropped, if they would spoil the screen.
+pub(super) struct HeldWarnings;
+
+impl HeldWarnings {
+    pub(super) fn begin() -> Self {
+        *HELD.lock() = std::io::stderr().is_terminal().then(Vec::new);
+        Self
+    }
+}
+
+impl Drop for HeldWarnings {
+    fn drop(&mut self) {
+        print_warnings(&HELD.lock().take().unwrap_or_default());
     }
 }
 

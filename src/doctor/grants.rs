@@ -32,7 +32,7 @@ pub(super) async fn role(session: &Session) -> Result<Check, Error> {
     let advice = if has_schema {
         "run pgwake migrate --print-roles | psql, then connect as a member of pgwake_watcher, or of pgwake_operator to change jobs"
     } else {
-        "create a role with pg_read_all_stats, and run pgwake doctor as that role to see the grants that it needs"
+        "create a role with pg_monitor, and run pgwake doctor as that role to see the grants that it needs"
     };
     Ok(Check::warn("role", risk).advice(advice))
 }
@@ -121,6 +121,16 @@ async fn to_act(session: &Session, queue: &Queue, unfitted: &Profile, role: &Rol
         rights.closed_functions.iter().map(|name| role.grant("execute", &format!("function {name}"))),
     );
     grants.extend(role.policies(&rights.tables));
+    if let Some(right) = rights.tables.iter().find(|right| right.may_be_forbidden) {
+        let table = clean(&right.name);
+        let text =
+            format!("{name} can watch, but a restrictive policy on {table} may forbid changing jobs");
+        let also = if grants.is_empty() { "" } else { ", and to run" };
+        let advice = format!(
+            "to change jobs as well, ask the table's owner to exempt this role from that policy{also}"
+        );
+        return Ok(Check::pass("grants", text).advice(advice).sql_all(grants));
+    }
     if grants.is_empty() {
         return Ok(Check::pass("grants", format!("{name} can watch and change jobs")));
     }

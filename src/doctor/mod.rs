@@ -60,7 +60,7 @@ pub(crate) async fn run_checks_within(
     server_figures::set_limits(session, STATEMENT.max(probe_timeout).as_millis(), 100).await?;
     let mut checks = Checks { session, found: Vec::new(), lost: None };
     checks.run("version", server::server(session)).await;
-    checks.run("encryption", server::encryption(session, conninfo)).await;
+    checks.run("encryption", server::encryption(session)).await;
     checks.run("round trip", server::round_trip(session)).await;
     checks.run("connections", server::connections(session)).await;
     checks.run("notification queue", channel::notification_queue(session)).await;
@@ -235,7 +235,13 @@ impl Checks<'_> {
                 .advice("check the server and the network, then run pgwake doctor again");
             self.found.insert(0, lost);
         }
+        let mut printed = HashSet::new();
         for f in &mut self.found {
+            let had_fix = !f.sql.is_empty();
+            f.sql.retain(|sql| printed.insert(sql.clone()));
+            if had_fix && f.sql.is_empty() {
+                f.advice = Some("a statement above fixes this, too".to_owned());
+            }
             f.sql.iter_mut().for_each(|sql| *sql = printable_sql(sql));
             for text in f.advice.iter_mut().chain([&mut f.found]) {
                 *text = clean_block(text);

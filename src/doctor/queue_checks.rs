@@ -1,5 +1,7 @@
 //! Checks of one queue: its table, indexes, workers and leases.
 
+use std::collections::BTreeMap;
+
 use tokio_postgres::types::Type;
 
 use super::or_pass;
@@ -196,12 +198,23 @@ pub(super) async fn leases(session: &Session, queue: &Queue) -> Result<Vec<Check
 /// Lists the figures of another library's queue that lack an index.
 pub(super) async fn library_indexes(queue: &Queue) -> Result<Vec<Check>, Error> {
     const CHECK: &str = "indexes";
+    let mut by_fix: BTreeMap<&str, (Vec<&str>, &str)> = BTreeMap::new();
     let mut out: Vec<Check> = Vec::new();
+    let estimated = |parts: &[&str], why: &str| {
+        let verb = if parts.len() == 1 { "has" } else { "have" };
+        Check::warn(
+            CHECK,
+            format!("{} {verb} to be estimated from the table's pages: {why}", parts.join(", ")),
+        )
+    };
     for (part, why) in queue.missing_figures().unindexed() {
-        let (why, sql) = why.split_once("; add: ").map_or((why, None), |(why, sql)| (why, Some(sql)));
-        let check =
-            Check::warn(CHECK, format!("{} has to be estimated from the table's pages: {why}", part.key()));
-        out.push(check.sql_all(sql.iter().map(|sql| format!("{sql};")).collect()));
+        match why.split_once("; add: ") {
+            Some((why, sql)) => by_fix.entry(sql).or_insert((Vec::new(), why)).0.push(part.key()),
+            None => out.push(estimated(&[part.key()], why)),
+        }
+    }
+    for (sql, (parts, why)) in by_fix {
+        out.push(estimated(&parts, why).sql(format!("{sql};")));
     }
     Ok(or_pass(out, CHECK, "enough for every figure, or the table is small"))
 }

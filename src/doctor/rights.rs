@@ -27,6 +27,8 @@ pub(super) struct TableRight {
     pub lacks_policy: bool,
     /// Whether a restrictive policy hides rows, whatever other policies say.
     pub is_restricted: bool,
+    /// Whether a restrictive policy applies to this privilege. No grant and no other policy overrides that.
+    pub may_be_forbidden: bool,
 }
 
 pub(super) struct Rights {
@@ -121,5 +123,6 @@ fn table_right(row: &Row) -> Result<TableRight, Error> {
         closed_sequences: column(row, "closed_sequences")?,
         lacks_policy: column(row, "lacks_policy")?,
         is_restricted: column(row, "is_restricted")?,
+        may_be_forbidden: column(row, "may_be_forbidden")?,
     })
 }

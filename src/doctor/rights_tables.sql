@@ -27,7 +27,10 @@ select c.oid, format('%I.%I', n.nspname, c.relname) as name, m.privilege,
          select from pg_policy p where {applies} and p.polpermissive and {is_open}
            and (p.polcmd = '*' or p.polcmd = translate(left(m.privilege, 1), 'siud', 'rawd')::"char")) as lacks_policy,
        row_security_active(c.oid) and exists (
-         select from pg_policy p where {applies} and not p.polpermissive and p.polcmd in ('r', '*')) as is_restricted
+         select from pg_policy p where {applies} and not p.polpermissive and p.polcmd in ('r', '*')) as is_restricted,
+       row_security_active(c.oid) and exists (
+         select from pg_policy p where {applies} and not p.polpermissive and {is_open} is not true
+           and (p.polcmd = '*' or p.polcmd = translate(left(m.privilege, 1), 'siud', 'rawd')::"char")) as may_be_forbidden
 from unnest($1::text[], $2::text[], $3::text[]) m(schema, name, privilege)
 join pg_namespace n on n.nspname = m.schema
 join pg_class c on c.relnamespace = n.oid and c.relname = m.name

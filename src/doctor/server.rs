@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use crate::model::Check;
-use crate::postgres::{Conninfo, Error, Fields, Host, OLDEST_SERVER, Session, Source};
+use crate::postgres::{Conninfo, Error, Fields, OLDEST_SERVER, Session, Source};
 use crate::sampler::server_figures;
 use crate::text::{clean, counted, quote_ident};
 
@@ -46,29 +46,27 @@ pub fn describe_connection(conninfo: &Conninfo) -> Vec<Check> {
     findings
 }
 
-pub(super) async fn encryption(session: &Session, conninfo: &Conninfo) -> Result<Check, Error> {
-    if session.is_behind_pooler() {
-        return Ok(Check::unknown(
-            "encryption",
-            "can't be checked: the server only sees the pooler's connection",
-        ));
+/// That of pgwake's own connection. The server only knows about the last stretch, which may begin at a proxy.
+pub(super) async fn encryption(session: &Session) -> Result<Check, Error> {
+    const CHECK: &str = "encryption";
+    let own = session.privacy();
+    let sql = "select coalesce((select ssl from pg_stat_ssl where pid = pg_backend_pid()), false)";
+    let server_sees_tls: bool = session.query_one(sql, &[]).await?.field(0)?;
+    if let Some(version) = own.tls {
+        let reach =
+            if server_sees_tls { "" } else { ", up to a proxy or pooler; from there to the server, none" };
+        return Ok(Check::pass(CHECK, format!("{version}{reach}")));
     }
-    let sql = "select s.ssl, s.version, s.cipher from pg_stat_ssl s where s.pid = pg_backend_pid()";
-    let rows = session.query(sql, &[]).await?;
-    let text = |i| rows.first().map_or(Ok(None), |r| r.field::<Option<&str>>(i));
-    if rows.first().map_or(Ok(false), |r| r.field::<bool>(0))? {
-        let (version, cipher) = (text(1)?.unwrap_or("TLS"), text(2)?.unwrap_or("unknown cipher"));
-        return Ok(Check::pass("encryption", format!("{}, {}", clean(version), clean(cipher))));
+    if let Some(why) = &own.why_fell_back {
+        return Ok(Check::warn(CHECK, format!("none, because TLS failed: {why}"))
+            .advice("sslmode=require forbids plain text"));
     }
-    let is_remote = conninfo.hosts.iter().any(|target| match &target.host {
-        Host::Tcp(name) => !matches!(name.as_str(), "localhost" | "::1") && !name.starts_with("127."),
-        Host::Socket(_) => false,
-    });
-    Ok(if is_remote {
-        Check::warn("encryption", "none: others on the network can read and change the data")
-            .advice("use sslmode=verify-full, and sslrootcert if the certificate authority is your own")
+    let behind = if server_sees_tls { "; a proxy or pooler encrypts the rest of the way" } else { "" };
+    Ok(if own.is_local {
+        Check::pass(CHECK, format!("none, but the connection stays on this machine{behind}"))
     } else {
-        Check::pass("encryption", "none, but the connection stays on this machine")
+        Check::warn(CHECK, format!("none: others on the network can read and change the data{behind}"))
+            .advice("use sslmode=verify-full, and sslrootcert if the certificate authority is your own")
     })
 }
 
@@ -130,7 +128,7 @@ pub(super) async fn connections(session: &Session) -> Result<Vec<Check>, Error> 
     out.push(if hidden.sessions > 0 {
         let n = counted(hidden.sessions, "session");
         Check::warn("other sessions", format!("{n} hidden from this role: it can't see every blocker"))
-            .advice("ask a superuser to run")
+            .advice("ask the server's admin to run")
             .sql(format!("{};", hidden.grant().trim_end_matches(';')))
     } else {
         Check::pass("other sessions", "all visible")

@@ -113,8 +113,9 @@ pub struct Hidden {
 }
 
 impl Hidden {
+    /// `pg_read_all_stats` would do, but the admins of hosted servers may only grant the role that includes it.
     pub fn grant(&self) -> String {
-        format!("grant pg_read_all_stats to {}", self.role)
+        format!("grant pg_monitor to {}", self.role)
     }
 }
 

@@ -101,6 +101,9 @@ pub struct Server {
     pub denied: Vec<String>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unread: Vec<UnreadQueue>,
+    /// Why the connection is plain text, although the server offers TLS.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub why_unencrypted: Option<String>,
 }
 
 /// A queue that was found, and isn't read.

@@ -36,7 +36,8 @@ pub(super) async fn count(
         _ => {
             let Some(why) = why_others_stay(only) else { return Ok(None) };
             let cause = only.cause.clone().filter(|_| !only.has_failed);
-            let wider = JobMatch { state: None, older_than_s: None, has_failed: false, cause, ..only.clone() };
+            let wider =
+                JobMatch { state: None, older_than_s: None, has_failed: false, cause, ..only.clone() };
             (wider, "other waiting job", why.to_owned())
         }
     };

@@ -16,6 +16,7 @@ use tokio::time::{sleep, timeout};
 use tokio_postgres::{AsyncMessage, Client};
 
 use super::error::error_details;
+use super::privacy::Privacy;
 use super::resting::Rests;
 use super::wakeup_counts::Inbox;
 use crate::model::ErrorDetails;
@@ -45,6 +46,7 @@ pub(super) struct Connection {
     /// Whether its only session has a transaction open.
     pub is_reserved: AtomicBool,
     pub rests: Arc<Rests>,
+    pub privacy: Privacy,
     inbox: Arc<OnceLock<Arc<Inbox>>>,
     on_drop: Mutex<Option<oneshot::Sender<()>>>,
 }
@@ -63,6 +65,7 @@ impl Connection {
             ended,
             is_reserved: AtomicBool::new(false),
             rests: rests.clone(),
+            privacy: Privacy::default(),
             inbox: inbox.clone(),
             on_drop: Mutex::new(Some(on_drop)),
         };

@@ -13,6 +13,7 @@ mod outages;
 mod owner_check;
 pub(crate) mod policies;
 mod prepared;
+mod privacy;
 mod probe;
 mod query;
 mod resting;
@@ -48,6 +49,7 @@ pub(crate) use outages::{Outage, Outages};
 pub use owner_check::Used;
 #[doc(hidden)]
 pub use prepared::{Arg, TextRow};
+pub(crate) use privacy::{Privacy, on_plain_text};
 #[doc(hidden)]
 pub use probe::{WakeUpTest, test_wake_up};
 pub(crate) use session::{DEADLINE, Param};

@@ -111,6 +111,10 @@ impl Session {
         Ok(self)
     }
 
+    pub(crate) fn privacy(&self) -> &super::Privacy {
+        &self.connection.privacy
+    }
+
     /// Whether it uses the connection of another session, because none was free.
     pub(crate) fn is_guest(&self) -> bool {
         self.settings.is_guest

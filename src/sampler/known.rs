@@ -95,6 +95,7 @@ impl Known {
             unlisted,
             denied: Vec::new(),
             unread: Vec::new(),
+            why_unencrypted: session.privacy().why_fell_back.clone(),
         };
         let mut known =
             Self { server, queues, read_only_default, stamp, skipped: Vec::new(), release_warnings };

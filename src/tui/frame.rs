@@ -94,6 +94,15 @@ fn parts(ui: Ui<'_>, room: usize) -> Vec<Part> {
         }
     }
     if let Some(server) = &app.live().server {
+        if let Some(why) = &server.why_unencrypted {
+            // The rest comes on standard error.
+            let why = crate::text::fit(why.split(':').next().unwrap_or_default(), 30);
+            out.push(part(
+                0,
+                false,
+                vec![ui.piece(format!("▲ not encrypted: {}", why.trim_end()), Role::Warn)],
+            ));
+        }
         if server.unlisted > 0 {
             let text = format!("▲ list cut: {} not read", counted(server.unlisted, "queue"));
             out.push(part(0, false, vec![ui.piece(text, Role::Warn)]));

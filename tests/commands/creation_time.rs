@@ -97,7 +97,11 @@ async fn a_retried_job_waits_since_its_retry_or_else_the_preview_warns() {
         let profile = suggest(&db);
         let retried = run_with(&db, &profile, &["job", "retry", "--all", "--yes"]);
         assert!(retried.out.contains("60 jobs retried"), "{retried:?}");
-        assert_eq!(retried.err.contains("won't show when a job was retried"), !has_update_time, "{retried:?}");
+        assert_eq!(
+            retried.err.contains("won't show when a job was retried"),
+            !has_update_time,
+            "{retried:?}"
+        );
         let status: serde_json::Value = run_with(&db, &profile, &["status", "--json"]).out.parse().unwrap();
         let waited_s = status["queues"][0]["oldest_ready_job_age_seconds"]["value"].as_f64();
         assert_eq!(waited_s.unwrap_or_else(|| panic!("{status}")) < 3600.0, has_update_time);

@@ -203,3 +203,32 @@ async fn sql_for_odd_names_is_safe_to_print_and_works_when_pasted() {
     paste(&admin, doctor(&limited, &[]).trouble("connections", "may have 3")).await;
     assert!(!doctor(&limited, &[]).has_trouble("connections"));
 }
+
+#[tokio::test]
+async fn a_restrictive_policy_on_updates_is_no_permission_and_no_fix_comes_twice() {
+    let server = server(&[]);
+    let db = migrated_on(&server).await;
+    let admin = db.connect().await;
+    sql(&admin, "create role ops login").await;
+    let text = format!("{} user=ops", db.conninfo());
+    let report = doctor(&text, &[]);
+    let mut fixes: Vec<String> = report
+        .findings()
+        .iter()
+        .flat_map(|it| it["sql"].as_array().cloned().unwrap_or_default())
+        .map(|it| it.to_string())
+        .collect();
+    let printed = fixes.len();
+    fixes.sort();
+    fixes.dedup();
+    assert!(printed > 0 && fixes.len() == printed, "{}", report.json);
+    let rights = "grant usage on schema pgwake to ops; grant all on all tables in schema pgwake to ops;
+        grant all on all sequences in schema pgwake to ops; grant all on all functions in schema pgwake to ops;
+        alter table pgwake.jobs enable row level security; create policy open on pgwake.jobs using (true)";
+    sql(&admin, rights).await;
+    let may_change =
+        || doctor(&text, &["--profile", "jobs"]).json.to_string().contains("can watch and change jobs");
+    assert!(may_change());
+    sql(&admin, "create policy never on pgwake.jobs as restrictive for update using (false)").await;
+    assert!(!may_change());
+}

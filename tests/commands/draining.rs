@@ -217,10 +217,14 @@ async fn a_refused_result_stops_the_worker_which_names_the_jobs_that_ran() {
         (trigger("return null"), "skipped the update"),
         (trigger("new.status = 'new'; return new"), "kept the job open"),
     ] {
-        let own = Own::new(&format!("{BARE} insert into tasks select from generate_series(1, 30); {refusal}")).await;
+        let own =
+            Own::new(&format!("{BARE} insert into tasks select from generate_series(1, 30); {refusal}"))
+                .await;
         let log = tempfile::NamedTempFile::new().unwrap();
-        let ran = work(&own, WORDS, &["sh", "-c", "echo $PGWAKE_JOB_ID >>$0", log.path().to_str().unwrap()]);
-        let mut ids: Vec<u32> = std::fs::read_to_string(log.path()).unwrap().lines().map(|id| id.parse().unwrap()).collect();
+        let ran =
+            work(&own, WORDS, &["sh", "-c", "echo $PGWAKE_JOB_ID >>$0", log.path().to_str().unwrap()]);
+        let mut ids: Vec<u32> =
+            std::fs::read_to_string(log.path()).unwrap().lines().map(|id| id.parse().unwrap()).collect();
         ids.sort_unstable();
         let named = format!("({})", ids.iter().map(u32::to_string).collect::<Vec<_>>().join(", "));
         assert!(ran.code != 0 && ran.err.contains(why) && ran.err.contains(&named), "{named}: {ran:?}");

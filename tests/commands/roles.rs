@@ -148,7 +148,7 @@ async fn a_role_that_cannot_see_sessions_does_not_report_a_live_worker_as_dead()
     assert!(ran.out.contains("'jobs workers'=1;") && !ran.out.contains("no worker alive,"), "{ran:?}");
     assert!(ran.out.contains("can't see other roles' sessions"), "{ran:?}");
     let ran = pgwake(&["status", "--profile", "jobs", &as_role], &[], "");
-    assert!(ran.out.contains(&format!("grant pg_read_all_stats to \"{role}\"")), "{ran:?}");
+    assert!(ran.out.contains(&format!("grant pg_monitor to \"{role}\"")), "{ran:?}");
     // If row security may hide late jobs from this role, the result is UNKNOWN, not OK.
     run(&admin, "alter table pgwake.jobs enable row level security").await;
     let ran = pgwake(&["check", "--profile", "jobs", &as_role], &[], "");

@@ -221,7 +221,10 @@ async fn what_can_be_read_of_a_cut_file_is_restored_and_the_exit_code_tells_of_t
         let end = whole.match_indices('\n').nth(1).unwrap().0 + if is_mid_line { 50 } else { 1 };
         std::fs::write(scene.file(), &whole[..end]).unwrap();
         let ran = scene.undo_first("--yes");
-        assert!(ran.code == 1 && ran.err.contains("100 jobs restored") && ran.err.contains("lacks 150 jobs"), "{ran:?}");
+        assert!(
+            ran.code == 1 && ran.err.contains("100 jobs restored") && ran.err.contains("lacks 150 jobs"),
+            "{ran:?}"
+        );
     }
 }
 
@@ -242,7 +245,8 @@ async fn a_rewritten_table_keeps_its_undo_and_a_finished_job_with_the_same_versi
     }
     std::fs::write(scene.file(), format!("{}\n{}\n", lines[0], lines[1])).unwrap();
     let ran = scene.undo_first("--yes");
-    let states = ask(&scene.client, "select string_agg(status::text, ' ' order by id) from pgwake.jobs").await;
+    let states =
+        ask(&scene.client, "select string_agg(status::text, ' ' order by id) from pgwake.jobs").await;
     assert_eq!((ran.code, states.unwrap().as_str()), (1, "ready done failed"), "{ran:?}");
 }
 

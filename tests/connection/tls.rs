@@ -31,7 +31,12 @@ create role certified login; create role with_cert login password 's3cr3t-pa55';
 create role trusted login; set password_encryption = md5; create role old login password 's3cr3t-pa55'";
 
 fn serve(shown: &Issued, client_authority: Option<&Authority>) -> Server {
+    serve_with(shown, client_authority, &[])
+}
+
+fn serve_with(shown: &Issued, client_authority: Option<&Authority>, more: &[(&str, &str)]) -> Server {
     let mut settings = vec![("ssl".to_owned(), "on".to_owned())];
+    settings.extend(more.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
     let mut files = vec![
         ("server.crt".to_owned(), shown.cert.clone().into_bytes()),
         ("server.key".to_owned(), shown.key.clone().into_bytes()),
@@ -397,4 +402,29 @@ async fn require_auth_and_sslcertmode_hold_inside_tls() {
     };
     assert!(let_in(&with("require")).await.is_some());
     assert!(refused(&with("disable")).await.contains("certificate"));
+}
+
+#[tokio::test]
+async fn plain_text_after_a_failed_handshake_comes_with_the_reason() {
+    let shown = Authority::new("ca").issue(&Wanted { common_name: "db", ..Wanted::default() });
+    for (settings, reason) in [
+        (&[("ssl_ecdh_curve", "secp521r1")][..], "no common curve"),
+        (
+            &[("ssl_max_protocol_version", "TLSv1.2"), ("ssl_ciphers", "ECDHE-ECDSA-AES128-SHA256")],
+            "no common cipher",
+        ),
+    ] {
+        let server = serve_with(&shown, None, settings);
+        let line = refused(&to(server.port(), "postgres", "sslmode=require")).await;
+        assert!(line.contains(reason), "{line}");
+        let text = to(server.port(), "postgres", "");
+        let ran = crate::program::run(&["migrate", &text], &[], "");
+        assert!(ran.code == 0 && ran.err.lines().count() == 1 && ran.err.contains(reason), "{ran:?}");
+        let report = crate::checkup::doctor(&text, &[]);
+        report.trouble("encryption", reason);
+        let screen = crate::program::Screen::start(&["-d", &text], &[], (80, 24));
+        screen.wait(reason, |text| {
+            text.lines().next().is_some_and(|top| top.contains(&format!("not encrypted: {reason}")))
+        });
+    }
 }

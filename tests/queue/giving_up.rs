@@ -278,7 +278,8 @@ async fn a_laravel_listener_or_the_child_of_a_unique_job_is_not_unique_itself() 
         let mut payload = serde_json::json!({ "displayName": name, "data": { "commandName": r"App\Sync", "command": command } });
         if let Some(lock) = lock {
             let key = format!("s:9:\"laravel_unique_job:{lock}:7\";");
-            payload["illuminate:log:context"] = serde_json::json!({ "hidden": { "laravel_unique_job_key": key } });
+            payload["illuminate:log:context"] =
+                serde_json::json!({ "hidden": { "laravel_unique_job_key": key } });
         }
         f.run(&format!("update jobs set payload = '{payload}' where id = 1")).await;
         if is_unique {

@@ -322,7 +322,7 @@ async fn hidden_sessions_are_reported_with_the_grant_to_ask_for() {
         "{}",
         json["hidden_sessions"]
     );
-    assert_eq!(json["ask_for"], "grant pg_read_all_stats to \"watcher\"");
+    assert_eq!(json["ask_for"], "grant pg_monitor to \"watcher\"");
     let used = json["connections"]["value"]["used"].as_i64().unwrap();
     assert!(used >= seen_by_all - 2, "hidden sessions count: {used} of {seen_by_all}");
     let sessions = json["sessions"]["value"].as_array().unwrap();
@@ -334,7 +334,7 @@ async fn hidden_sessions_are_reported_with_the_grant_to_ask_for() {
     assert_eq!(by["pid"], i64::from(backend_pid(&locker).await));
     assert_eq!(by["seconds"], Value::Null);
     let screen = look.screen("5");
-    assert!(screen.contains("grant pg_read_all_stats to \"watcher\""), "{screen}");
+    assert!(screen.contains("grant pg_monitor to \"watcher\""), "{screen}");
     run(&locker, "rollback").await;
     tokio::time::timeout(DEADLINE, waits).await.expect("it goes on").unwrap();
 }

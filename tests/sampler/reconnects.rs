@@ -246,7 +246,7 @@ async fn a_pooler_or_a_missing_right_is_named_as_the_reason() {
     let pooler = Pooler::start(server(), "transaction").await;
     for (conninfo, reason) in [
         (pooler.conninfo(&db.name), "a pooler hides"),
-        (format!("{} user={role}", db.conninfo()), "grant pg_read_all_stats"),
+        (format!("{} user={role}", db.conninfo()), "grant pg_monitor"),
     ] {
         let mut watch = Watch::start(&conninfo).await;
         let count = &watch.json()["reconnects"];

@@ -82,6 +82,7 @@ pub fn server() -> Server {
         library: None,
     };
     Server {
+        why_unencrypted: None,
         address: "shop@db-1:5432/orders".into(),
         version: "15.18".into(),
         role: Role::Primary,

@@ -160,6 +160,7 @@ pub(super) fn run_dashboard(
     record: Option<&Path>,
 ) -> Outcome {
     // Install the panic hook before any other thread starts, so that no panic message is printed over the screen.
+    let _warnings = super::output::HeldWarnings::begin();
     crate::tui::terminal::watch_panics();
     // If the first connection fails, the error is printed instead of a screen.
     show(setup, options, Opened::connect(network, Waits::WhileBusy, events)?, record, None).map(drop)

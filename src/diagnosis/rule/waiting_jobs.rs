@@ -64,7 +64,8 @@ mod tests {
             ..TypeCount::default()
         };
         let mut backlog = Backlog::empty("jobs", at);
-        backlog.ready = Reading::exact(ByType { types: types.iter().map(of).collect(), ..ByType::default() }, at);
+        backlog.ready =
+            Reading::exact(ByType { types: types.iter().map(of).collect(), ..ByType::default() }, at);
         let (sample, limits) = (Sample::empty("jobs", at), Thresholds::default());
         let facts = Facts::new(&sample, Some(&backlog), &limits, 30.0);
         let (late, largest) = (facts.late_jobs(), facts.largest_backlog());
@@ -74,8 +75,17 @@ mod tests {
 
     #[test]
     fn only_late_jobs_are_offered_unless_a_flood_has_made_them_late() {
-        assert_eq!(sets(&[("sync", 30, 2.0), ("mail", 5, 900.0)]), ("mail".into(), Some(60.0), "sync".into()));
-        assert_eq!(sets(&[("sync", 5000, 2.0), ("mail", 5, 900.0)]), ("mail".into(), Some(60.0), "sync".into()));
-        assert_eq!(sets(&[("sync", 5000, 890.0), ("mail", 5, 900.0)]), ("sync".into(), None, "sync".into()));
+        assert_eq!(
+            sets(&[("sync", 30, 2.0), ("mail", 5, 900.0)]),
+            ("mail".into(), Some(60.0), "sync".into())
+        );
+        assert_eq!(
+            sets(&[("sync", 5000, 2.0), ("mail", 5, 900.0)]),
+            ("mail".into(), Some(60.0), "sync".into())
+        );
+        assert_eq!(
+            sets(&[("sync", 5000, 890.0), ("mail", 5, 900.0)]),
+            ("sync".into(), None, "sync".into())
+        );
     }
 }

@@ -40,7 +40,7 @@ pub fn document(keys: &Keymap) -> String {
     let mut out = format!(
         "# Runbooks\n\n\
          The steps for each alert. Some mention the **fallback scan**: workers poll the table, so they find jobs even if no \
-         wake-up arrives. To see sessions of other users, your role needs `pg_read_all_stats`. To cancel or end them, it \
+         wake-up arrives. To see sessions of other users, your role needs `pg_monitor`. To cancel or end them, it \
          needs `pg_signal_backend`. Only a superuser can end a superuser's session.\n\n\
          In the dashboard, press `{list}` and then Enter. `pgwake runbook NAME` prints one.\n",
     );

@@ -9,7 +9,7 @@ mod start;
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use tokio::time::timeout;
@@ -18,12 +18,16 @@ use tokio_postgres::{Config, NoTls, SimpleQueryMessage};
 
 use super::conninfo::{ChannelBinding, Conninfo, Endpoint, Host, TargetSessionAttrs};
 use super::error::{Error, connect_hint, error_details};
+use super::privacy::warn_of_plain_text;
 use super::session_settings;
+use super::tls::Mismatch;
 use crate::model::ErrorDetails;
 use crate::text::clean;
 use auth_guard::Rules;
 pub(super) use start::Started;
 use start::{Encryption, allowed_encryption, log_in, start_over_tcp};
+
+const PROBE_AGAIN_AFTER: Duration = Duration::from_secs(600);
 
 /// Why a connection attempt failed. As in libpq, this decides what is tried next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,11 +50,12 @@ struct Failure {
     message: String,
     sqlstate: Option<String>,
     encrypted: bool,
+    mismatch: Option<Mismatch>,
 }
 
 impl Failure {
     fn new(kind: FailureKind, message: impl Into<String>) -> Self {
-        Self { kind, message: clean(&message.into()), sqlstate: None, encrypted: false }
+        Self { kind, message: clean(&message.into()), sqlstate: None, encrypted: false, mismatch: None }
     }
 
     fn io(e: io::Error) -> Self {
@@ -59,6 +64,10 @@ impl Failure {
 
     fn tls(message: impl Into<String>) -> Self {
         Self { encrypted: true, ..Self::new(FailureKind::Tls, message) }
+    }
+
+    fn of_mismatch(mismatch: Mismatch) -> Self {
+        Self { mismatch: Some(mismatch), ..Self::tls(mismatch.to_string()) }
     }
 
     /// Whether to retry with TLS after a plaintext attempt, or vice versa. Manual: `sslmode`.
@@ -231,7 +240,12 @@ async fn connect_address(
         let started = match (&endpoint.host, address) {
             (Host::Tcp(_), Some(address)) => {
                 let socket = socket::connect_tcp(address, &conninfo.network).await.map_err(Failure::io)?;
-                start_over_tcp(socket, *encryption, endpoint, conninfo, config).await
+                match start_over_tcp(socket, *encryption, endpoint, conninfo, config).await {
+                    Err(failed) if failed.mismatch == Some(Mismatch::Unknown) => Err(Failure::of_mismatch(
+                        Box::pin(find_mismatch(address, endpoint, conninfo, config)).await,
+                    )),
+                    started => started,
+                }
             }
             (Host::Socket(folder), _) => {
                 let socket = socket::connect_unix(folder, endpoint.port, &conninfo.network).await?;
@@ -240,7 +254,16 @@ async fn connect_address(
             (Host::Tcp(_), None) => return Err(Failure::new(FailureKind::Lost, "no address")),
         };
         match started {
-            Ok(started) => return ensure_wanted(started, conninfo.target).await,
+            Ok(mut started) => {
+                let privacy = &mut started.connection.privacy;
+                privacy.is_local = address.is_none_or(|address| address.ip().is_loopback());
+                if let Some(failed) = before.filter(|failed| failed.encrypted && privacy.tls.is_none()) {
+                    let why = conninfo.hide_logins(failed.message);
+                    warn_of_plain_text(&endpoint.host_and_port(), &why);
+                    privacy.why_fell_back = Some(why);
+                }
+                return ensure_wanted(started, conninfo.target).await;
+            }
             Err(failed) if before.is_none() && failed.allows_other_encryption(*encryption) => {
                 before = Some(failed)
             }
@@ -248,6 +271,32 @@ async fn connect_address(
         }
     }
     Err(before.unwrap_or_else(|| Failure::new(FailureKind::Lost, "no address")))
+}
+
+/// The server logs each probe as a failed handshake, so it isn't repeated at each connection.
+async fn find_mismatch(
+    address: SocketAddr,
+    endpoint: &Endpoint,
+    conninfo: &Conninfo,
+    config: &Config,
+) -> Mismatch {
+    static FOUND: Mutex<BTreeMap<SocketAddr, (Instant, Mismatch)>> = Mutex::new(BTreeMap::new());
+    if let Some((at, found)) = FOUND.lock().get(&address)
+        && at.elapsed() < PROBE_AGAIN_AFTER
+    {
+        return *found;
+    }
+    let Ok(socket) = socket::connect_tcp(address, &conninfo.network).await else {
+        return Mismatch::Unknown;
+    };
+    let probed = start_over_tcp(socket, Encryption::Probe, endpoint, conninfo, config).await;
+    let found = match probed.err().and_then(|failed| failed.mismatch) {
+        // All that's left.
+        Some(Mismatch::Unknown) => Mismatch::Cipher,
+        found => found.unwrap_or(Mismatch::Unknown),
+    };
+    FOUND.lock().insert(address, (Instant::now(), found));
+    found
 }
 
 /// Combines the failures with and without TLS. If their messages differ, the result has both.

@@ -27,6 +27,8 @@ pub(super) enum Encryption {
     Plain,
     Preferred,
     Encrypted,
+    /// Only a handshake, to find a [`tls::Mismatch`].
+    Probe,
 }
 
 pub(in crate::postgres) struct Started {
@@ -52,7 +54,12 @@ pub(super) async fn start_over_tcp(
         return log_in(socket, NoTls, config, rules).await;
     }
     // after an error in our own TLS files, the connection must not continue without TLS
-    let connector = tls::connector(conninfo, endpoint, rules.was_certificate_sent.clone())
+    let handshake = tls::Handshake {
+        is_probe: encryption == Encryption::Probe,
+        was_certificate_sent: rules.was_certificate_sent.clone(),
+        ..tls::Handshake::default()
+    };
+    let connector = tls::connector(conninfo, endpoint, handshake.clone())
         .map_err(|e| Failure::new(FailureKind::Refused, e.to_string()))?;
     let answer = async {
         if conninfo.tls.is_direct {
@@ -70,7 +77,9 @@ pub(super) async fn start_over_tcp(
     }
     let mut config = config.clone();
     config.ssl_mode(SslMode::Require);
-    log_in(socket, connector, &config, rules).await
+    let mut started = log_in(socket, connector, &config, rules).await?;
+    started.connection.privacy.tls = Some(handshake.version.get().copied().unwrap_or("TLS"));
+    Ok(started)
 }
 
 /// Logs in, after the TLS handshake if `config` asks for TLS.
@@ -105,7 +114,11 @@ fn login_failure(e: &tokio_postgres::Error, encrypted: bool) -> Failure {
     if loss.message.starts_with("error performing TLS handshake")
         && let Some(why) = e.source().and_then(|inner| inner.downcast_ref::<io::Error>())
     {
-        return match why.get_ref().and_then(|inner| inner.downcast_ref()) {
+        let of_rustls = why.get_ref().and_then(|inner| inner.downcast_ref());
+        if let Some(mismatch) = of_rustls.and_then(tls::Mismatch::of) {
+            return Failure::of_mismatch(mismatch);
+        }
+        return match of_rustls {
             // our own verifier's message, without the prefix that rustls adds
             Some(rustls::Error::General(why)) => Failure::tls(why),
             _ => Failure::tls(why.to_string()),
@@ -116,6 +129,7 @@ fn login_failure(e: &tokio_postgres::Error, encrypted: bool) -> Failure {
         message: message.to_owned(),
         sqlstate: None,
         encrypted,
+        mismatch: None,
     };
     let of_stream = e.source().and_then(|inner| inner.downcast_ref::<io::Error>()?.get_ref());
     if let Some(Forbidden(why)) = of_stream.and_then(|inner| inner.downcast_ref()) {
@@ -142,7 +156,7 @@ fn login_failure(e: &tokio_postgres::Error, encrypted: bool) -> Failure {
         return failed(FailureKind::Refused, why);
     }
     let kind = if loss.sqlstate.is_some() { FailureKind::Refused } else { FailureKind::Lost };
-    Failure { kind, message: loss.message, sqlstate: loss.sqlstate, encrypted }
+    Failure { kind, message: loss.message, sqlstate: loss.sqlstate, encrypted, mismatch: None }
 }
 
 /// Attempts that sslmode allows, in order.

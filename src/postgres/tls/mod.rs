@@ -3,10 +3,11 @@
 mod chain;
 mod files;
 mod identity;
+mod mismatch;
 mod verify;
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 
 use rustls::ClientConfig;
 use rustls::crypto::ring;
@@ -18,19 +19,34 @@ use tokio_postgres_rustls::MakeRustlsConnect;
 
 use super::conninfo::{Conninfo, Endpoint, Host, Roots, SslMode, TlsVersion};
 use super::error::Error;
+pub(super) use mismatch::Mismatch;
 use verify::{Trust, Verifier};
 
 /// Performs the TLS handshake for one connection.
 pub(super) type Connector = <MakeRustlsConnect as MakeTlsConnect<TcpStream>>::TlsConnect;
 
-/// The handshake sets `was_sent` if the server gets the client certificate.
+/// What a handshake is for, and what it has shown.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Handshake {
+    /// Whether it only looks for a [`Mismatch`].
+    pub is_probe: bool,
+    pub was_certificate_sent: Arc<AtomicBool>,
+    /// Such as `TLSv1.3`.
+    pub version: Arc<OnceLock<&'static str>>,
+}
+
 pub(super) fn connector(
     conninfo: &Conninfo,
     endpoint: &Endpoint,
-    was_sent: Arc<AtomicBool>,
+    handshake: Handshake,
 ) -> Result<Connector, Error> {
     let tls = &conninfo.tls;
-    let provider = Arc::new(ring::default_provider());
+    let mut provider = ring::default_provider();
+    if handshake.is_probe {
+        provider.kx_groups.extend(mismatch::LACKING_CURVES);
+    }
+    let provider = Arc::new(provider);
+    let was_sent = handshake.was_certificate_sent.clone();
     let versions: Vec<_> = [(TlsVersion::Tls12, &TLS12), (TlsVersion::Tls13, &TLS13)]
         .into_iter()
         .filter(|(version, _)| (tls.min..=tls.max).contains(version))
@@ -58,7 +74,8 @@ pub(super) fn connector(
         }
         _ => None,
     };
-    let verifier = Arc::new(Verifier { algorithms: provider.signature_verification_algorithms, trust });
+    let verifier =
+        Arc::new(Verifier { algorithms: provider.signature_verification_algorithms, trust, handshake });
     let builder = builder.dangerous().with_custom_certificate_verifier(verifier);
     let mut config = match identity::read(tls, &provider)? {
         Some(key) => builder.with_client_cert_resolver(Arc::new(identity::Identity { key, was_sent })),

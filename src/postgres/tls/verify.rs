@@ -9,8 +9,10 @@ use webpki::{
     RevocationOptionsBuilder, VerifiedPath, anchor_from_trusted_cert,
 };
 
+use super::Handshake;
 use super::chain::{self, public_key};
 use super::files;
+use super::mismatch::{LACKING_SCHEMES, Mismatch};
 use crate::postgres::conninfo::{Roots, SslMode, Tls};
 use crate::postgres::error::Error;
 
@@ -20,6 +22,7 @@ pub(super) struct Verifier {
     pub algorithms: WebPkiSupportedAlgorithms,
     /// `None` if the certificate isn't verified: sslmode allow, prefer, or require without a root certificate.
     pub trust: Option<Trust>,
+    pub handshake: Handshake,
 }
 
 #[derive(Debug)]
@@ -159,6 +162,17 @@ fn explain(error: &webpki::Error, host: &ServerName<'_>) -> String {
     why.to_owned()
 }
 
+impl Verifier {
+    /// Ends a probe, which has got past the curves and ciphers by now.
+    fn note_signature(&self, version: &'static str) -> Result<(), rustls::Error> {
+        if self.handshake.is_probe {
+            return Err(Mismatch::Key.into_error());
+        }
+        let _ = self.handshake.version.set(version);
+        Ok(())
+    }
+}
+
 impl ServerCertVerifier for Verifier {
     fn verify_server_cert(
         &self,
@@ -168,7 +182,7 @@ impl ServerCertVerifier for Verifier {
         _ocsp: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        if let Some(trust) = &self.trust {
+        if let Some(trust) = self.trust.as_ref().filter(|_| !self.handshake.is_probe) {
             let checked = trust.check(end_entity, intermediates, server_name, now, &self.algorithms);
             checked.map_err(|error| {
                 let (source, why) = (&trust.source, explain(&error, server_name));
@@ -186,6 +200,7 @@ impl ServerCertVerifier for Verifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        self.note_signature("TLSv1.2")?;
         let key = public_key(cert).ok_or(CertificateError::BadEncoding)?;
         let key = RawPublicKeyEntity::try_from(&key).map_err(|_| CertificateError::BadEncoding)?;
         let algorithms = self.algorithms.mapping.iter().filter(|(scheme, _)| *scheme == dss.scheme);
@@ -205,11 +220,16 @@ impl ServerCertVerifier for Verifier {
         cert: &CertificateDer<'_>,
         dss: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        self.note_signature("TLSv1.3")?;
         let key = public_key(cert).ok_or(CertificateError::BadEncoding)?;
         verify_tls13_signature_with_raw_key(message, &key, dss, &self.algorithms)
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
+        let mut schemes = self.algorithms.supported_schemes();
+        if self.handshake.is_probe {
+            schemes.extend(LACKING_SCHEMES);
+        }
+        schemes
     }
 }

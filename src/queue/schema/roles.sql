@@ -63,7 +63,12 @@ do $$
 begin
     grant pg_read_all_stats to pgwake_watcher;
 exception when insufficient_privilege then
-    raise warning 'Ask a superuser to run: grant pg_read_all_stats to pgwake_watcher';
+    -- The admin of a hosted server may only be able to grant the role that includes it.
+    begin
+        grant pg_monitor to pgwake_watcher;
+    exception when insufficient_privilege then
+        raise warning 'Ask the server''s admin to run: grant pg_monitor to pgwake_watcher';
+    end;
 end
 $$;
 
