@@ -1,5 +1,5 @@
 //! Generated days. A seed draws the traffic, the kind of table, the deploys and perhaps a fault. What's right comes from the
-//! jobs. `PGWAKE_SEEDS=1000..5000` tries other seeds.
+//! jobs. `PGWAKE_SEEDS=1000..5000` tries other seeds. `PGWAKE_SAVE_DAYS=FOLDER` saves each day's verdicts, to compare two builds.
 
 use super::model::{Model, Watcher};
 use super::world::{Setting, Traffic, Workers};
@@ -57,6 +57,10 @@ impl Day {
             Workers::Skip("rare"),
         ];
         let fault = random.choice(faults).filter(|_| random.u8(..7) > 0);
+        let setting = &mut model.world.setting;
+        setting.counts_inserts = !setting.reads_sequence && random.bool();
+        setting.is_estimated = setting.records_ends() && random.u8(..3) == 0;
+        setting.lacks_end_index = setting.is_estimated;
         Self { model, fault }
     }
 
@@ -258,7 +262,13 @@ fn a_working_queue_does_not_page_and_a_fault_pages_once_in_time(set: Set) {
     let mut wrong = Vec::new();
     for seed in seeds(set) {
         let mut day = Day::draw(seed);
-        if let Err(what) = day.play() {
+        let folder = std::env::var_os("PGWAKE_SAVE_DAYS").map(std::path::PathBuf::from);
+        day.model.watcher.transcript = folder.as_ref().map(|_| String::new());
+        let outcome = day.play();
+        if let Some((folder, transcript)) = folder.zip(day.model.watcher.transcript.take()) {
+            std::fs::write(folder.join(seed.to_string()), transcript).unwrap();
+        }
+        if let Err(what) = outcome {
             let world = &day.model.world;
             wrong.push(format!(
                 "seed {seed}, {:?}, {:?}, {:?}\n    {what}",

@@ -1,5 +1,6 @@
 //! The real estimator and judge, on what they would read from the made-up queue.
 
+use std::fmt::Write;
 use std::ops::{Deref, DerefMut};
 
 use super::reads::at;
@@ -14,6 +15,8 @@ use crate::model::{Reading, Sample, Trouble};
 pub(super) struct Watcher {
     pub(super) sample: Sample,
     pub(super) interval_s: u64,
+    /// A line for each sample, if that's wanted.
+    pub(super) transcript: Option<String>,
     ends_read_at: Option<i64>,
     estimator: Estimator,
     watch: Watch,
@@ -24,6 +27,7 @@ impl Watcher {
         Self {
             sample: Sample::empty("jobs", at(0)),
             interval_s: 5,
+            transcript: None,
             ends_read_at: None,
             estimator: Estimator::default(),
             watch: Watch::new(Thresholds::default(), 30.0),
@@ -40,11 +44,13 @@ impl Watcher {
             holders: None,
             arrived: if world.setting.reads_sequence {
                 Ok(Some(world.last_id))
+            } else if world.setting.counts_inserts {
+                Ok(Some(world.reported_inserts))
             } else {
                 Err(Trouble::NoPrivilege)
             },
-            arrivals_lag: false,
-            surveyed_done: None,
+            arrivals_lag: world.setting.counts_inserts,
+            surveyed_done: world.surveyed_done(),
             backends: &[],
             has_all_backends: true,
             is_standby: false,
@@ -64,7 +70,22 @@ impl Watcher {
         self.estimator.follow(&mut sample, followed, &Thresholds::default());
         self.watch.observe(&sample, None);
         self.sample = sample;
-        self.watch.diagnose(&self.sample)
+        let verdict = self.watch.diagnose(&self.sample);
+        if let Some(transcript) = &mut self.transcript {
+            let pace = self.sample.activity.pace.as_ref().unwrap();
+            let times = [pace.last_progress, pace.only_restarts_since, pace.known_since]
+                .map(|at| Some(at?.timestamp_millis()));
+            let done = &self.sample.flow.done;
+            writeln!(
+                transcript,
+                "{} {verdict:?} {times:?} {:?} {:?}",
+                world.now,
+                done.current(),
+                done.quality()
+            )
+            .unwrap();
+        }
+        verdict
     }
 
     pub(super) fn pages(&self) -> bool {

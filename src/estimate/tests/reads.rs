@@ -6,12 +6,13 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::world::{End, Job, World};
 use crate::estimate::FirstJobs;
-use crate::model::{ByType, JobState, Lease, Reading, RunClues, Sample, TypeCount};
+use crate::model::{ByType, JobState, Lease, Reading, RunClues, Sample, Surveyed, TypeCount};
 use crate::queue::{self, Ends, EndsOfType, FirstJob, FoundJob, Outcome, Record, Span};
 
 const TYPES: [&str; 2] = ["common", "rare"];
 /// The newest rows that are read. It's fewer than pgwake reads, to keep the tests quick.
 const ROWS: usize = 400;
+const SWEEP_S: i64 = 15;
 
 pub(super) fn at(second: i64) -> DateTime<Utc> {
     DateTime::UNIX_EPOCH + TimeDelta::days(20_000) + TimeDelta::seconds(second)
@@ -71,7 +72,33 @@ impl World {
             Reading::exact(ready.first().map(|job| self.ago_s(job.due) + delay_s), now);
         figures.leases = Reading::exact(leases, now);
         figures.workers = Reading::exact(Vec::new(), now);
+        if self.setting.is_estimated {
+            self.estimate_counts(&mut figures);
+        }
         figures
+    }
+
+    /// Only the failed and the scheduled jobs lack an index. A sweep notices changes since the sample before.
+    fn estimate_counts(&self, figures: &mut Sample) {
+        let now = figures.taken_at;
+        for count in [&mut figures.counts.failed, &mut figures.counts.scheduled] {
+            *count = Reading::estimate(*count.value().unwrap(), now);
+        }
+        let noticed =
+            |then: Option<i64>| then.map(|then| if self.now - then < SWEEP_S { now } else { at(then) });
+        figures.survey = Some(Surveyed {
+            swept_since: Some(at(self.now - SWEEP_S)),
+            last_finish: noticed(self.last_success),
+            last_change: noticed(self.last_move),
+            ..Surveyed::default()
+        });
+    }
+
+    /// Finished jobs per second, as the pages show them.
+    pub(super) fn surveyed_done(&self) -> Option<Reading<f64>> {
+        let done =
+            self.ends.iter().rev().take_while(|end| self.now - end.at < 60).filter(|end| end.has_succeeded);
+        self.setting.is_estimated.then(|| Reading::estimate(done.count() as f64 / 60.0, at(self.now)))
     }
 
     pub(super) fn first_jobs(&self, followed: Vec<String>) -> FirstJobs {

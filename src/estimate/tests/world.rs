@@ -4,6 +4,8 @@ use std::collections::HashMap;
 
 /// In a crash loop, a new worker starts this often.
 const RESTART_S: i64 = 10;
+/// A session reports its statistics this often.
+const REPORTS_EVERY_S: i64 = 10;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Workers {
@@ -34,6 +36,10 @@ pub(super) struct Setting {
     /// Whether only the newest rows by id can be read.
     pub(super) lacks_end_index: bool,
     pub(super) reads_sequence: bool,
+    /// Without the sequence, arrivals are the server's count of inserts, which lags.
+    pub(super) counts_inserts: bool,
+    /// Whether the table is so large that its counts come from its pages.
+    pub(super) is_estimated: bool,
     /// Whether an insert replaces the due time of a waiting job, once 15 wait.
     pub(super) upserts: bool,
     /// With 0, no lease is ever seen.
@@ -42,12 +48,12 @@ pub(super) struct Setting {
 
 impl Setting {
     pub(super) fn shows_successes(self) -> bool {
-        self.keeps_done || self.reads_sequence
+        self.keeps_done || self.reads_sequence || self.counts_inserts
     }
 
     /// Whether one look finds every end of the last minutes.
     pub(super) fn records_ends(self) -> bool {
-        self.keeps_done && self.prunes_after_s.is_none() && !self.lacks_end_times
+        self.keeps_done && self.prunes_after_s.is_none() && !self.lacks_end_times && !self.is_estimated
     }
 }
 
@@ -95,6 +101,8 @@ pub(super) struct World {
     pub(super) last_move: Option<i64>,
     pub(super) last_success: Option<i64>,
     pub(super) last_id: i64,
+    /// The inserts that the producers have reported to the server's statistics.
+    pub(super) reported_inserts: i64,
     /// The open jobs, in the order in which workers take them.
     pub(super) jobs: Vec<Job>,
     /// The last attempts of the finished jobs that the table keeps, oldest first.
@@ -117,6 +125,7 @@ impl World {
             last_move: None,
             last_success: None,
             last_id: 0,
+            reported_inserts: 0,
             jobs: Vec::new(),
             ends: Vec::new(),
             done: HashMap::new(),
@@ -166,6 +175,9 @@ impl World {
             self.start_runs();
             if self.random.u32(..self.traffic.gap_s) == 0 {
                 self.arrive();
+            }
+            if self.now % REPORTS_EVERY_S == 0 {
+                self.reported_inserts = self.last_id;
             }
         }
         if let Some(seconds) = self.setting.prunes_after_s {
