@@ -3,6 +3,7 @@
 
 use serde::Serialize;
 
+use crate::model::Proof;
 use crate::model::constants::{
     BROKEN_IS_OVER_S, BROKEN_SHARE, FAILING_SHARE, FAILS_FOR_S, FAR_QUICKER, FEW_FAILED, PROBABLE_SHARE,
     SHARE_MARGIN, STOPPED_AFTER_S, VERY_LATE, WORKED_OFF_WITHIN_S,
@@ -72,6 +73,9 @@ pub(crate) struct WorkState {
     /// For the queue, other proof of work stands in where successes can't be read.
     #[serde(rename = "last_success_seconds")]
     pub last_success_s: Option<f64>,
+    /// What shows that success. `estimate::proof` chooses it.
+    #[serde(rename = "last_success_proof")]
+    pub proof: Option<Proof>,
     /// Whether a job runs whose type takes many minutes, and it has neither overrun nor been abandoned.
     pub has_usual_long_run: bool,
     /// Of the last jobs. `None` if few jobs failed, or if the successes of their time aren't known.

@@ -4,19 +4,19 @@ use std::mem::take;
 
 use chrono::{DateTime, Utc};
 
-use super::account::{Balance, JobCounts, Vanished, best_rates};
+use super::account::{Balance, DoneSources, JobCounts, Vanished, best_rates, done_rate};
 use super::history::Sums;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::observation::{Counted, Followed};
 use super::other_states::{doubt_counts, forget_jobs};
-use super::pace::{PaceWatch, Tallies};
+use super::pace::{FromCounters, Progress};
 use super::rates::WorkerHistory;
 use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
 use super::successes::SuccessWatch;
 use crate::config::Thresholds;
 use crate::model::{
-    Activity, Counters, JobState, Lease, Reading, Sample, Trouble, Turnover, Vitals, WorkerRow,
+    Activity, Counters, Flow, JobState, Lease, Reading, Sample, Trouble, Turnover, Vitals, WorkerRow,
 };
 
 #[derive(Default)]
@@ -24,9 +24,10 @@ pub(crate) struct Estimator {
     workers: WorkerHistory,
     missing: MissingWorkers,
     balance: Balance,
-    pace: PaceWatch,
-    /// These two are from the first round, for the second.
-    tallies: Tallies,
+    pace: Progress,
+    /// These three are from the first round, for the second.
+    counters: FromCounters,
+    done: DoneSources,
     turnover: Option<Turnover>,
     ends: Sums,
     vanished: Vanished,
@@ -81,12 +82,12 @@ impl Estimator {
         sample.workers = sample.workers.or_last(&last.workers);
         let ever_added = read.arrived.clone().ok().flatten();
         let last_id = if read.arrivals_lag { None } else { ever_added };
-        self.tallies = Tallies {
+        self.counters = FromCounters {
             ever_added,
             last_id,
-            worked_after: reported.worked_after,
+            reported_after: reported.worked_after,
             newly_given_up: given_up(&sample).zip(given_up(last)).map_or(0, |(is, was)| (is - was).max(0)),
-            ..Tallies::default()
+            ..FromCounters::default()
         };
         if let Some(last_id) = last_id {
             mark_overtaken(&mut sample, last_id);
@@ -104,12 +105,8 @@ impl Estimator {
             }
         };
         // The last rates don't stand in for missing ones, because they describe another interval.
-        sample.flow = entry.flow;
-        if let Some(done) = read.surveyed_done
-            && !sample.flow.done.is_current()
-        {
-            sample.flow.done = done;
-        }
+        self.done = DoneSources { on_pages: read.surveyed_done, ..entry.done };
+        sample.flow = Flow { arrived: entry.arrived, done: done_rate(&self.done), failed: entry.failed };
         self.turnover = entry.turnover;
         sample
     }
@@ -120,7 +117,7 @@ impl Estimator {
         sample.library_workers = take(&mut read.library_workers);
         let mut turnover = self.turnover.take();
         if let Some(failed) = turnover.as_mut().and_then(|it| it.failed.as_mut()) {
-            *failed -= self.tallies.newly_given_up;
+            *failed -= self.counters.newly_given_up;
         }
         if let Some(ends) = read.ends.take() {
             self.ends.add(ends, sample);
@@ -133,10 +130,8 @@ impl Estimator {
             self.settle_doubt(sample);
         }
         let gone = turnover.map(|turnover| turnover.gone as f64);
-        self.tallies.are_ids_gone = gone.map(|jobs| jobs > 0.0);
-        self.tallies.worked_after = self.tallies.worked_after.max(self.ends.worked_after);
-        self.tallies.served_after = self.ends.served_after;
-        self.pace.update(sample, &read, self.tallies, &self.ends, limits);
+        self.counters.are_ids_gone = gone.map(|jobs| jobs > 0.0);
+        self.pace.update(sample, &read, self.counters, &self.ends, limits);
         if let Some(connected) = &read.connected {
             self.sessions.add(connected, sample.taken_at);
         }
@@ -149,7 +144,7 @@ impl Estimator {
         sample.activity.seen_ends = self.vanished.update(turnover, sample);
         let gone = self.vanished.just_succeeded().or(gone);
         sample.activity.successes = self.successes.update(sample, self.ends.oldest_success_s(), gone);
-        sample.flow = best_rates(sample, &self.vanished);
+        sample.flow = best_rates(sample, take(&mut self.done), &self.vanished);
         sample.activity.last_jobs = self.ends.last_jobs(sample, &self.vanished);
         doubt_counts(sample, &read.doubtful_states);
         count_blocked(sample);

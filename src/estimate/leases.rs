@@ -1,4 +1,9 @@
-//! Groups leases by worker, and finds workers that are gone.
+//! Who holds the leases, and is that worker still there?
+//!
+//! 1. Leases are summed up by their holder's name. That finds its heartbeat and its session, too.
+//! 2. One of pgwake's workers is gone once its session is missing in two passes.
+//!
+//! Example: `alive` holds one lease. `dead` holds two, and one has expired. So `dead` comes first, and only `alive` has a session.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -94,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn holders_with_expired_leases_come_first_and_count_them_apart() {
+    fn the_example() {
         let leases = [lease("1", "alive", 100), lease("2", "dead", 5), lease("3", "dead", 100)];
         let backends = vec![("pgwake/work alive".to_owned(), 42)];
         let h = group_by_holder(&leases, None, &[], &backends, at(10));

@@ -1,4 +1,14 @@
-//! Follows the first waiting jobs by id: whether they start, how long they have waited, and whether later jobs overtake them.
+//! What becomes of the first jobs in line?
+//!
+//! The age of the oldest job can't tell a queue that stands still from one forgotten job that all others pass.
+//!
+//! 1. pgwake follows the first waiting jobs by id, and looks them up again in each pass.
+//! 2. Each has started, is done, has vanished, or still waits. That gives the [`Departures`].
+//! 3. A job that still waits is *overtaken* if a later one has started, or if many later ids are gone.
+//! 4. Up to ten overtaken jobs are leftovers, and the job behind them says how late the queue is. More are a type that starves.
+//!
+//! Example: jobs 1, 2 and 3 have waited for 600, 20 and 10 s. In the next pass, job 2 is done. So job 1 is overtaken, and the
+//! others have waited for 10 s.
 
 use chrono::{DateTime, Utc};
 
@@ -200,5 +210,38 @@ impl LineWatch {
             line.overtaken.push(OvertakenJob { id: clean(&known.job.id), due: known.job.due });
         }
         Some(line)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::HashMap;
+
+    use chrono::TimeDelta;
+
+    use super::*;
+    use crate::queue::FoundJob;
+
+    #[test]
+    fn the_example() {
+        let now = DateTime::UNIX_EPOCH;
+        let job = |id: &str, waited_s| FirstJob {
+            id: id.to_owned(),
+            due: now - TimeDelta::seconds(waited_s),
+            attempts: Some(0),
+        };
+        let mut line = LineWatch::default();
+        let jobs = vec![job("1", 600), job("2", 20), job("3", 10)];
+        line.update(&FirstJobs { jobs, skips_forgotten: false, found: None }, &[]);
+        assert_eq!(line.describe(now), None);
+
+        let done = FoundJob { state: Some(JobState::Done), attempts: Some(1) };
+        let found = Some(HashMap::from([("2".to_owned(), done)]));
+        let jobs = vec![job("1", 600), job("3", 10)];
+        let left = line.update(&FirstJobs { jobs, skips_forgotten: false, found }, &[]);
+        assert!(left.succeeded && !left.first_left);
+        let described = line.describe(now).unwrap();
+        assert_eq!(Vec::from_iter(described.overtaken.iter().map(|job| job.id.as_str())), ["1"]);
+        assert_eq!(described.others_s, Some(10.0));
     }
 }

@@ -1,9 +1,19 @@
 //! Works out the state of a queue from what the sampler has read, pass after pass. It has no socket and no clock.
 //!
-//! `estimator` has the order of the steps. What needs no memory of other passes is in `diagnosis::state`. Only these two choose
-//! between sources of evidence.
+//! | question | module |
+//! |---|---|
+//! | When was work last done, and what proves it? | `pace`, with `line`, `change` and `proof` |
+//! | How long do jobs usually wait for a start? | `pauses` |
+//! | When will the backlog be gone? | `shrinking` |
+//! | How many jobs arrive and get done? | `account`, and `rates` for pgwake's own workers |
+//! | What has ended, and how much of it failed? | `history` |
+//! | How long do jobs run, and who holds them? | `runs`, `leases`, `session_watch` |
+//!
+//! `estimator` has the order of the steps. Each algorithm opens with an example, which is its test `the_example`.
+//! What needs no memory of other passes is in `diagnosis::state`.
 
 mod account;
+mod change;
 mod estimator;
 mod history;
 mod leases;
@@ -11,7 +21,8 @@ mod line;
 mod observation;
 mod other_states;
 mod pace;
-mod progress;
+mod pauses;
+mod proof;
 mod rates;
 mod runs;
 mod session_watch;
@@ -19,6 +30,7 @@ mod shrinking;
 mod successes;
 #[cfg(test)]
 mod tests;
+mod times;
 
 pub(crate) use estimator::Estimator;
 pub(crate) use history::{History, last_hour};

@@ -1,4 +1,11 @@
-//! Calculates jobs per second from the counters that pgwake's workers report.
+//! How many jobs a second do pgwake's own workers finish?
+//!
+//! Each reports its counters with its heartbeat, at its own time.
+//!
+//! 1. A worker's rate is the difference of its last two reports. It holds until the next one.
+//! 2. The rates of the living workers are added up. A counter that goes backwards is a new process, which has no rate yet.
+//!
+//! Example: a worker reports 100 done jobs, and 5 s later 150. That's 10 a second, also 2 s after that.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -100,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn a_workers_rate_holds_between_its_heartbeats() {
+    fn the_example() {
         let mut w = WorkerHistory::default();
         w.update(&[worker("a", -100, 0, 100)], at(0));
         let r = w.update(&[worker("a", -100, 5, 150)], at(5));

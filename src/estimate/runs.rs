@@ -1,4 +1,12 @@
-//! Follows each run from sample to sample: since when it's there, whether it replaced another, and how long it took.
+//! How long do jobs run, if the table keeps no finished job to ask?
+//!
+//! 1. Each lease is followed from sample to sample. If its row has no start, it's dated by the first sample that has it.
+//! 2. A lease that's gone is a run that has ended. The longest of the last 30 minutes is the usual time of its type.
+//! 3. Some ends teach nothing: the lease had expired, its worker was dead, the job came back, or the run seemed stuck and may have
+//!    been released. Such long runs become usual only if they follow each other.
+//! 4. A new lease for a job whose last one expired is a *takeover*, so the job may run twice.
+//!
+//! Example: among jobs of 1 s, one runs for 12 s, so 12 s are usual. One that runs for 40 s seems stuck, and 1 s stays usual.
 
 use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 
@@ -326,9 +334,13 @@ mod tests {
     }
 
     #[test]
-    fn a_stuck_expired_or_repeated_run_is_not_usual() {
+    fn the_example() {
         assert_eq!(longest_s(watch(20, |s| (s <= 12).then(|| lease(1, 0)))), 12.0);
         assert_eq!(longest_s(watch(50, |s| (s <= 40).then(|| lease(1, 0)))), 1.0);
+    }
+
+    #[test]
+    fn an_old_expired_or_repeated_run_is_not_usual() {
         assert_eq!(longest_s(watch(20, |s| (s == 0).then(|| lease(1, -600)))), 1.0);
         let expiring = Lease { expires: Some(at(12)), ..lease(1, 0) };
         assert_eq!(longest_s(watch(20, |s| (s <= 12).then(|| expiring.clone()))), 1.0);

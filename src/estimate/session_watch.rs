@@ -1,5 +1,13 @@
-//! Follows which of the workers' sessions come and go. Many libraries end each poll with a COMMIT, so one look can't tell
-//! their sessions from others. But those that end when the work does were probably theirs.
+//! Did the workers' sessions end when the work did?
+//!
+//! Many libraries end each poll with a COMMIT, so one look can't tell their sessions from others.
+//!
+//! 1. A session that may be a worker's is followed from read to read.
+//! 2. If it lasted for 4 s, and ended within 12 s of the last job, it was probably a worker's.
+//! 3. A session that began at about that time may be its successor, as in a deploy.
+//!
+//! Example: sessions 1, 2 and 3 are there after 0, 3 and 6 s, and only session 1 after 9 s. If the last job ended after 7 s, two
+//! workers have left. If jobs went on for a minute, none has.
 
 use std::collections::HashMap;
 
@@ -81,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn sessions_count_if_they_lasted_and_ended_with_the_work() {
+    fn the_example() {
         let stop: [&[i32]; 4] = [&[1, 2, 3], &[1, 2, 3], &[1, 2, 3], &[1]];
         assert_eq!(ended(&stop, 7), Some(EndedSessions { sessions: 2, has_successor: false }));
         assert_eq!(ended(&stop, 60), None, "the work went on without them");

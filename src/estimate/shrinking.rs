@@ -1,4 +1,14 @@
-//! How quickly a backlog is worked off, over minutes. The rates of the last seconds say little where jobs are slow.
+//! How quickly is a backlog worked off?
+//!
+//! A backlog that's gone within the hour pages nobody. But the rates of the last seconds say little where jobs are slow, and
+//! jobs that flow past the backlog don't shrink it. The highest of these three counts:
+//!
+//! 1. How quickly the number of ready jobs has fallen, over one to five minutes.
+//! 2. How quickly the age of the oldest has fallen, because new jobs may wait in place of the late ones.
+//! 3. In the first minute: the jobs that get done in their turn, less those that usually become due.
+//!
+//! Example: 2,000 jobs wait during a look of 6 s. Two a second get done, and as many happen to arrive, though one is usual. The
+//! count shows nothing, and step 3 gives about one job a second.
 
 use std::collections::VecDeque;
 
@@ -134,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_burst_of_arrivals_during_a_short_look_hides_no_progress() {
+    fn the_example() {
         let rate = rate_after_a_look(false).unwrap();
         assert!((1.0..1.2).contains(&rate), "{rate}");
     }

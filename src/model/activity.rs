@@ -396,6 +396,9 @@ pub struct Pace {
     /// Since when jobs have only started or failed, which proves no work. `None`: the last progress was work.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_restarts_since: Option<DateTime<Utc>>,
+    /// What proves the last work, which was at `only_restarts_since` or else at `last_progress`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub proof: Option<super::Proof>,
     /// While jobs are late without a break: when the first of them became due.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub late_since: Option<DateTime<Utc>>,

@@ -28,6 +28,7 @@ mod lesson_script;
 mod libpq_keyword;
 mod moment;
 mod operation;
+mod proof;
 mod reading;
 mod sample;
 mod server;
@@ -83,6 +84,8 @@ pub use libpq_keyword::*;
 pub use moment::Moment;
 #[doc(hidden)]
 pub use operation::*;
+#[doc(hidden)]
+pub use proof::Proof;
 #[doc(hidden)]
 pub use reading::*;
 #[doc(hidden)]

@@ -44,6 +44,7 @@ impl<'a> Facts<'a> {
             wait_limit_s: late.limit_s,
             owed_for_s: owed.into_iter().flatten().max_by(f64::total_cmp),
             last_success_s: self.last_work().map(|at| self.seconds_since(at)),
+            proof: self.sample.activity.pace.as_ref().and_then(|pace| pace.proof),
             has_usual_long_run,
             ..self.failing_work(None)
         };

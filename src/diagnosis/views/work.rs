@@ -36,7 +36,10 @@ fn describe(name: &str, work: &WorkState) -> String {
     }
     match (&work.job_type, work.last_success_s) {
         (None, None) => parts.push("no sign of work so far".to_owned()),
-        (None, Some(seconds)) => parts.push(format!("last sign of work {}", ago(seconds))),
+        (None, Some(seconds)) => {
+            let proof = work.proof.map_or_else(String::new, |proof| format!(": {}", proof.describe()));
+            parts.push(format!("last sign of work {}{proof}", ago(seconds)));
+        }
         (Some(_), Some(seconds)) => parts.push(format!("last success {}", ago(seconds))),
         (Some(_), None) => {}
     }

@@ -1,23 +1,34 @@
-//! Sets new rows against the growth of the counts. What's missing has left the queue.
+//! How many jobs have left a table that keeps no trace of them?
+//!
+//! 1. The ids' sequence, or the server's count of inserts, says how many rows are new.
+//! 2. The counts say by how many the jobs that aren't done have grown.
+//! 3. What's missing has left the queue.
 //!
 //! That needs exact counts, and gives estimates, because a rolled-back insert also uses an id.
+//!
+//! Example: in 2 s, the sequence goes from 100 to 140, and the open jobs from 50 to 30. So 20 jobs a second arrive, and 30
+//! get done.
 
+use super::done_rate::DoneSources;
 use super::job_counts::{DONE_WINDOW, JobCounts, needs_second_sample};
 use super::lagging_counter::LaggingCounter;
 use crate::estimate::rates::WorkerRates;
-use crate::model::{Flow, Reading, Trouble, Turnover};
+use crate::model::{Reading, Trouble, Turnover};
 
 #[derive(Default)]
 pub(in crate::estimate) struct Balance {
     /// The passes within [`DONE_WINDOW`], oldest first.
     earlier: Vec<JobCounts>,
     inserts: LaggingCounter,
-    flow: Flow,
+    last: Entry,
 }
 
 /// What one pass adds to the account.
+#[derive(Clone, Default)]
 pub(in crate::estimate) struct Entry {
-    pub flow: Flow,
+    pub arrived: Reading<f64>,
+    pub done: DoneSources,
+    pub failed: Reading<f64>,
     pub turnover: Option<Turnover>,
 }
 
@@ -36,28 +47,35 @@ impl Balance {
         if arrivals_lag {
             self.inserts.correct(&mut now);
         }
-        let mut flow = Flow {
-            arrived: self
-                .arrival_rate(&now)
-                .map_or_else(Reading::unknown, |rate| Reading::estimate(rate, now.at)),
-            done: self.done_rate(&now, reported),
+        let may_lack_jobs = self.inserts.may_lack_jobs(now.at);
+        self.last = Entry {
+            arrived: match self.arrival_rate(&now) {
+                Ok(rate) if may_lack_jobs => Reading::at_least(rate, now.at),
+                Ok(rate) => Reading::estimate(rate, now.at),
+                Err(why) => Reading::unknown(why),
+            },
+            done: DoneSources {
+                at: now.at,
+                balance: self.missing_rate(&now),
+                may_lack_jobs,
+                reported: reported.done,
+                ..DoneSources::default()
+            },
             failed: match reported.failed {
                 Some(rate) => Reading::estimate(rate, now.at),
                 None => Reading::unknown(Trouble::NotApplicable("no worker is reporting".to_owned())),
             },
+            turnover: self.earlier.last().and_then(|last| now.turnover_since(last)),
         };
-        self.inserts.doubt(&mut flow, now.at);
-        let turnover = self.earlier.last().and_then(|last| now.turnover_since(last));
         self.earlier.retain(|earlier| now.at - earlier.at < DONE_WINDOW);
         self.earlier.push(now);
-        self.flow = flow.clone();
-        Entry { flow, turnover }
+        self.last.clone()
     }
 
     /// For a pass whose counts aren't all of one moment. The next entry covers its time.
     pub(in crate::estimate) fn repeat(&self) -> Entry {
         let turnover = Turnover { seconds: 0.0, inserted: 0, gone: 0, failed: None };
-        Entry { flow: self.flow.clone(), turnover: (!self.earlier.is_empty()).then_some(turnover) }
+        Entry { turnover: (!self.earlier.is_empty()).then_some(turnover), ..self.last.clone() }
     }
 
     fn arrival_rate(&self, now: &JobCounts) -> Result<f64, Trouble> {
@@ -66,11 +84,8 @@ impl Balance {
         Ok(now.inserted_since(last)? as f64 / now.seconds_since(last))
     }
 
-    fn done_rate(&self, now: &JobCounts, reported: &WorkerRates) -> Reading<f64> {
-        // Use the lower rate: a rolled-back insert looks like a finished job, and worker reports lag by a few seconds.
-        if let Some(rate) =
-            self.counted_done_rate(now).into_iter().chain(reported.done).min_by(f64::total_cmp)
-        {
+    fn missing_rate(&self, now: &JobCounts) -> Reading<f64> {
+        if let Some(rate) = self.counted_done_rate(now) {
             return Reading::estimate(rate, now.at);
         }
         Reading::unknown(match self.arrival_rate(now) {
@@ -87,7 +102,7 @@ impl Balance {
         let finished = now.finished_since(first)?;
         // In a growing queue where nothing had finished, these may be inserts that aren't committed yet.
         let was_stalled = self.earlier.last()?.finished_since(first).is_some_and(|jobs| jobs <= 0);
-        if was_stalled && now.left() > first.left() {
+        if was_stalled && now.left()? > first.left()? {
             return Some(0.0);
         }
         Some(finished.max(0) as f64 / now.seconds_since(first))
@@ -97,17 +112,20 @@ impl Balance {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::estimate::account::done_rate;
     use crate::estimate::account::job_counts::counts;
+    use crate::model::Flow;
 
     fn flow(passes: &[JobCounts], reported: &WorkerRates) -> Flow {
         let mut balance = Balance::default();
         let mut entries: Vec<_> =
             passes.iter().map(|pass| balance.add(pass.clone(), false, reported)).collect();
-        entries.pop().unwrap().flow
+        let last = entries.pop().unwrap();
+        Flow { arrived: last.arrived, done: done_rate(&last.done), failed: last.failed }
     }
 
     #[test]
-    fn done_is_arrivals_plus_the_drop_in_backlog() {
+    fn the_example() {
         let f = flow(&[counts(0, 100, Some(50)), counts(2, 140, Some(30))], &WorkerRates::default());
         assert_eq!(f.arrived.current(), Some(&20.0));
         assert_eq!(f.done.current(), Some(&30.0));
@@ -149,7 +167,7 @@ mod tests {
         for (second, inserts) in (0..).zip([0, 4, 7, 12, 15, 18, 21]) {
             let entry =
                 balance.add(counts(second, inserts, Some(60 + 3 * second)), true, &WorkerRates::default());
-            assert_eq!(entry.flow.done.current().unwrap_or(&0.0), &0.0, "second {second}");
+            assert_eq!(done_rate(&entry.done).current().unwrap_or(&0.0), &0.0, "second {second}");
         }
     }
 }

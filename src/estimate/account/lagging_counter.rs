@@ -1,10 +1,19 @@
-//! Brings the server's count of inserts up to date. It lags by 10 s or more, so jobs show up in the table before they're
-//! counted. Counted late, they would look like jobs that came and were done at once.
+//! How many jobs have arrived, if only the server's count of inserts can be read?
+//!
+//! That count lags by 10 s or more, so jobs show up in the table before they're counted. Counted late, they would look like
+//! jobs that came and were done at once.
+//!
+//! 1. A job counts as soon as the open jobs grow. It's then *unreported*.
+//! 2. When the server's count rises, the unreported jobs are taken off first.
+//! 3. The jobs of the very first sample may be unreported, too. So the first rise may be theirs, whatever its size, and so may
+//!    small ones later. The rates are only lower bounds then.
+//!
+//! Example: the open jobs go from 0 to 12, while the count rises by 1. That's 12 arrivals. Ten seconds later the count rises by
+//! 11, which is none. Then it rises by 3, which is three more.
 
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::job_counts::{DONE_WINDOW, JobCounts};
-use crate::model::{Flow, Reading};
 
 /// A session reports its statistics within this time. Jobs that it hasn't reported by then weren't inserted, but revived.
 const LONGEST_LAG: TimeDelta = TimeDelta::seconds(60);
@@ -25,11 +34,11 @@ pub(super) struct LaggingCounter {
     last_ahead: DateTime<Utc>,
     /// Jobs of the first sample that may not have been reported either.
     inherited: i64,
-    /// Until when they explain one lump of any size.
-    lump_until: Option<DateTime<Utc>>,
-    /// The inserts that they have explained beside that lump.
+    /// Until this time, the first rise of the count may be their report. `None` once it has come.
+    first_report_due: Option<DateTime<Utc>>,
+    /// The later inserts that were put down to them.
     varied: i64,
-    /// When they last explained any.
+    /// When inserts were last put down to them.
     explained_at: Option<DateTime<Utc>>,
 }
 
@@ -61,7 +70,7 @@ impl LaggingCounter {
             self.total += arrived - self.explain(arrived - growth, variation.ceil() as i64, counts.at);
         } else {
             self.inherited = counts.left().unwrap_or(0);
-            self.lump_until = Some(counts.at + USUAL_LAG);
+            self.first_report_due = Some(counts.at + USUAL_LAG);
         }
         counts.arrived = Ok(Some(self.total));
     }
@@ -69,7 +78,8 @@ impl LaggingCounter {
     /// How many of these inserts, whose jobs never showed up, may be from before the first sample.
     fn explain(&mut self, unseen: i64, variation: i64, now: DateTime<Utc>) -> i64 {
         let mut explained = unseen.min(self.inherited);
-        if self.lump_until.take_if(|until| unseen > 0 && now <= *until).is_none() {
+        let is_first_report = self.first_report_due.take_if(|due| unseen > 0 && now <= *due).is_some();
+        if !is_first_report {
             explained = explained.min(variation - self.varied).max(0);
             self.varied += explained;
         }
@@ -80,16 +90,9 @@ impl LaggingCounter {
         explained
     }
 
-    /// Makes lower bounds of the rates that may lack real jobs for that reason.
-    pub(super) fn doubt(&self, flow: &mut Flow, now: DateTime<Utc>) {
-        if self.explained_at.is_none_or(|at| now - at > DONE_WINDOW) {
-            return;
-        }
-        for rate in [&mut flow.arrived, &mut flow.done] {
-            if let Some(value) = rate.current() {
-                *rate = Reading::at_least(*value, now);
-            }
-        }
+    /// Whether inserts were put down to the first sample's jobs lately. They may have been real arrivals.
+    pub(super) fn may_lack_jobs(&self, now: DateTime<Utc>) -> bool {
+        self.explained_at.is_some_and(|at| now - at <= DONE_WINDOW)
     }
 }
 
@@ -111,7 +114,7 @@ mod tests {
     }
 
     #[test]
-    fn jobs_count_when_they_show_up_and_not_again_when_they_are_reported() {
+    fn the_example() {
         assert_eq!(corrected(&[(0, 50, 0), (1, 51, 12), (11, 62, 12), (12, 65, 12)]), [0, 12, 12, 15]);
     }
 

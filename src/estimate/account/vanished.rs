@@ -1,5 +1,13 @@
-//! Counts the jobs that left a table which deletes its successes. That's an upper bound of the successes, because a job that
-//! was purged or rolled back looks the same.
+//! How many jobs have succeeded in a table that deletes its successes?
+//!
+//! 1. The balance says how many rows have left between two samples. Those that joined the failed jobs are taken off.
+//! 2. Some libraries put each retry into a new row. The rows that a failed job has had before are taken off, too.
+//! 3. The steps of the last five minutes are summed up.
+//!
+//! That's an upper bound, because a job that was purged or rolled back looks the same.
+//!
+//! Example: each second, two rows leave and an invoice fails for good. If invoices were seen in their third try, those two rows were
+//! its earlier tries, and none has succeeded. If not, 40 jobs have succeeded in 20 s.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -179,7 +187,7 @@ mod tests {
     use crate::model::{Outcomes, Reading, TypeOutcomes};
 
     #[test]
-    fn rows_that_a_retry_replaced_are_no_successes() {
+    fn the_example() {
         // Each second, an invoice fails for good in its third row.
         for (seen_in_third_try, successes) in [("invoice", 0), ("mail", 40)] {
             let mut sample = Sample::empty("jobs", DateTime::UNIX_EPOCH);

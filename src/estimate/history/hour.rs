@@ -1,4 +1,12 @@
-//! Rebuilds the last hour of a queue from its history. What the rows can't show stays unknown.
+//! What did the last hour look like, before pgwake began to watch?
+//!
+//! 1. The hour is cut into stretches of 5 s. Each end adds a done or a failed job to its stretch, and each due time an arrival.
+//! 2. The backlog is counted back from the jobs that wait now.
+//! 3. Failures began where they lead the successes by the most, going back in time.
+//!
+//! What the rows can't show stays unknown.
+//!
+//! Example: a job a second arrives, and the workers stopped 50 s ago. So 50 jobs wait now, 25 did 25 s ago, and none before the stop.
 
 use std::collections::HashMap;
 

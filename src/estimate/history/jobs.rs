@@ -1,4 +1,12 @@
-//! Turns the ends of a type into its jobs. A job counts once: as failed from its first failure until it succeeds.
+//! Which jobs have failed, given the ends of their attempts?
+//!
+//! One job that's retried every few seconds would otherwise look like a broken type.
+//!
+//! 1. The attempts of a job become one entry. It has failed from its first failure until it succeeds.
+//! 2. Jobs that wait for a retry, and failed jobs that the record lacks, are added from their lists.
+//! 3. A job *has a share* if the successes of its time are known. Only such jobs count in a share of failures.
+//!
+//! Example: job 7 has failed 14 times in the last minute. That's one failed job. Once it succeeds, it's one success and no failure.
 
 use std::collections::{HashMap, HashSet};
 

@@ -1,8 +1,16 @@
-//! The one history of what has ended. Rates, shares, timings and the last hour are sums over it.
+//! What has ended lately? Rates, shares, timings and the last hour are sums over this one history.
 //!
-//! A read replaces the time that it covers, because the table is the truth. What's older is remembered.
+//! A read gets only the newest rows, and a library may prune its successes within a minute.
+//!
+//! 1. A read replaces the time that it covers, because the table is the truth. What's older is remembered.
+//! 2. A success that has been pruned still happened. A failure that's gone may have been retried, so it's forgotten.
+//! 3. Old ends of about the same time become one entry, so the history stays small.
+//!
+//! Example: four jobs a second succeed. Reads of the last 13 s come every 3 s, so each end is read four times. The last minute
+//! still has 240 successes. The examples of this folder are in `tests`.
 
 mod hour;
+mod in_a_row;
 mod jobs;
 mod recent;
 mod shares;

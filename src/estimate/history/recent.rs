@@ -1,7 +1,15 @@
-//! Sums up the last minutes of the history: rates, the last ends, and how long jobs usually wait and run.
+//! What do the last minutes of the history say?
+//!
+//! 1. For each type: the jobs that succeeded and failed in the last 10 s and the last minute, and the last of each.
+//! 2. From the newest 1,000 ends: the longest wait and the longest run, which stand for what's usual.
+//! 3. From their starts: the longest time for which a job was due and none started.
+//!
+//! Example: a job has started every 2 s, each after a wait of 1.5 s. The usual pause is 1.5 s, because no job was due in the rest of
+//! each gap. The last minute has 30 successes.
 
 use std::cmp::Reverse;
 
+use super::in_a_row::{Failure, in_a_row};
 use super::jobs::JobEnd;
 use super::{History, NEWEST, OF_EACH_TYPE, time};
 use crate::model::constants::STOPPED_AFTER_S;
@@ -108,17 +116,16 @@ impl History {
         sum
     }
 
+    /// The failures in a row of the last minutes, by each job's last attempt.
     fn add_streak<'a>(&self, sum: &mut Outcomes, jobs: impl Iterator<Item = &'a JobEnd>) {
         let within_s = self.reach_s().unwrap_or(f64::INFINITY).min(Attempts::LATELY_S);
-        for job in jobs.filter(|job| job.has_failed()) {
-            if let Some(ago_s) = job.last_s
-                && ago_s <= within_s
-                && sum.last_success_s.is_none_or(|success_s| ago_s < success_s)
-            {
-                sum.streak += job.jobs;
-                sum.streak_s = Some(sum.streak_s.unwrap_or(0.0).max(ago_s));
-            }
-        }
+        let failures = jobs
+            .filter(|job| job.has_failed())
+            .filter_map(|job| Some(Failure { ago_s: job.last_s?, jobs: job.jobs }))
+            .filter(|failure| failure.ago_s <= within_s);
+        let row = in_a_row(failures, sum.last_success_s);
+        sum.streak = row.failed;
+        sum.streak_s = (row.failed > 0).then_some(row.since_s);
     }
 
     /// Finds the longest time for which a job was due and none started.

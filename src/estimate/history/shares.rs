@@ -1,6 +1,17 @@
-//! Counts the failures among the last jobs of each type. A failed job has a share only if the successes of its time are known.
+//! Which share of the jobs fails, for each type and for the queue?
+//!
+//! One bad batch must not page, and neither must failures beside successes that were deleted. So only jobs that have a share count.
+//!
+//! 1. `recent` is the share among the last minute's jobs, and at least the last 20.
+//! 2. `lasting` goes back until it has 20 failures that are spread over five minutes. Only that can page.
+//! 3. `in_a_row` counts the failures since the last success.
+//! 4. Failures without a share go to `surge`.
+//!
+//! Example: after many successes, a job has failed every 10 s. After 25 of them, `recent` is 20 of 20, and `lasting` is unknown.
+//! After 31, they span five minutes, and `lasting` is 31 of 31.
 
 use super::History;
+use super::in_a_row::{Failure, in_a_row};
 use super::jobs::{JobEnd, JobResult};
 use super::surge::Past;
 use crate::config::ignore::OF_FAILURES;
@@ -62,7 +73,7 @@ impl History {
             && !self.lacks_ids();
         let has_none_succeeded = each.iter().flatten().all(JobEnd::has_failed);
         if is_whole_past && has_none_succeeded && last.all.last_failure_s >= FAILURES_ARE_OLD_S {
-            last.all.in_a_row = share(&all);
+            last.all.in_a_row = since_last_success(&all);
         }
         Some(last)
     }
@@ -132,6 +143,14 @@ fn share(jobs: &[JobEnd]) -> JobShare {
     share
 }
 
+/// By each job's first failure. `jobs` are newest first.
+fn since_last_success(jobs: &[JobEnd]) -> JobShare {
+    let last_success_s = jobs.iter().find(|job| !job.has_failed()).map(|job| job.ago_s);
+    let failed = jobs.iter().filter(|job| job.has_failed());
+    in_a_row(failed.map(|job| Failure { ago_s: job.ago_s, jobs: job.jobs }), last_success_s)
+}
+
+/// The share over the shortest time that has [`LAST_JOBS`] failures and spans minutes.
 fn lasting(jobs: &[JobEnd]) -> Option<JobShare> {
     let newest_s = jobs.iter().find(|job| job.has_failed())?.ago_s;
     let (last, _) = jobs
@@ -170,7 +189,7 @@ fn count(jobs: &[JobEnd], past: Past) -> FailedJobs {
         failure_gap_s: median_gap_s(jobs),
         recent: share(&known[..recent]),
         lasting: lasting(&known),
-        in_a_row: share(&known[..known.iter().take_while(|job| job.has_failed()).count()]),
+        in_a_row: since_last_success(&known),
         has_success: known.iter().any(|job| !job.has_failed()),
         surge: if lacks_share { past.surge(jobs) } else { None },
     }

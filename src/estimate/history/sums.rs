@@ -5,7 +5,7 @@ use chrono::{DateTime, Utc};
 use super::surge::weigh_surges;
 use super::{History, NEWEST, time};
 use crate::estimate::account::Vanished;
-use crate::estimate::pace::seconds_before;
+use crate::estimate::times::seconds_before;
 use crate::model::{Attempts, ByType, LastJobs, Reading, Sample, Trouble};
 use crate::queue::{Ends, timings};
 
@@ -16,7 +16,7 @@ pub(in crate::estimate) struct Sums {
     /// The newest done jobs, with their times.
     pub done: Reading<ByType>,
     /// A job has succeeded after this time, although the table doesn't say when.
-    pub worked_after: Option<DateTime<Utc>>,
+    pub succeeded_after: Option<DateTime<Utc>>,
     /// Several jobs have ended that became due after this time.
     pub served_after: Option<DateTime<Utc>>,
     last_jobs: Reading<LastJobs>,
@@ -39,7 +39,7 @@ impl Sums {
                     .map(|last| Reading::exact(last, at))
                     .unwrap_or_default();
                 self.done = Reading::exact(timings(&history.ends.types, history.ends.record, NEWEST), at);
-                self.worked_after =
+                self.succeeded_after =
                     history.worked_within_s().and_then(|seconds| seconds_before(at, seconds));
                 self.served_after =
                     history.served_within_s().and_then(|seconds| seconds_before(at, seconds));

@@ -1,5 +1,12 @@
-//! The one rule for failures whose share isn't known: ten jobs have failed, that isn't known to be usual, and the jobs that
-//! pgwake sees go don't outnumber them.
+//! Do too many jobs fail, if the successes of their time aren't known?
+//!
+//! A *surge* is ten or more failures that aren't known to be usual. It warns, and never pages.
+//!
+//! 1. The newest failures are unusual if they came ten times as quickly as those before them.
+//! 2. Without such a past, ten failures within half an hour count, unless the table shows that some fail every day.
+//! 3. In each sample, the surge is weighed against the jobs that pgwake sees go. That gives a probable share.
+//!
+//! Example: for a day, one job has failed each hour. That's no surge. Then twelve fail within a minute, and those twelve are one.
 
 use super::jobs::{JobEnd, JobResult};
 use crate::estimate::account::Vanished;

@@ -61,7 +61,7 @@ fn hour(table: &[End], open: &OpenJobs) -> Rebuilt {
 }
 
 #[test]
-fn reads_that_overlap_count_each_end_once() {
+fn the_example_of_the_history() {
     let table = ends(2_400, Outcome::Succeeded, 0.1, 0.25);
     let mut history = History::new(read(&table, NOW - 300.0, ROWS, None));
     for step in (0..100).rev() {
@@ -73,7 +73,7 @@ fn reads_that_overlap_count_each_end_once() {
 }
 
 #[test]
-fn a_job_counts_once_and_as_failed_until_it_succeeds() {
+fn the_example_of_jobs() {
     let mut table: Vec<End> = (1..=14).map(|n| end(7, Outcome::Failed, NOW - f64::from(n * 4))).collect();
     let minute = attempts(&History::new(read(&table, NOW, ROWS, None))).all.last_minute;
     assert_eq!((minute.succeeded, minute.failed), (0, 1));
@@ -188,9 +188,40 @@ fn the_time_before_the_oldest_finished_job_is_unknown_and_not_zero() {
 }
 
 #[test]
-fn the_backlog_is_counted_back_from_the_jobs_that_wait_now() {
+fn the_example_of_the_hour() {
     let jobs = (0..50).map(|job| OpenJob { job, due_s: job as f64 + 0.5, is_ready: true }).collect();
     let rebuilt = hour(&ends(150, Outcome::Succeeded, 50.5, 1.0), &OpenJobs { jobs, is_cut: false });
     assert_eq!([0, 5, 10, 30].map(|at| rebuilt.stretches[at].waiting.unwrap()), [50, 25, 0, 0]);
     assert_eq!(rebuilt.backlog_since_s(), Some(50.0));
+}
+
+#[test]
+fn the_example_of_recent() {
+    let mut table = ends(100, Outcome::Succeeded, 1.0, 2.0);
+    for end in &mut table {
+        end.due = end.at.map(|at| at - 1.5);
+    }
+    let found = attempts(&History::new(read(&table, NOW, ROWS, None)));
+    assert_eq!((found.longest_pause_s, found.all.last_minute.succeeded), (Some(1.5), 30));
+}
+
+#[test]
+fn the_example_of_shares() {
+    for (failures, lasting) in [(25, None), (31, Some((31, 31)))] {
+        let table =
+            [ends(failures, Outcome::Failed, 0.0, 10.0), ends(100, Outcome::Succeeded, 320.0, 10.0)];
+        let found = failed(&History::new(read(&table.concat(), NOW, ROWS, None))).unwrap();
+        assert_eq!((found.recent.failed, found.recent.jobs), (20, 20));
+        assert_eq!(found.lasting.map(|share| (share.failed, share.jobs)), lasting);
+    }
+}
+
+#[test]
+fn the_example_of_a_surge() {
+    for (new, surge) in [(0, None), (12, Some(12))] {
+        let table = [ends(new, Outcome::Failed, 5.0, 5.0), ends(24, Outcome::Failed, 1_800.0, 3_600.0)];
+        let mut read = read(&table.concat(), NOW, ROWS, None);
+        read.record.has_successes = false;
+        assert_eq!(failed(&History::new(read)).unwrap().surge.map(|surge| surge.jobs), surge);
+    }
 }

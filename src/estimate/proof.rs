@@ -1,0 +1,254 @@
+//! When did the queue last get work done, and what proves that?
+//!
+//! Many libraries delete a job that has succeeded, so the table often can't say. Then weaker signs stand in. Ids, counters
+//! and ages never count on their own, because a rollback or a purge moves them, too.
+//!
+//! 1. Each function in [`PROOFS`] says when its kind of proof last held.
+//! 2. The newest time wins. Of two equal times, the one that's higher in the list wins.
+//! 3. Unless that's newer than the last work that was known before, the latter stays.
+//!
+//! Example: the table records a success 40 s ago, and a new job has held a lease for 5 s. The last work was 5 s ago, by
+//! `RecordedStart`. If that's the job's third attempt, it may be a crash loop. Then the last work was 40 s ago, by
+//! `RecordedSuccess`.
+
+use chrono::{DateTime, Utc};
+
+use super::change::{Change, RunMemory};
+use super::times::{latest, seconds_before, seconds_between};
+use crate::model::constants::STOPPED_AFTER_S;
+use crate::model::{Attempts, Lease, Proof, Sample};
+
+type Time = Option<DateTime<Utc>>;
+
+struct Test {
+    proof: Proof,
+    last_held: fn(&Evidence<'_>) -> Time,
+}
+
+/// The strongest comes first.
+const PROOFS: [Test; 10] = [
+    Test { proof: Proof::RecordedSuccess, last_held: recorded_success },
+    Test { proof: Proof::UndatedSuccess, last_held: undated_success },
+    Test { proof: Proof::WorkerReport, last_held: worker_report },
+    Test { proof: Proof::FollowedJobDone, last_held: followed_job_done },
+    Test { proof: Proof::SuccessOnPages, last_held: success_on_pages },
+    Test { proof: Proof::RunEnded, last_held: run_ended },
+    Test { proof: Proof::JobsKeepVanishing, last_held: jobs_keep_vanishing },
+    Test { proof: Proof::NewJobFailed, last_held: new_job_failed },
+    Test { proof: Proof::StartSeen, last_held: start_seen },
+    Test { proof: Proof::RecordedStart, last_held: recorded_start },
+];
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct LastWork {
+    pub at: DateTime<Utc>,
+    pub proof: Proof,
+}
+
+/// All that the proofs go by.
+pub(super) struct Evidence<'a> {
+    pub sample: &'a Sample,
+    pub change: &'a Change,
+    pub runs: &'a RunMemory,
+    /// One of pgwake's workers has finished a job after this time.
+    pub reported_after: Time,
+    /// A job has succeeded after this time, although the table doesn't say when.
+    pub succeeded_after: Time,
+    /// Whether several jobs have just failed, and the ids show that none has succeeded since the last work.
+    pub do_all_fail: bool,
+}
+
+pub(super) fn last_work(evidence: &Evidence<'_>, known: Option<LastWork>) -> Option<LastWork> {
+    let now = evidence.sample.taken_at;
+    // A time in the future comes from a wrong clock.
+    let mut last = known.map(|work| LastWork { at: work.at.min(now), ..work });
+    for test in PROOFS {
+        let Some(at) = (test.last_held)(evidence).map(|at| at.min(now)) else { continue };
+        if last.is_none_or(|work| at > work.at) {
+            last = Some(LastWork { at, proof: test.proof });
+        }
+    }
+    last
+}
+
+/// Whether a job was seen to end between the last two samples.
+pub(super) fn is_end_seen(evidence: &Evidence<'_>) -> bool {
+    let tests = [followed_job_done, success_on_pages, run_ended, jobs_keep_vanishing];
+    tests.iter().any(|last_held| last_held(evidence).is_some())
+}
+
+fn recorded_success(evidence: &Evidence<'_>) -> Time {
+    let attempts = &evidence.sample.activity.attempts;
+    seconds_before(attempts.at()?, attempts.current()?.all.last_success_s?)
+}
+
+fn undated_success(evidence: &Evidence<'_>) -> Time {
+    evidence.succeeded_after
+}
+
+fn worker_report(evidence: &Evidence<'_>) -> Time {
+    evidence.reported_after
+}
+
+fn followed_job_done(evidence: &Evidence<'_>) -> Time {
+    evidence.now_if(evidence.change.left.succeeded)
+}
+
+/// The jobs that the pages have lost may have been purged, unless the table is known to keep successes.
+fn success_on_pages(evidence: &Evidence<'_>) -> Time {
+    let attempts = evidence.sample.activity.attempts.value();
+    let keeps_successes = attempts.is_some_and(|attempts| attempts.all.last_success_s.is_some());
+    evidence.now_if(evidence.change.have_pages_lost_jobs && keeps_successes)
+}
+
+/// A job that failed would still be among those that aren't done.
+fn run_ended(evidence: &Evidence<'_>) -> Time {
+    evidence.now_if(evidence.change.has_run_ended && evidence.change.are_fewer_undone)
+}
+
+/// A purge takes its jobs at one go.
+fn jobs_keep_vanishing(evidence: &Evidence<'_>) -> Time {
+    evidence.now_if(evidence.change.do_jobs_keep_vanishing)
+}
+
+/// Where no success can be read, a failure at least shows a worker. But not if only the same jobs fail again, or all do.
+fn new_job_failed(evidence: &Evidence<'_>) -> Time {
+    let attempts = &evidence.sample.activity.attempts;
+    let all = &attempts.current()?.all;
+    let are_all_repeats = all.retrying_again >= all.streak.max(1);
+    if evidence.success_on_whole_record().is_some() || are_all_repeats || evidence.do_all_fail {
+        return None;
+    }
+    seconds_before(attempts.at()?, all.last_failure_s?)
+}
+
+/// A start shows work only if earlier runs are gone. Otherwise each worker may take a job and die.
+fn start_seen(evidence: &Evidence<'_>) -> Time {
+    let change = evidence.change;
+    evidence.now_if(change.has_new_job_started && !change.do_runs_pile_up && !evidence.do_all_fail)
+}
+
+/// For the runs that began while pgwake wasn't looking. A run that has outlasted the last success by minutes shows that
+/// starts prove nothing here.
+fn recorded_start(evidence: &Evidence<'_>) -> Time {
+    if evidence.change.are_runs_compared {
+        return None;
+    }
+    let sample = evidence.sample;
+    if let Some(success) = evidence.success_on_whole_record() {
+        let mut starts = starts(sample).map(|(_, since)| since);
+        if starts.any(|since| since > success && seconds_between(since, sample.taken_at) > STOPPED_AFTER_S)
+        {
+            return None;
+        }
+    }
+    latest(starts(sample).map(|(lease, since)| evidence.runs.is_fresh(lease).then_some(since)))
+}
+
+impl Evidence<'_> {
+    fn now_if(&self, holds: bool) -> Time {
+        holds.then_some(self.sample.taken_at)
+    }
+
+    fn success_on_whole_record(&self) -> Time {
+        whole_record(self.sample).and_then(|_| recorded_success(self))
+    }
+}
+
+/// The table's record of ends, if no recent success can be missing from it. In a large table, the newest rows may be far
+/// from those that finish.
+pub(super) fn whole_record(sample: &Sample) -> Option<&Attempts> {
+    let attempts = sample.activity.attempts.current()?;
+    let are_newest_read = attempts.is_whole || sample.survey.is_none();
+    (attempts.has_successes && are_newest_read).then_some(attempts)
+}
+
+/// Each lease with its start, unless that's so far ahead that its zone must be wrong.
+pub(super) fn starts(sample: &Sample) -> impl Iterator<Item = (&Lease, DateTime<Utc>)> {
+    const FAR_AHEAD_S: f64 = 1800.0;
+    let leases = sample.leases.current().into_iter().flatten();
+    leases
+        .filter_map(|lease| Some((lease, lease.since?)))
+        .filter(|(_, since)| seconds_between(sample.taken_at, *since) <= FAR_AHEAD_S)
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::TimeDelta;
+
+    use super::*;
+    use crate::estimate::line::Departures;
+    use crate::model::Reading;
+
+    const NOW: DateTime<Utc> = DateTime::UNIX_EPOCH;
+
+    fn ago(seconds: i64) -> DateTime<Utc> {
+        NOW - TimeDelta::seconds(seconds)
+    }
+
+    #[derive(Default)]
+    struct Scene {
+        attempts: Attempts,
+        leases: Vec<Lease>,
+        change: Change,
+        reported_after: Time,
+        succeeded_after: Time,
+    }
+
+    impl Scene {
+        fn last_work(self) -> Option<LastWork> {
+            let mut sample = Sample::empty("jobs", NOW);
+            sample.activity.attempts = Reading::exact(self.attempts, NOW);
+            sample.leases = Reading::exact(self.leases, NOW);
+            let evidence = Evidence {
+                sample: &sample,
+                change: &self.change,
+                runs: &RunMemory::default(),
+                reported_after: self.reported_after,
+                succeeded_after: self.succeeded_after,
+                do_all_fail: false,
+            };
+            last_work(&evidence, None)
+        }
+    }
+
+    fn lease(attempts: i64, since_s: i64) -> Lease {
+        Lease { attempts: Some(attempts), since: Some(ago(since_s)), ..Lease::default() }
+    }
+
+    #[test]
+    fn the_example() {
+        for (attempts, seconds, proof) in [(1, 5, Proof::RecordedStart), (3, 40, Proof::RecordedSuccess)] {
+            let mut scene = Scene { leases: vec![lease(attempts, 5)], ..Scene::default() };
+            scene.attempts.all.last_success_s = Some(40.0);
+            assert_eq!(scene.last_work(), Some(LastWork { at: ago(seconds), proof }));
+        }
+    }
+
+    #[test]
+    fn each_proof_holds_on_its_own() {
+        assert_eq!(Scene::default().last_work(), None);
+        for proof in Proof::ALL {
+            let mut scene = Scene::default();
+            let change = &mut scene.change;
+            match proof {
+                Proof::RecordedSuccess => scene.attempts.all.last_success_s = Some(9.0),
+                Proof::UndatedSuccess => scene.succeeded_after = Some(ago(9)),
+                Proof::WorkerReport => scene.reported_after = Some(ago(9)),
+                Proof::FollowedJobDone => change.left = Departures { succeeded: true, ..change.left },
+                Proof::SuccessOnPages => {
+                    change.have_pages_lost_jobs = true;
+                    scene.attempts.all.last_success_s = Some(9e4);
+                }
+                Proof::RunEnded => (change.has_run_ended, change.are_fewer_undone) = (true, true),
+                Proof::JobsKeepVanishing => change.do_jobs_keep_vanishing = true,
+                Proof::NewJobFailed => scene.attempts.all.last_failure_s = Some(9.0),
+                Proof::StartSeen => change.has_new_job_started = true,
+                Proof::RecordedStart => scene.leases.push(lease(1, 9)),
+                // It stands in for all others. The example of `pace` has it.
+                Proof::NotRuledOut => continue,
+            }
+            assert_eq!(scene.last_work().map(|work| work.proof), Some(proof));
+        }
+    }
+}
