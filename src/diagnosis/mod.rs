@@ -9,18 +9,23 @@ mod findings;
 pub(crate) mod fleet;
 pub(crate) mod harm;
 pub(crate) mod leases;
+mod older_api;
 mod rule;
 mod state;
 pub(crate) mod views;
 mod watch;
 
+pub(crate) use assessment::Assessment;
 pub use assessment::alerts::{Change, Phase, QueueAlerts, State};
-pub use assessment::headline;
+pub(crate) use assessment::blamed::Blamed;
+pub(crate) use assessment::headline::{Diagnosis, describe_pauses};
 pub(crate) use assessment::problem::{Problem, Stage};
+pub(crate) use assessment::verdicts::Verdicts;
 pub(crate) use findings::is_of_all_databases;
 pub use findings::{FINDINGS, describe_notify_lock, find, is_server_wide};
 #[doc(hidden)]
 pub use fleet::members::{Fleet, FleetView};
+pub use older_api::{Tracker, headline, why_job_waits};
 pub(crate) use rule::culprit::{Culprit, fits_pattern};
 pub use rule::figures;
 pub use rule::finding::{Finding, Judged, Level, Verdict};
@@ -31,10 +36,6 @@ pub use state::facts::Facts;
 pub use state::series;
 pub use views::check;
 pub use views::runbook;
-pub use views::why_job_waits;
+pub(crate) use views::shown_facts::ShownFacts;
 pub use watch::{QueueWatch, Watch};
 pub(crate) use watch::{ReconnectOf, Reconnects, WorkerTotals};
-
-/// The earlier name of [`Watch`].
-pub type Tracker = Watch;
-pub(crate) use views::shown_facts::ShownFacts;

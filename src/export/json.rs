@@ -4,10 +4,10 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::old_keys::with_old_keys;
+use crate::diagnosis::Diagnosis;
 use crate::diagnosis::figures::{Source, TABLE};
-use crate::diagnosis::headline::Diagnosis;
 use crate::diagnosis::leases::counts::LeaseCounts;
-use crate::diagnosis::{Facts, Finding, Phase, Problem, Reconnects, Stage, State, Tracker};
+use crate::diagnosis::{Facts, Finding, Phase, Problem, Reconnects, Stage, State, Verdicts, Watch};
 use crate::model::{
     Backlog, Lease, LibraryWorker, NotifyLock, OtherStates, Pause, Quality, Reading, Sample, ScanReason,
     Server, WorkerRow,
@@ -15,7 +15,7 @@ use crate::model::{
 
 /// One object with the server and its queues. Figures from the slow sampler are null until first read. `tracker` must
 /// have observed all samples so far, because an alert fires only after its condition has lasted long enough.
-pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> Value {
+pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> Value {
     with_old_keys(json!({
         "server": {
             "address": server.address,
@@ -33,8 +33,9 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> Value {
     }))
 }
 
-fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
+fn queue(server: &Server, s: &Sample, tracker: &Watch) -> Value {
     let facts = tracker.facts(s);
+    let assessment = tracker.assessment(s);
     let found = tracker.diagnose(s);
     let rows = tracker.problem_rows(s);
     let full_in = s.vitals.queue_usage.current().and_then(|u| s.evidence.full_in(*u));
@@ -50,7 +51,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         "problems": rows.iter().filter(|row| !matches!(row.stage, Stage::Pending | Stage::Ignored)).map(|row| problem(row, facts)).collect::<Vec<_>>(),
         "pending": rows.iter().filter(|row| row.stage == Stage::Pending).map(|row| problem(row, facts)).collect::<Vec<_>>(),
         "ignored": rows.iter().filter(|row| row.stage == Stage::Ignored).map(|row| problem(row, facts)).collect::<Vec<_>>(),
-        "work": *facts.work(),
+        "work": *assessment.work,
         "last_successes": s.activity.successes.by_type.iter().map(|(name, at)| json!({ "type": name, "at": at })).collect::<Vec<_>>(),
         "pauses": s.pauses.value(),
         "pauses_are_cut": s.pauses.value().is_some_and(|all| Pause::is_list_cut(all.len())),
@@ -58,7 +59,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
         "queue_full_in_seconds": full_in,
         "workers": s.workers.value().map(|rows| rows.iter().map(|w| worker(w, s)).collect::<Vec<_>>()),
         "holders": s.holders.value(),
-        "alerts": tracker.alerts(&s.queue).map(|(alert, state)| alert_json(alert, state, facts)).collect::<Vec<_>>(),
+        "alerts": tracker.alerts(&s.queue).map(|(alert, state)| alert_json(alert, state, &assessment.verdicts, facts)).collect::<Vec<_>>(),
         "cost": { "pass_ms": s.cost.pass_ms, "interval_ms": s.cost.interval_ms, "effective_ms": s.cost.effective_ms },
     });
     for row in TABLE.iter().filter(|row| row.source.applies(s)) {
@@ -70,7 +71,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Tracker) -> Value {
             Source::Rate(read, _) => reading(&read(s)),
         };
     }
-    let leases = facts.lease_counts();
+    let leases = &assessment.stuck_leases.counts;
     out["abandoned_leases"] = reading(&leases.map(LeaseCounts::abandoned));
     out["long_leases"] = reading(&leases.map(|leases| leases.long));
     out["claimed_per_second"] = reading(&tracker.claimed_per_second(s));
@@ -189,8 +190,8 @@ fn reading<T: Serialize>(r: &Reading<T>) -> Value {
 }
 
 /// The state is `unknown` if the alert can't be judged now and wasn't pending or firing before.
-fn alert_json(alert: &Finding, state: State, facts: Facts<'_>) -> Value {
-    let judged = alert.judge(facts);
+fn alert_json(alert: &Finding, state: State, verdicts: &Verdicts, facts: Facts<'_>) -> Value {
+    let judged = verdicts.with_age(alert, facts);
     let unknown = judged.verdict.why_unjudged();
     let since = match state.phase {
         Phase::Ok => None,
@@ -292,10 +293,12 @@ mod tests {
         let mut s = Sample::empty("jobs", at);
         s.vitals.queue_usage = Reading::exact(0.2, at);
         s.vitals.oldest_ready = Reading::exact(Some(75.0), at);
-        let mut tracker = Tracker::new(crate::config::Thresholds::default(), 30.0);
+        let mut tracker = Watch::new(crate::config::Thresholds::default(), 30.0);
         tracker.observe(&s, None);
-        let all: Vec<Value> =
-            tracker.alerts("jobs").map(|(a, state)| alert_json(a, state, tracker.facts(&s))).collect();
+        let all: Vec<Value> = tracker
+            .alerts("jobs")
+            .map(|(a, state)| alert_json(a, state, &tracker.assessment(&s).verdicts, tracker.facts(&s)))
+            .collect();
         let of = |name: &str| all.iter().find(|a| a["name"] == name).unwrap();
         for (name, state) in [
             ("notify-queue-grows", "pending"),

@@ -7,9 +7,9 @@ use chrono::{DateTime, Utc};
 
 use super::happenings::{self, describe_audited, describe_past, describe_pause};
 use super::text::{DATE_AND_TIME, figure, since_text, time_text};
-use crate::diagnosis::headline::Diagnosis;
+use crate::diagnosis::Diagnosis;
 use crate::diagnosis::series::Series;
-use crate::diagnosis::{Facts, Level, Problem, Stage, Tracker, is_server_wide};
+use crate::diagnosis::{Facts, Level, Problem, Stage, Watch, is_server_wide};
 use crate::model::{Audited, Reading, Sample, Server};
 use crate::text::{age, count, counted, rate, without_credentials};
 
@@ -227,7 +227,7 @@ fn figures(facts: Facts<'_>) -> String {
 pub(crate) fn of_samples<'a>(
     server: &'a Server,
     samples: &'a [Sample],
-    tracker: &'a Tracker,
+    tracker: &'a Watch,
     audited: &[Audited],
 ) -> Report<'a> {
     let queue = |sample: &'a Sample| {

@@ -6,9 +6,9 @@ use std::fmt::Write;
 use chrono::{DateTime, Utc};
 
 use super::log::reconnect_text;
+use crate::diagnosis::Diagnosis;
 use crate::diagnosis::figures::{Row, Source, TABLE};
-use crate::diagnosis::headline::Diagnosis;
-use crate::diagnosis::{FINDINGS, Facts, ShownFacts, Since, Tracker, Verdict, is_server_wide};
+use crate::diagnosis::{ShownFacts, Since, Verdict, Verdicts, Watch, is_server_wide};
 use crate::model::{Reading, Sample, Server, WorkerRow};
 use crate::text::{age, ago, count, counted, fit, fit_middle, pad_left, percent, rate, width};
 
@@ -39,7 +39,7 @@ pub(super) fn figure<T>(r: &Reading<T>, show: impl Fn(&T) -> String) -> String {
     }
 }
 
-pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String {
+pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> String {
     let mut out = String::new();
     let role = server.role.word();
     let behind = samples.first().and_then(|s| s.evidence.behind.current());
@@ -79,7 +79,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
         if let Some(gap) = s.activity.attempts.current().and_then(|attempts| attempts.gap.as_ref()) {
             let _ = writeln!(out, "  finished jobs aren't read: {gap}");
         }
-        list_findings(&mut out, tracker.facts(s), &found, at == 0);
+        list_findings(&mut out, &tracker.assessment(s).verdicts, &found, at == 0);
         let rows = tracker.problem_rows(s);
         for row in rows.iter().filter(|row| row.summary.failed_jobs > 0) {
             let _ = writeln!(out, "  {}: {}", row.summary.title, row.summary.damage);
@@ -91,7 +91,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Tracker) -> String 
     out
 }
 
-fn value_text(row: &Row, s: &Sample, tracker: &Tracker) -> String {
+fn value_text(row: &Row, s: &Sample, tracker: &Watch) -> String {
     let or_none = |reading: Reading<Option<f64>>, text: fn(f64) -> String| {
         figure(&reading, |value| value.map_or_else(|| row.none.to_owned(), text))
     };
@@ -108,7 +108,7 @@ fn value_text(row: &Row, s: &Sample, tracker: &Tracker) -> String {
     }
 }
 
-fn reconnects_text(s: &Sample, tracker: &Tracker) -> String {
+fn reconnects_text(s: &Sample, tracker: &Watch) -> String {
     let total = tracker.queue(&s.queue).map_or(0, |queue| queue.reconnects.total());
     let reported = figure(&s.vitals.reconnects, |n| count(u64::try_from(*n).unwrap_or(0)));
     if total == 0 {
@@ -148,14 +148,13 @@ fn list_clients(out: &mut String, s: &Sample) {
 /// Lists what the verdict leaves to say about the problems, and the checks that couldn't run.
 /// Server-wide problems are listed under the first queue. Each
 /// "can't check" reason appears once, because all figures of an unreadable table share the same reason.
-fn list_findings(out: &mut String, facts: Facts<'_>, verdict: &Diagnosis, is_first: bool) {
+fn list_findings(out: &mut String, verdicts: &Verdicts, verdict: &Diagnosis, is_first: bool) {
     let mut reasons = BTreeSet::new();
     let mut said = ShownFacts::of(&verdict.detail);
-    for finding in FINDINGS.iter().filter(|f| is_first || !is_server_wide(f)) {
-        let judged = finding.judge(facts);
+    for (finding, judged) in verdicts.all().filter(|(f, _)| is_first || !is_server_wide(f)) {
         let _ = match &judged.verdict {
             Verdict::Bad => {
-                let title = finding.title_for(&judged).to_string();
+                let title = finding.title_for(judged).to_string();
                 let line = said.line(&title, ": ", &judged.detail);
                 if finding.name == verdict.name && line == title {
                     continue;

@@ -417,6 +417,27 @@ fn no_finding_chooses_its_evidence() {
     assert_eq!(sources_named(&all), ["diagnosis::findings::wrong: .ways."]);
 }
 
+/// Where an output judges, instead of reading the assessment.
+fn rules_called(all: &Sources) -> Vec<String> {
+    let mut found = Vec::new();
+    for (module, code) in all {
+        if ["export", "tui", "diagnosis::views"].iter().any(|outer| is_within(module, outer)) {
+            let calls = [".judge(", "Verdicts::new", "Assessment::new", "diagnosis::headline", "older_api"];
+            found.extend(
+                calls.iter().filter(|call| code.contains(*call)).map(|call| format!("{module}: {call}")),
+            );
+        }
+    }
+    found
+}
+
+#[test]
+fn no_output_calls_a_rule() {
+    let mut all = sources();
+    all.insert("tui::wrong".to_owned(), "finding.judge(facts)".to_owned());
+    assert_eq!(rules_called(&all), ["tui::wrong: .judge("]);
+}
+
 #[test]
 fn wrong_imports_are_found() {
     let all = Sources::from(

@@ -7,7 +7,7 @@ use serde_json::json;
 
 use crate::cli::options::hints::same_queue;
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, print, print_warnings};
-use crate::diagnosis::why_job_waits::describe_cause;
+use crate::diagnosis::views::why_job_waits::describe_cause;
 use crate::model::{Backlog, Cause, Causes, JobAction, Quality, Trouble};
 use crate::queue::Queue;
 use crate::sampler::SlowSampler;

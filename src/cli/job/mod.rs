@@ -15,7 +15,7 @@ use serde_json::json;
 use super::options::hints;
 use super::watch::{Look, Waits};
 use super::{Connect, Failure, Options, Outcome, print};
-use crate::diagnosis::why_job_waits::{Why, explain, explain_unread, history};
+use crate::diagnosis::views::why_job_waits::{Why, explain, explain_unread, history};
 use crate::model::{JobAction, JobDetail, JobFacts, JobState};
 use crate::text::{bytes_count, clean, did_you_mean, job_name};
 
@@ -106,10 +106,11 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
     let (mut texts, mut values, mut unread) = (Vec::new(), Vec::new(), Vec::new());
     for sample in &samples {
         let facts = watch.facts(sample);
+        let assessment = watch.assessment(sample);
         let detail = match slow.find_job(&sample.queue, wanted, with_payload).await {
             Ok(detail) => detail,
             Err(e) => {
-                let why = explain_unread(&e.trouble().to_string(), facts);
+                let why = explain_unread(&e.trouble().to_string(), &assessment.verdicts);
                 unread.push(format!("{}: {}", sample.queue, why.text));
                 continue;
             }
@@ -119,7 +120,7 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
         else {
             continue;
         };
-        let why = explain(&job, facts);
+        let why = explain(&job, facts, &assessment.verdicts);
         let fix = why.command(&job.row.id, &hints::same_queue(connect, &settings, &sample.queue));
         values.push(as_json(&detail, &job, &why, fix.as_deref()));
         texts.push(as_text(&detail, &job, &why, fix.as_deref()));

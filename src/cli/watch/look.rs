@@ -127,10 +127,9 @@ fn knows_enough(watch: &Watch, depth: Depth, progress: Progress) -> bool {
 
 /// Whether it's too early to call a queue healthy or stopped, or another count may succeed.
 fn awaits_answers(watch: &Watch) -> bool {
-    watch.newest().any(|sample| {
-        sample.counts.has_just_timed_out()
-            || watch.facts(sample).needs_longer_look(watch.diagnose(sample).level)
-    })
+    watch
+        .newest()
+        .any(|sample| sample.counts.has_just_timed_out() || watch.assessment(sample).needs_longer_look)
 }
 
 /// Whether no job waits or runs, and the notification queue is empty.

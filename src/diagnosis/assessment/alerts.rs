@@ -4,6 +4,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::known_onsets::Onsets;
+use super::verdicts::Verdicts;
 use crate::diagnosis::findings::{FINDINGS, find, numbers_stale};
 use crate::diagnosis::rule::finding::{Finding, Verdict};
 use crate::diagnosis::state::facts::Facts;
@@ -110,17 +111,16 @@ pub struct Change {
 
 impl QueueAlerts {
     /// Updates the states with the next sample. Returns the alerts that fired or ended.
-    pub fn observe(&mut self, facts: Facts<'_>) -> Vec<Change> {
+    pub(in crate::diagnosis) fn advance(&mut self, facts: Facts<'_>, verdicts: &Verdicts) -> Vec<Change> {
         let at = facts.sample.taken_at;
         let since = self.last.map_or(0.0, |last| (at - last).as_seconds_f64());
         let dt = if (0.0..=facts.longest_pause_s()).contains(&since) { since } else { 0.0 };
         self.last = Some(at);
         self.states.resize(FINDINGS.len(), State::default());
         let mut changes = Vec::new();
-        for (alert, state) in FINDINGS.iter().zip(&mut self.states) {
-            let judged = alert.judge(facts);
+        for ((alert, judged), state) in verdicts.all().zip(&mut self.states) {
             // An alert has one level, and waits until its finding reaches that.
-            let fires = if alert.level_for(&judged) < alert.level {
+            let fires = if alert.level_for(judged) < alert.level {
                 f64::INFINITY
             } else {
                 alert.fires_after_s(facts)
@@ -132,8 +132,8 @@ impl QueueAlerts {
                     alert,
                     fired,
                     at,
-                    title: alert.title_for(&judged),
-                    figure: judged.figure,
+                    title: alert.title_for(judged),
+                    figure: judged.figure.clone(),
                 });
             }
             if state.phase == Phase::Ok {

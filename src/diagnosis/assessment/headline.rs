@@ -2,29 +2,15 @@
 
 use std::time::Duration;
 
-use super::alerts::{Phase, QueueAlerts};
-use super::health::Answer;
-use super::onset::{self, Watched};
-use super::ranking::{ignored, problems_among};
+use super::grounds::Grounds;
+use super::health::{Answer, Health};
 use crate::diagnosis::findings::FINDINGS;
-use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Judged, Level, Scope, Verdict};
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::{Facts, quantity};
-use crate::diagnosis::state::series::Series;
 use crate::model::constants::{LARGE_BACKLOG, WAITS_S};
 use crate::model::{ErrorDetails, LinkState, Pause, Trouble};
 use crate::text::{age, ago, clean, rate};
-
-#[derive(Clone, Copy, Debug)]
-pub struct Inputs<'a> {
-    /// `None` before the first sample.
-    pub facts: Option<Facts<'a>>,
-    pub alerts: &'a QueueAlerts,
-    pub series: &'a Series,
-    pub link: &'a LinkState,
-    pub mono: Duration,
-}
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Diagnosis {
@@ -56,36 +42,32 @@ fn answer(
     }
 }
 
+/// What the top of the screen says. `headline` is that of the newest sample, if there is one.
+pub(in crate::diagnosis) fn unless_disconnected(
+    headline: Option<Diagnosis>,
+    link: &LinkState,
+    mono: Duration,
+) -> Diagnosis {
+    if let LinkState::Down { loss, since, retry_at } = link {
+        return disconnected(headline.is_some(), mono, loss, *since, *retry_at);
+    }
+    headline.unwrap_or_else(|| {
+        let text = if *link == LinkState::Up { "waiting for the first sample" } else { "connecting" };
+        answer("connecting", Level::Unknown, text, "nothing is known yet")
+    })
+}
+
 /// Reports the most serious problem or, if there is none, how well work is getting done.
-pub fn diagnose(e: &Inputs<'_>) -> Diagnosis {
-    match e.facts {
-        Some(facts) if *e.link == LinkState::Up => {
-            facts.remembered("headline", || diagnose_among(e, |_| true))
-        }
-        _ => diagnose_among(e, |_| true),
-    }
-}
-
-/// The most serious of the findings that `counts` accepts, if one of them is a problem.
-pub(in crate::diagnosis) fn worst_among(e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Option<Diagnosis> {
-    worst_finding(e.facts?, e, counts)
-}
-
-/// Does what [`diagnose`] does, with only the findings that `counts` accepts.
-pub(in crate::diagnosis) fn diagnose_among(e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Diagnosis {
-    if let LinkState::Down { loss, since, retry_at } = e.link {
-        return disconnected(e, loss, *since, *retry_at);
-    }
-    let Some(facts) = e.facts else {
-        let headline = if *e.link == LinkState::Up { "waiting for the first sample" } else { "connecting" };
-        return answer("connecting", Level::Unknown, headline, "nothing is known yet");
-    };
-    // A caller outside a watch may have made the facts from the sample alone.
-    let facts = if facts.memo.is_some() { facts } else { Facts { trend: e.series.trend(e.mono), ..facts } };
+pub(super) fn diagnose(
+    grounds: Grounds<'_>,
+    ranked: &[(&'static Finding, Judged)],
+    health: &Health,
+) -> Diagnosis {
+    let facts = grounds.facts;
     let mut found =
-        worst_finding(facts, e, counts).or_else(|| withheld(facts)).unwrap_or_else(|| flow(facts));
+        worst_problem(grounds, ranked).or_else(|| withheld(facts)).unwrap_or_else(|| flow(facts, health));
     if found.is_pending {
-        let otherwise = flow(facts);
+        let otherwise = flow(facts, health);
         if otherwise.level == Level::Unknown {
             found = otherwise;
         }
@@ -96,8 +78,8 @@ pub(in crate::diagnosis) fn diagnose_among(e: &Inputs<'_>, counts: fn(&Finding) 
         found.detail += &format!(" · oldest page read {}", ago(seconds));
     }
     if found.level == Level::Ok {
-        for (finding, judged) in ignored(facts) {
-            found.detail += &format!(" · ignored: {}", finding.title_for(&judged));
+        for (finding, judged) in grounds.verdicts.ignored() {
+            found.detail += &format!(" · ignored: {}", finding.title_for(judged));
         }
     }
     let Some(paused) = describe_pauses(facts) else { return found };
@@ -126,37 +108,34 @@ pub(crate) fn describe_pauses(facts: Facts<'_>) -> Option<String> {
 }
 
 fn disconnected(
-    e: &Inputs<'_>,
+    has_sample: bool,
+    mono: Duration,
     loss: &ErrorDetails,
     since: Duration,
     retry_at: Option<Duration>,
 ) -> Diagnosis {
     let next = match retry_at {
-        Some(at) if at > e.mono => {
-            format!("next attempt in {:.0}s · ", (at - e.mono).as_secs_f64().ceil())
+        Some(at) if at > mono => {
+            format!("next attempt in {:.0}s · ", (at - mono).as_secs_f64().ceil())
         }
         Some(_) => "trying now · ".to_owned(),
         None => String::new(),
     };
-    let lasted = age(e.mono.saturating_sub(since).as_secs_f64().floor());
+    let lasted = age(mono.saturating_sub(since).as_secs_f64().floor());
     let lasted = lasted.strip_suffix(".0s").map_or(lasted.clone(), |s| format!("{s}s"));
     // The reason comes last, because it may be long, and a narrow screen cuts the end.
-    let old = if e.facts.is_some() { "numbers are stale · " } else { "" };
+    let old = if has_sample { "numbers are stale · " } else { "" };
     answer("disconnected", Level::Critical, format!("disconnected {lasted}"), format!("{next}{old}{loss}"))
 }
 
-/// Lists findings that are bad or still firing. Higher levels come first, and within a level those that are bad now.
-/// Findings that can't be checked come last.
-pub fn problems(facts: Facts<'_>, alerts: &QueueAlerts) -> Vec<(&'static Finding, Judged)> {
-    problems_among(facts, alerts, |_| true)
-}
-
-fn worst_finding(facts: Facts<'_>, e: &Inputs<'_>, counts: fn(&Finding) -> bool) -> Option<Diagnosis> {
-    let found = problems_among(facts, e.alerts, counts);
-    let (finding, judged) = found.first()?;
+pub(super) fn worst_problem(
+    grounds: Grounds<'_>,
+    ranked: &[(&'static Finding, Judged)],
+) -> Option<Diagnosis> {
+    let (finding, judged) = ranked.first()?;
     let mut said = describe(finding, judged);
     if judged.verdict == Verdict::Bad {
-        said.since = Some(start_of(facts, e, finding, &judged.culprits));
+        said.since = Some(grounds.start_of(finding, &judged.culprits));
     }
     Some(said)
 }
@@ -179,34 +158,6 @@ pub(in crate::diagnosis) fn describe(finding: &Finding, judged: &Judged) -> Diag
     Diagnosis { is_pending: judged.is_pending(), ..said }
 }
 
-pub(in crate::diagnosis) fn start_of(
-    facts: Facts<'_>,
-    e: &Inputs<'_>,
-    finding: &Finding,
-    culprits: &[Culprit],
-) -> Since {
-    let watched = Watched {
-        phase: e.alerts.phase_of(finding),
-        seconds: e.series.length(e.mono).as_secs_f64() - facts.age_s,
-        past: e.series.past(),
-    };
-    e.alerts.onsets.earliest(finding, culprits, onset::find(facts, finding, culprits, watched))
-}
-
-/// Returns the alerts with the starts of the problems that hold now.
-pub(in crate::diagnosis) fn with_onsets(e: &Inputs<'_>) -> QueueAlerts {
-    let mut alerts = e.alerts.clone();
-    let Some(facts) = e.facts else { return alerts };
-    for (finding, _) in e.alerts.all().filter(|(_, state)| state.phase != Phase::Ok) {
-        let judged = finding.judge(facts);
-        if judged.verdict == Verdict::Bad {
-            let since = start_of(facts, e, finding, &judged.culprits);
-            alerts.onsets.keep(finding, &judged.culprits, since, facts.sample.taken_at);
-        }
-    }
-    alerts
-}
-
 /// The first finding that would hold, if the table were known to be a queue.
 fn withheld(facts: Facts<'_>) -> Option<Diagnosis> {
     let why = facts.sample.ways.doubt.as_ref()?;
@@ -221,7 +172,7 @@ fn withheld(facts: Facts<'_>) -> Option<Diagnosis> {
     None
 }
 
-fn flow(facts: Facts<'_>) -> Diagnosis {
+fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     let s = facts.sample;
     let ready = &s.counts.ready;
     let unknown = |detail: String| answer("unknown", Level::Unknown, "unknown", detail);
@@ -235,7 +186,6 @@ fn flow(facts: Facts<'_>) -> Diagnosis {
     let done = facts.trend.now.done;
     let show = |r: Option<f64>| r.map_or_else(|| "—".to_owned(), rate);
     let rates = format!("{} in · {} done", show(facts.trend.now.arrived), facts.done_text(done));
-    let health = facts.health();
     // Without a backlog, the line fits into 80 columns.
     let has_backlog = *waiting >= LARGE_BACKLOG || facts.oldest() >= WAITS_S;
     let end = if has_backlog { facts.forecast() } else { None };
@@ -262,7 +212,7 @@ fn flow(facts: Facts<'_>) -> Diagnosis {
     if health.is_unknown() {
         return unknown(detail);
     }
-    if facts.awaits_a_start() {
+    if health.awaits_a_start {
         return Diagnosis { is_pending: true, ..answer("waiting", Level::Ok, "waiting", detail) };
     }
     if end.is_some() && facts.oldest() > facts.shortest_patience(None) {

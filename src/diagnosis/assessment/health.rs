@@ -1,6 +1,6 @@
 //! The evidence that a queue without a finding is healthy: do jobs start, do they succeed, and do they end?
 
-use crate::diagnosis::findings::FINDINGS;
+use super::verdicts::Verdicts;
 use crate::diagnosis::findings::{job_runs_long, no_success};
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::figures::OLDEST;
@@ -32,6 +32,10 @@ pub(crate) struct Health {
     pub(in crate::diagnosis) starts: Answer,
     pub(in crate::diagnosis) succeeds: Answer,
     pub(in crate::diagnosis) ends: Answer,
+    /// Whether jobs wait, and nothing shows that any will start. That's neither healthy nor an alarm yet.
+    pub awaits_a_start: bool,
+    /// Whether it isn't known how many jobs wait, or for how long.
+    pub is_waiting_unknown: bool,
 }
 
 impl Answer {
@@ -55,6 +59,39 @@ impl Answer {
 }
 
 impl Health {
+    pub(super) fn new(facts: Facts<'_>, verdicts: &Verdicts) -> Self {
+        let starts = starts(facts);
+        // A rate that comes from counts may be noise, but in a surveyed table it's all that there is.
+        let seems_to_move =
+            facts.sample.survey.is_some() && facts.trend.now.done.is_some_and(|done| done > 0.0);
+        Self {
+            awaits_a_start: facts.oldest() >= WAITS_S
+                && !seems_to_move
+                && matches!(starts, Answer::TooEarly(_)),
+            is_waiting_unknown: facts.blind_spot().is_some(),
+            starts,
+            succeeds: succeeds(facts, verdicts),
+            ends: ends(facts, verdicts),
+        }
+    }
+
+    /// Whether a few more seconds may show that things are better than this level says.
+    pub(super) fn needs_longer_look(&self, facts: Facts<'_>, verdicts: &Verdicts, level: Level) -> bool {
+        match level {
+            Level::Ok | Level::Unknown => {
+                self.too_early().is_some()
+                    || matches!(facts.why_wait_is_unknown(), Some(Trouble::NotApplicable(_)))
+            }
+            Level::Warn => facts.may_show_successes(),
+            Level::Critical => {
+                let has_critical_cause = verdicts.all().any(|(finding, judged)| {
+                    finding.level == Level::Critical && !finding.is_harm() && judged.verdict == Verdict::Bad
+                });
+                facts.may_show_work() && !has_critical_cause
+            }
+        }
+    }
+
     pub(in crate::diagnosis) fn answers(&self) -> [&Answer; 3] {
         [&self.starts, &self.succeeds, &self.ends]
     }
@@ -74,42 +111,12 @@ impl Health {
 }
 
 impl Facts<'_> {
-    /// Whether jobs wait, and nothing shows that any will start. That's neither healthy nor an alarm yet.
-    pub(crate) fn awaits_a_start(self) -> bool {
-        // A rate that comes from counts may be noise, but in a surveyed table it's all that there is.
-        let seems_to_move =
-            self.sample.survey.is_some() && self.trend.now.done.is_some_and(|done| done > 0.0);
-        self.oldest() >= WAITS_S && !seems_to_move && matches!(starts(self), Answer::TooEarly(_))
-    }
-
     /// Why waiting jobs have no age, if none was seen to start either.
     fn why_wait_is_unknown(self) -> Option<Trouble> {
         if self.awaited_ready()? == 0 || self.quiet_s().is_some_and(|quiet| quiet <= STOPPED_AFTER_S) {
             return None;
         }
         self.sample.vitals.oldest_ready.trouble().cloned()
-    }
-
-    /// Whether a few more seconds may show that things are better than this level says.
-    pub(crate) fn needs_longer_look(self, level: Level) -> bool {
-        if level < Level::Warn {
-            return self.health().too_early().is_some()
-                || matches!(self.why_wait_is_unknown(), Some(Trouble::NotApplicable(_)));
-        }
-        if level == Level::Warn {
-            return self.may_show_successes();
-        }
-        let mut causes =
-            FINDINGS.iter().filter(|finding| finding.level == Level::Critical && !finding.is_harm());
-        self.may_show_work() && causes.all(|cause| cause.judge(self).verdict != Verdict::Bad)
-    }
-
-    pub(crate) fn health(self) -> Health {
-        self.remembered("health", || Health {
-            starts: starts(self),
-            succeeds: succeeds(self),
-            ends: ends(self),
-        })
     }
 }
 
@@ -174,7 +181,7 @@ fn why_waiting_is_normal(facts: Facts<'_>) -> Option<String> {
         .then(|| format!("a worker is alive, and polls every {} by default", age(poll_s)))
 }
 
-fn succeeds(facts: Facts<'_>) -> Answer {
+fn succeeds(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
     let sample = facts.sample;
     let attempts = sample.activity.attempts.current();
     let seen = sample.activity.seen_ends;
@@ -188,8 +195,8 @@ fn succeeds(facts: Facts<'_>) -> Answer {
     if let Some(why) = sample.activity.last_jobs.trouble().filter(|why| **why == Trouble::TimedOut) {
         return Answer::NotGot { what: "failed jobs", why: why.to_string() };
     }
-    if let Verdict::Unknown(why) = no_success::FINDING.judge(facts).verdict {
-        return Answer::NotGot { what: "successes", why };
+    if let Verdict::Unknown(why) = &verdicts.of(&no_success::FINDING).verdict {
+        return Answer::NotGot { what: "successes", why: why.clone() };
     }
     if facts.awaits_successes() || seen.is_some_and(|seen| may_all_fail(facts, attempts, seen)) {
         return Answer::TooEarly("too early to tell whether jobs succeed");
@@ -280,7 +287,7 @@ fn may_all_fail(facts: Facts<'_>, attempts: Option<&Attempts>, seen: SeenEnds) -
     has_failures && !has_times && (seen.watched_s < MOVES_SHOW_S || seen.arrived > 0)
 }
 
-fn ends(facts: Facts<'_>) -> Answer {
+fn ends(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
     let sample = facts.sample;
     let running = &sample.counts.running;
     let Some(jobs) = running.current() else {
@@ -302,7 +309,7 @@ fn ends(facts: Facts<'_>) -> Answer {
             }
         }
         _ if sample.activity.are_leases_cut => Answer::NotRecorded("all running jobs"),
-        _ if job_runs_long::FINDING.judge(facts).verdict.why_unjudged().is_some() => {
+        _ if verdicts.of(&job_runs_long::FINDING).verdict.why_unjudged().is_some() => {
             Answer::NotRecorded("how long jobs run")
         }
         _ => Answer::Yes(about_runs(facts)),

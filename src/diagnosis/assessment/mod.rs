@@ -1,10 +1,81 @@
-//! Puts the findings together: alerts, problems, and the one level of a queue.
+//! Makes the one [`Assessment`] of a sample. The dashboard, `status`, `check`, the metrics and the report only print it.
+//!
+//! 1. `verdicts`: each finding is judged. Three of them are the harms, which alone can page.
+//! 2. `alerts`: a finding that lasts fires its alert.
+//! 3. `ranking`: a harm passes its level to its best cause, and the worst comes first.
+//! 4. `headline`: the first of them, or else the evidence of `health`.
+//! 5. `problem`: one row for each cause, with its consequences below it.
 
 pub(super) mod alerts;
-pub mod headline;
+pub(super) mod blamed;
+pub(super) mod grounds;
+pub(super) mod headline;
 pub(super) mod health;
 mod known_onsets;
 pub(super) mod onset;
 pub(super) mod problem;
 pub(super) mod problem_log;
 pub(super) mod ranking;
+pub(super) mod verdicts;
+
+use std::sync::Arc;
+
+use self::blamed::Blamed;
+use self::grounds::Grounds;
+use self::headline::{Diagnosis, diagnose, worst_problem};
+use self::health::Health;
+use self::problem::Problem;
+use self::problem_log::ProblemLog;
+use self::ranking::rank;
+use self::verdicts::Verdicts;
+use crate::diagnosis::harm::Work;
+use crate::diagnosis::leases::counts::{StuckLeases, stuck_leases};
+use crate::diagnosis::rule::finding::{Finding, Judged, Scope};
+
+/// All that pgwake concludes about one queue.
+#[derive(Debug)]
+pub(crate) struct Assessment {
+    /// The figures that decide whether the jobs are worth a page.
+    pub work: Arc<Work>,
+    pub verdicts: Verdicts,
+    /// The findings that hold or whose alerts still fire, worst first, each with its final level.
+    pub ranked: Vec<(&'static Finding, Judged)>,
+    pub health: Health,
+    pub headline: Diagnosis,
+    /// For a list of queues, in which a problem of their server has its own row.
+    pub headline_of_queue: Diagnosis,
+    pub headline_of_server: Option<Diagnosis>,
+    /// Worst first, and then those that are over but have left something to do.
+    pub problems: Arc<[Problem]>,
+    pub stuck_leases: Arc<StuckLeases>,
+    pub blamed: Blamed,
+    /// Whether a few more seconds may show that things are better than the headline says.
+    pub needs_longer_look: bool,
+}
+
+impl Assessment {
+    pub(in crate::diagnosis) fn new(grounds: Grounds<'_>, log: &ProblemLog) -> Self {
+        let Grounds { facts, verdicts, alerts, .. } = grounds;
+        let health = Health::new(facts, verdicts);
+        let ranked = rank(verdicts, alerts, |_| true);
+        let headline = diagnose(grounds, &ranked, &health);
+        let is_of_queue = |finding: &Finding| matches!(finding.scope, Scope::Queue | Scope::Samples);
+        let of_server = rank(verdicts, alerts, |finding| !is_of_queue(finding));
+        Self {
+            work: facts.work(),
+            verdicts: verdicts.clone(),
+            headline_of_queue: match of_server.is_empty() {
+                true => headline.clone(),
+                false => diagnose(grounds, &rank(verdicts, alerts, is_of_queue), &health),
+            },
+            headline_of_server: worst_problem(grounds, &of_server),
+            problems: log.rows(grounds, &ranked),
+            stuck_leases: Arc::new(stuck_leases(facts)),
+            blamed: Blamed::find(facts, &ranked),
+            needs_longer_look: health.needs_longer_look(facts, verdicts, headline.level),
+            ranked,
+            health,
+            headline,
+        }
+    }
+}

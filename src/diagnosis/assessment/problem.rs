@@ -2,8 +2,8 @@
 
 use chrono::{DateTime, Utc};
 
-use super::headline::{self, Inputs};
-use super::ranking::{ignored, problems_among};
+use super::grounds::Grounds;
+use super::headline;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Rows, Verdict};
 use crate::diagnosis::rule::since::Since;
@@ -115,17 +115,12 @@ impl Problem {
     }
 }
 
-/// The rows of the findings that `counts` accepts, worst first.
-pub(in crate::diagnosis) fn current(
-    facts: Facts<'_>,
-    inputs: &Inputs<'_>,
-    counts: impl Fn(&Finding) -> bool,
-) -> Vec<Problem> {
+/// The rows of the ranked findings, worst first.
+pub(super) fn current(grounds: Grounds<'_>, ranked: &[(&'static Finding, Judged)]) -> Vec<Problem> {
     let mut rows: Vec<Problem> = Vec::new();
-    for (finding, judged) in problems_among(facts, inputs.alerts, counts) {
-        for problem in
-            facts.without_ignored(finding.name, |facts| of_finding(facts, inputs, finding, judged))
-        {
+    for (finding, judged) in ranked {
+        let rows_of = |facts: Facts<'_>| of_finding(Grounds { facts, ..grounds }, finding, judged.clone());
+        for problem in grounds.facts.without_ignored(finding.name, rows_of) {
             match rows.iter_mut().find(|row| row.explains(&problem)) {
                 Some(cause) => cause.fold(problem),
                 None => rows.push(problem),
@@ -136,11 +131,12 @@ pub(in crate::diagnosis) fn current(
 }
 
 /// The quiet rows. Nothing folds under them.
-pub(in crate::diagnosis) fn ignored_rows(facts: Facts<'_>, inputs: &Inputs<'_>) -> Vec<Problem> {
+pub(super) fn ignored_rows(grounds: Grounds<'_>) -> Vec<Problem> {
+    let facts = grounds.facts;
     let mut rows = Vec::new();
-    for (finding, judged) in ignored(facts) {
-        let is_open = finding.judge(facts).verdict == Verdict::Bad;
-        for row in of_finding(facts, inputs, finding, judged) {
+    for (finding, judged) in grounds.verdicts.ignored() {
+        let is_open = grounds.verdicts.of(finding).verdict == Verdict::Bad;
+        for row in of_finding(grounds, finding, judged.clone()) {
             let subject = &row.summary.subject;
             if !is_open || subject.is_empty() || facts.sample.ways.ignores_type(finding.name, subject) {
                 rows.push(Problem { stage: Stage::Ignored, ..row });
@@ -150,12 +146,8 @@ pub(in crate::diagnosis) fn ignored_rows(facts: Facts<'_>, inputs: &Inputs<'_>) 
     rows
 }
 
-fn of_finding(
-    facts: Facts<'_>,
-    inputs: &Inputs<'_>,
-    finding: &'static Finding,
-    judged: Judged,
-) -> Vec<Problem> {
+fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -> Vec<Problem> {
+    let facts = grounds.facts;
     let said = headline::describe(finding, &judged);
     let is_unchecked = judged.is_unchecked();
     let plain = Summary {
@@ -171,7 +163,7 @@ fn of_finding(
         let stage = if is_unchecked { Stage::Unchecked } else { Stage::Recovering };
         return vec![Problem::new(finding, stage, Spell { summary: plain, since: None, until: None })];
     }
-    let start_of = |culprits: &[Culprit]| headline::start_of(facts, inputs, finding, culprits);
+    let start_of = |culprits: &[Culprit]| grounds.start_of(finding, culprits);
     let summaries = match finding.rows {
         Rows::Plain => vec![plain],
         Rows::By(open) => open(facts, plain),

@@ -5,13 +5,12 @@ use std::sync::Arc;
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::alerts::Phase;
-use super::headline::Inputs;
+use super::grounds::Grounds;
 use super::problem::{self, Problem, Stage};
+use super::ranking::rank;
 use crate::diagnosis::findings::FINDINGS;
-use crate::diagnosis::rule::finding::Rows;
+use crate::diagnosis::rule::finding::{Finding, Judged, Rows};
 use crate::diagnosis::rule::summary::Spell;
-use crate::diagnosis::state::facts::Facts;
-use crate::model::LinkState;
 
 const KEPT: usize = 50;
 /// A problem that returns within this time is still the same one.
@@ -23,17 +22,18 @@ pub(crate) struct ProblemLog(Vec<Problem>);
 
 impl ProblemLog {
     /// Takes a sample that the alerts have already observed.
-    pub(in crate::diagnosis) fn observe(&mut self, inputs: &Inputs<'_>) {
-        let Some(facts) = inputs.facts else { return };
+    pub(in crate::diagnosis) fn observe(&mut self, grounds: Grounds<'_>) {
+        let Grounds { facts, verdicts, alerts, .. } = grounds;
         let now = facts.sample.taken_at;
-        let rows = problem::current(facts, inputs, |finding| inputs.alerts.phase_of(finding) != Phase::Ok);
+        let ranked = rank(verdicts, alerts, |finding| alerts.phase_of(finding) != Phase::Ok);
+        let rows = problem::current(grounds, &ranked);
         let open: Vec<Problem> = rows.into_iter().filter(|row| row.stage == Stage::Open).collect();
         for known in self.0.iter_mut().filter(|known| known.until.is_none()) {
             if open.iter().flat_map(Problem::with_consequences).any(|row| row.is_same(known)) {
                 continue;
             }
-            if inputs.alerts.phase_of(known.finding) == Phase::Ok
-                || known.finding.judge(facts).verdict.why_unjudged().is_none()
+            if alerts.phase_of(known.finding) == Phase::Ok
+                || verdicts.of(known.finding).verdict.why_unjudged().is_none()
             {
                 known.stage = Stage::Over;
                 known.until = Some(now);
@@ -41,9 +41,7 @@ impl ProblemLog {
         }
         for row in open {
             // A brief lock or the like isn't worth a place in the report.
-            if inputs.alerts.has_lasted(row.finding, facts)
-                || row.summary.jobs > 0
-                || row.summary.error.is_some()
+            if alerts.has_lasted(row.finding, facts) || row.summary.jobs > 0 || row.summary.error.is_some()
             {
                 self.keep(row, now);
             }
@@ -77,20 +75,17 @@ impl ProblemLog {
     }
 
     /// The problems of this moment, worst first, and then those that are over but have left something to do.
-    pub(crate) fn rows(&self, inputs: &Inputs<'_>) -> Arc<[Problem]> {
-        let Some(facts) = inputs.facts else { return Arc::default() };
-        if matches!(inputs.link, LinkState::Down { .. }) {
-            return Arc::default();
-        }
-        facts.remembered("problems", || self.find_rows(facts, inputs))
-    }
-
-    fn find_rows(&self, facts: Facts<'_>, inputs: &Inputs<'_>) -> Arc<[Problem]> {
-        let mut rows = problem::current(facts, inputs, |_| true);
+    pub(super) fn rows(
+        &self,
+        grounds: Grounds<'_>,
+        ranked: &[(&'static Finding, Judged)],
+    ) -> Arc<[Problem]> {
+        let facts = grounds.facts;
+        let mut rows = problem::current(grounds, ranked);
         if facts.staleness().is_some() {
             return rows.into();
         }
-        rows.extend(problem::ignored_rows(facts, inputs));
+        rows.extend(problem::ignored_rows(grounds));
         for finding in FINDINGS {
             let Rows::Lasting { left, .. } = finding.rows else { continue };
             let mut known = Vec::new();

@@ -3,24 +3,24 @@
 use std::cmp::Reverse;
 
 use super::alerts::QueueAlerts;
-use crate::diagnosis::findings::FINDINGS;
+use super::verdicts::Verdicts;
 use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, StopsClaims, Verdict};
-use crate::diagnosis::state::facts::Facts;
 
 /// The findings that `counts` accepts, and that hold or whose alerts still fire.
-pub(in crate::diagnosis) fn problems_among(
-    facts: Facts<'_>,
+pub(in crate::diagnosis) fn rank(
+    verdicts: &Verdicts,
     alerts: &QueueAlerts,
     counts: impl Fn(&Finding) -> bool,
 ) -> Vec<(&'static Finding, Judged)> {
     let mut found = Vec::new();
-    for (finding, state) in alerts.all().filter(|(finding, _)| counts(finding)) {
-        let mut judged = finding.judge(facts);
-        if state.phase.is_firing() {
-            judged.level = None;
+    for ((finding, judged), (_, state)) in verdicts.all().zip(alerts.all()) {
+        if !counts(finding) {
+            continue;
         }
-        if judged.verdict == Verdict::Bad || state.phase.is_firing() {
-            found.push((finding, judged));
+        if state.phase.is_firing() {
+            found.push((finding, Judged { level: None, ..judged.clone() }));
+        } else if judged.verdict == Verdict::Bad {
+            found.push((finding, judged.clone()));
         }
     }
     lift_pending_causes(&mut found);
@@ -68,14 +68,6 @@ fn lift_pending_causes(found: &mut [(&'static Finding, Judged)]) {
     }
 }
 
-/// The findings that hold, and that the user ignores.
-pub(in crate::diagnosis) fn ignored(facts: Facts<'_>) -> Vec<(&'static Finding, Judged)> {
-    let named = FINDINGS
-        .iter()
-        .filter(|finding| facts.sample.ways.limits.iter().any(|own| own.ignores(finding.name)));
-    named.filter_map(|finding| Some((finding, *finding.judge(facts).ignored?))).collect()
-}
-
 /// Higher levels come first, and within a level what holds now. Then comes what can't be checked, and last what's pending.
 /// A finding that acts as a cause comes before its symptoms of the same level.
 fn sort(found: &mut [(&'static Finding, Judged)]) {
@@ -117,6 +109,7 @@ mod tests {
     use super::*;
     use crate::config::Thresholds;
     use crate::diagnosis::findings::{calm, claim_slow, job_runs_long, no_worker, oldest_ready};
+    use crate::diagnosis::state::facts::Facts;
     use crate::model::{Reading, Sample, SlowClaims};
 
     const AT: DateTime<Utc> = DateTime::UNIX_EPOCH;
@@ -136,7 +129,7 @@ mod tests {
         for (oldest_s, level) in [(25.0, Level::Ok), (100.0, Level::Warn), (3600.0, Level::Critical)] {
             let sample = with_slow_claim(oldest_s);
             let facts = Facts::new(&sample, None, &limits, 30.0);
-            let found = problems_among(facts, &QueueAlerts::default(), |_| true);
+            let found = rank(&Verdicts::new(facts), &QueueAlerts::default(), |_| true);
             let (first, judged) = &found[0];
             assert_eq!((first.name, first.level_for(judged)), ("claim-slow", level), "after {oldest_s} s");
         }

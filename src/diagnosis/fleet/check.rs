@@ -31,7 +31,7 @@ pub(crate) fn check(fleet: &Fleet, ranges: &Ranges, mono: Duration) -> (Level, S
         too_early.extend(found.pending.into_iter().map(|text| (Level::Ok, format!("{name} / {text}"))));
         unseen.extend(found.unseen);
         for sample in watch.newest() {
-            if let Some(doubt) = watch.facts(sample).health().too_early() {
+            if let Some(doubt) = watch.assessment(sample).health.too_early() {
                 too_early.push((Level::Ok, format!("{name} / {}: {doubt}", sample.queue)));
             }
         }

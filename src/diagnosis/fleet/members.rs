@@ -275,15 +275,23 @@ impl Database {
             self.watch.add_sample(Arc::new(sample), mono);
         }
         let mut rows = Vec::new();
-        for sample in self.watch.newest() {
-            let row = self.watch.with_inputs(sample, |inputs| QueueRow::of_queue(&sample.queue, inputs));
+        let watch = &self.watch;
+        let sampled = || watch.queues.iter().filter_map(|queue| Some((queue, queue.newest()?)));
+        for (queue, sample) in sampled() {
+            let row =
+                QueueRow::of_queue(queue, Some(watch.facts(sample)), &watch.link, watch.moment(queue));
             let is_guessed = visit.server.queues.iter().any(|it| it.name == sample.queue && it.is_guessed);
             let guessed = if is_guessed { " (guessed)" } else { "" };
             rows.push(QueueRow { name: format!("{} / {}{guessed}", self.member.name, row.name), ..row });
         }
-        let of_server =
-            |sample| self.watch.with_inputs(sample, |it| QueueRow::of_server(&self.member.name, it));
-        rows.extend(self.watch.newest().next().and_then(of_server));
+        if let Some((queue, sample)) = sampled().next() {
+            rows.extend(QueueRow::of_server(
+                &self.member.name,
+                queue,
+                watch.facts(sample),
+                watch.moment(queue),
+            ));
+        }
         if !visit.left_out.is_empty() {
             let why = visit.left_out.join(" · ");
             let headline =

@@ -1,12 +1,11 @@
 //! The stuck leases of a sample: how many there are, and which.
 
 use std::collections::{HashMap, HashSet};
-use std::sync::Arc;
 
 use super::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::finding::Level;
 use crate::diagnosis::state::facts::Facts;
-use crate::model::Reading;
+use crate::model::{Reading, Sample};
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct LeaseCounts {
@@ -32,48 +31,45 @@ pub(crate) struct StuckLeases {
     /// The worst level among each worker's leases.
     pub by_holder: HashMap<String, Level>,
     pub types: HashSet<String>,
-    counts: LeaseCounts,
-}
-
-impl Facts<'_> {
-    pub(crate) fn stuck_leases(self) -> Arc<StuckLeases> {
-        self.remembered("stuck leases", || find(self))
-    }
-
+    /// The jobs whose worker is proven to be gone.
+    pub orphans: HashSet<String>,
     /// A lower bound if not all leases were read, unless all of them have expired.
-    pub(crate) fn lease_counts(self) -> Reading<LeaseCounts> {
-        let sample = self.sample;
-        let mut counts = self.stuck_leases().counts;
-        if sample.leases.is_current() && (sample.activity.are_leases_cut || !sample.has_all_leases()) {
-            let expired = sample.counts.expired.current().copied().unwrap_or(0);
-            counts.expired = counts.expired.max(expired.saturating_sub(counts.orphaned + counts.long));
-            let are_all_counted = sample.counts.running.exact_value() == Some(&counts.abandoned());
-            let count = if are_all_counted { Reading::exact } else { Reading::at_least };
-            return count(counts, sample.taken_at);
-        }
-        sample.leases.map(|_| counts)
-    }
+    pub counts: Reading<LeaseCounts>,
 }
 
-fn find(facts: Facts<'_>) -> Arc<StuckLeases> {
+fn with_unlisted(mut listed: LeaseCounts, sample: &Sample) -> Reading<LeaseCounts> {
+    let is_cut = sample.activity.are_leases_cut || !sample.has_all_leases();
+    if !sample.leases.is_current() || !is_cut {
+        return sample.leases.map(|_| listed);
+    }
+    let expired = sample.counts.expired.current().copied().unwrap_or(0);
+    listed.expired = listed.expired.max(expired.saturating_sub(listed.orphaned + listed.long));
+    let are_all_counted = sample.counts.running.exact_value() == Some(&listed.abandoned());
+    let count = if are_all_counted { Reading::exact } else { Reading::at_least };
+    count(listed, sample.taken_at)
+}
+
+pub(in crate::diagnosis) fn stuck_leases(facts: Facts<'_>) -> StuckLeases {
     let mut stuck = StuckLeases::default();
+    let mut counts = LeaseCounts::default();
     let mut judge = LeaseJudge::new(facts);
     for lease in facts.sample.leases.value().into_iter().flatten() {
         let level = match judge.standing(lease) {
             Standing::Orphaned(_) => {
-                stuck.counts.orphaned += 1;
+                counts.orphaned += 1;
+                stuck.orphans.insert(lease.id.clone());
                 Level::Critical
             }
             Standing::Expired => {
-                stuck.counts.expired += 1;
+                counts.expired += 1;
                 Level::Critical
             }
             Standing::Long(_) => {
-                stuck.counts.long += 1;
+                counts.long += 1;
                 Level::Warn
             }
             Standing::Undated => {
-                stuck.counts.undated += 1;
+                counts.undated += 1;
                 continue;
             }
             Standing::Normal => continue,
@@ -93,5 +89,6 @@ fn find(facts: Facts<'_>) -> Arc<StuckLeases> {
             stuck.by_holder.entry(holder.name.clone()).or_insert(Level::Critical);
         }
     }
-    Arc::new(stuck)
+    stuck.counts = with_unlisted(counts, facts.sample);
+    stuck
 }

@@ -257,11 +257,9 @@ impl Finding {
 
     /// The verdict if the table is a queue, which a guess may leave in doubt.
     pub(in crate::diagnosis) fn judge_as_queue(&self, facts: Facts<'_>) -> Judged {
-        let anew = || self.unless_blind(facts, self.unless_ignored(facts, (self.judge)(facts)));
         match facts.staleness() {
-            _ if self.scope == Scope::Samples => anew(),
-            Some(why) => Judged::unknown(why),
-            None => facts.remembered(self.name, anew),
+            Some(why) if self.scope != Scope::Samples => Judged::unknown(why),
+            _ => self.unless_blind(facts, self.unless_ignored(facts, (self.judge)(facts))),
         }
     }
 

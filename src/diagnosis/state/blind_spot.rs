@@ -51,7 +51,7 @@ mod tests {
     use crate::config::Thresholds;
     use crate::diagnosis::findings::calm;
     use crate::diagnosis::views::check::{Ranges, check};
-    use crate::diagnosis::{Level, Tracker};
+    use crate::diagnosis::{Level, Watch};
     use crate::model::{Limits, Reading, Sample, Trouble, WorkerSessions};
 
     /// A library's queue with 70,000 ready jobs and no worker's session.
@@ -76,7 +76,7 @@ mod tests {
     #[test]
     fn a_queue_whose_age_was_not_got_is_unknown_although_jobs_finish() {
         for oldest in unknown_ages() {
-            let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+            let mut tracker = Watch::new(Thresholds::default(), 30.0);
             let mut sample = backlog(0, oldest);
             sample.flow.done = Reading::estimate(5.0, sample.taken_at);
             tracker.observe(&sample, None);
@@ -90,12 +90,11 @@ mod tests {
     #[test]
     fn a_table_without_times_is_ok_only_once_a_job_has_started() {
         let mut sample = backlog(0, Reading::unknown(Trouble::NotApplicable("no due time".to_owned())));
-        let tracker = Tracker::new(Thresholds::default(), 30.0);
+        let tracker = Watch::new(Thresholds::default(), 30.0);
         assert_eq!(check(std::slice::from_ref(&sample), &tracker, &Ranges::default()).0, Level::Unknown);
         assert_eq!(tracker.diagnose(&sample).level, Level::Unknown);
         sample.activity.pace.as_mut().unwrap().last_progress = Some(sample.taken_at);
-        let (level, line) =
-            check(&[sample], &Tracker::new(Thresholds::default(), 30.0), &Ranges::default());
+        let (level, line) = check(&[sample], &Watch::new(Thresholds::default(), 30.0), &Ranges::default());
         assert_eq!(level, Level::Ok, "{line}");
         assert!(line.contains("oban: ≥10000 ready (can't see how long jobs wait)"), "{line}");
     }
@@ -106,7 +105,7 @@ mod tests {
             oldest_ready_s: Some(6.0 * 3_600.0),
             ..Limits::default()
         });
-        check(&[sample], &Tracker::new(Thresholds::default(), 30.0), &Ranges::default())
+        check(&[sample], &Watch::new(Thresholds::default(), 30.0), &Ranges::default())
     }
 
     #[test]
@@ -135,7 +134,7 @@ mod tests {
     #[test]
     fn alerts_keep_firing_when_the_age_goes_away() {
         for oldest in unknown_ages() {
-            let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+            let mut tracker = Watch::new(Thresholds::default(), 30.0);
             let mut fired = Vec::new();
             for second in 0..10 {
                 let late = backlog(second, Reading::at_least(Some(1800.0), DateTime::UNIX_EPOCH));

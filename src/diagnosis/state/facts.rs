@@ -1,6 +1,6 @@
 //! The facts by which findings are judged.
 
-use super::assessment::Memo;
+use super::memo::Memo;
 use super::series::{Heard, Trend};
 use crate::config::Thresholds;
 use crate::model::{
@@ -45,18 +45,6 @@ impl<'a> Facts<'a> {
             heard: None,
             trend: Trend::default(),
             memo: None,
-        }
-    }
-
-    /// The result of `find`, which is worked out only once for a sample.
-    pub(in crate::diagnosis) fn remembered<T: Clone + Send + 'static>(
-        &self,
-        name: &'static str,
-        find: impl FnOnce() -> T,
-    ) -> T {
-        match self.memo {
-            Some(assessment) => assessment.part(name, find),
-            None => find(),
         }
     }
 

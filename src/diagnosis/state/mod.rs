@@ -1,6 +1,5 @@
 //! What the findings may ask about a queue: its sample, its recent past and its limits.
 
-pub(super) mod assessment;
 pub(super) mod blind_spot;
 pub(super) mod claimed;
 pub(super) mod facts;
@@ -10,6 +9,7 @@ mod ignored;
 mod leftovers;
 pub(super) mod limits;
 pub(super) mod listeners;
+pub(super) mod memo;
 pub(super) mod presence;
 pub(super) mod quantity;
 pub(super) mod run_count;

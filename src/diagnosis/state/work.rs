@@ -16,13 +16,18 @@ use crate::model::constants::{
 use crate::model::{JobShare, Lease, Rescuer};
 
 impl<'a> Facts<'a> {
-    pub(crate) fn work(&self) -> Arc<Work> {
-        self.remembered("work", || {
-            let long_runs = self.types_with_usual_long_runs();
-            Arc::new(Work {
-                queue: self.work_of_queue(!long_runs.is_empty()),
-                types: self.work_by_type(&long_runs),
-            })
+    pub(in crate::diagnosis) fn work(&self) -> Arc<Work> {
+        match self.memo {
+            Some(memo) => memo.work(|| self.find_work()),
+            None => self.find_work(),
+        }
+    }
+
+    fn find_work(&self) -> Arc<Work> {
+        let long_runs = self.types_with_usual_long_runs();
+        Arc::new(Work {
+            queue: self.work_of_queue(!long_runs.is_empty()),
+            types: self.work_by_type(&long_runs),
         })
     }
 

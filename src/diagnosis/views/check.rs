@@ -5,17 +5,17 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use super::shown_facts::ShownFacts;
-use crate::diagnosis::Tracker;
 use crate::diagnosis::assessment::alerts::QueueAlerts;
 use crate::diagnosis::assessment::headline::describe_pauses;
 use crate::diagnosis::assessment::health::Answer;
-use crate::diagnosis::assessment::ranking::{ignored, problems_among};
+use crate::diagnosis::assessment::ranking::rank;
 use crate::diagnosis::findings::oldest_ready;
-use crate::diagnosis::findings::{FINDINGS, is_of_all_databases, is_server_wide};
+use crate::diagnosis::findings::{is_of_all_databases, is_server_wide};
 use crate::diagnosis::rule::figures::{CLAIM_P99, FIGURES, Figure, OLDEST, UNATTENDED, Unit, WORKERS};
 use crate::diagnosis::rule::finding::{Finding, Gap, Gauge, Judged, Level, Needs, Verdict};
 use crate::diagnosis::rule::range::Range;
 use crate::diagnosis::state::facts::{Facts, quantity};
+use crate::diagnosis::watch::Watch;
 use crate::model::{Clients, Quality, Reading, Sample, Trouble};
 use crate::text::without_secrets;
 
@@ -64,7 +64,7 @@ impl Problems {
 
 /// Returns the worst level across all queues, and the plugin's output line. It uses the same findings as the dashboard,
 /// but where a finding compares a figure with a limit, the figure's ranges decide instead.
-pub fn check(samples: &[Sample], tracker: &Tracker, ranges: &Ranges) -> (Level, String) {
+pub fn check(samples: &[Sample], tracker: &Watch, ranges: &Ranges) -> (Level, String) {
     check_listed(samples, Vec::new(), tracker, ranges)
 }
 
@@ -72,7 +72,7 @@ pub fn check(samples: &[Sample], tracker: &Tracker, ranges: &Ranges) -> (Level, 
 pub(crate) fn check_listed(
     samples: &[Sample],
     unread: Vec<String>,
-    tracker: &Tracker,
+    tracker: &Watch,
     ranges: &Ranges,
 ) -> (Level, String) {
     if samples.is_empty() {
@@ -100,7 +100,7 @@ pub(in crate::diagnosis) fn with_unseen(text: String, unseen: BTreeSet<&'static 
 /// Judges the queues of one database, and its server if `with_server`. Also returns the performance data.
 pub(in crate::diagnosis) fn find_problems(
     samples: &[Sample],
-    tracker: &Tracker,
+    tracker: &Watch,
     ranges: &Ranges,
     with_server: bool,
 ) -> (Problems, Vec<String>) {
@@ -125,8 +125,8 @@ pub(in crate::diagnosis) fn find_problems(
 }
 
 /// What pgwake didn't get makes the queue unknown. Other gaps are only named.
-fn check_health(sample: &Sample, tracker: &Tracker, problems: &mut Problems) {
-    for answer in tracker.facts(sample).health().answers() {
+fn check_health(sample: &Sample, tracker: &Watch, problems: &mut Problems) {
+    for answer in tracker.assessment(sample).health.answers() {
         match answer {
             Answer::NotGot { what, why } => problems.add_unknown(format!("{} {what}", sample.queue), why),
             Answer::NotRecorded(unseen) => _ = problems.unseen.insert(unseen),
@@ -183,7 +183,7 @@ fn lacks_workers(sample: &Sample, figure: &Figure) -> bool {
 fn check_findings(
     sample: &Sample,
     is_wanted: &dyn Fn(&Finding) -> bool,
-    tracker: &Tracker,
+    tracker: &Watch,
     ranges: &Ranges,
     problems: &mut Problems,
 ) {
@@ -192,7 +192,9 @@ fn check_findings(
         problems.unseen.insert(REPORTS);
     }
     let counts = |finding: &Finding| is_wanted(finding) && !is_replaced(finding, facts, ranges);
-    let found = problems_among(facts, &QueueAlerts::default(), counts);
+    let assessment = tracker.assessment(sample);
+    // One look doesn't wait for an alert, and a range of the user's may stand in for a finding.
+    let found = rank(&assessment.verdicts, &QueueAlerts::default(), counts);
     let mut said_if_pending = Said::default();
     for (place, (finding, judged)) in found.iter().enumerate() {
         if judged.is_pending() {
@@ -207,14 +209,13 @@ fn check_findings(
             problems.all.push((finding.level_for(judged), text));
         }
     }
-    for (finding, judged) in ignored(facts) {
-        problems.pending.push(format!("{}: {} (ignored)", sample.queue, finding.title_for(&judged)));
+    for (finding, judged) in assessment.verdicts.ignored() {
+        problems.pending.push(format!("{}: {} (ignored)", sample.queue, finding.title_for(judged)));
     }
     // The figure itself says why it's unknown.
-    for finding in FINDINGS.iter().filter(|finding| counts(finding) && !finding.rates(OLDEST)) {
-        let judged = finding.judge(facts);
+    for (finding, judged) in assessment.verdicts.all().filter(|(it, _)| counts(it) && !it.rates(OLDEST)) {
         match &judged.verdict {
-            Verdict::Unknown(_) if lacks_sessions(finding, &judged) => {
+            Verdict::Unknown(_) if lacks_sessions(finding, judged) => {
                 problems.unseen.insert(SESSIONS);
             }
             Verdict::Unknown(why) => {
@@ -259,7 +260,7 @@ fn describe_problem(sample: &Sample, finding: &Finding, judged: &Judged, said: &
 fn check_figure(
     sample: &Sample,
     figure: &Figure,
-    tracker: &Tracker,
+    tracker: &Watch,
     ranges: &Ranges,
     problems: &mut Problems,
 ) -> String {
@@ -269,8 +270,9 @@ fn check_figure(
     let (own_warning, own_critical) = (of(&ranges.warning), of(&ranges.critical));
     // With the default limits, report the finding's text, which explains more than the bare number.
     let has_own_range = own_warning.or(own_critical).is_some();
-    let finding = FINDINGS.iter().filter(|f| f.figure == Some(figure.name) && !has_own_range);
-    let found = finding.map(|f| (f, f.judge(facts))).find(|(_, judged)| judged.verdict == Verdict::Bad);
+    let assessment = tracker.assessment(sample);
+    let of_figure = || assessment.verdicts.all().filter(|(finding, _)| finding.figure == Some(figure.name));
+    let found = of_figure().find(|(_, judged)| judged.verdict == Verdict::Bad && !has_own_range);
     let (warning, critical) = (own_warning.or(warning), own_critical.or(critical));
     let shown = (figure.read)(sample);
     let reading = match figure.unit {
@@ -291,16 +293,15 @@ fn check_figure(
             // The findings know which jobs are leftovers, and whether a backlog is being worked off.
             let is_judged = figure.name == OLDEST
                 && (facts.has_type_limits()
-                    || oldest_ready::FINDING.judge(facts).verdict.why_unjudged().is_none());
-            let is_ignored =
-                FINDINGS.iter().any(|f| f.figure == Some(figure.name) && f.judge(facts).ignored.is_some());
+                    || assessment.verdicts.of(&oldest_ready::FINDING).verdict.why_unjudged().is_none());
+            let is_ignored = of_figure().any(|(_, judged)| judged.ignored.is_some());
             let [warning, critical] =
                 if is_judged || is_ignored { [own_warning, own_critical] } else { [warning, critical] };
             let worst = outside(critical).map(|range| (Level::Critical, range));
             if let Some((level, range)) = worst.or_else(|| outside(warning).map(|r| (Level::Warn, r))) {
                 let text = match found {
                     Some((finding, judged)) => {
-                        describe_problem(sample, finding, &judged, &mut problems.said)
+                        describe_problem(sample, finding, judged, &mut problems.said)
                     }
                     None => format!("{name} {mark}{}{} ({range})", short(*value), figure.unit.symbol()),
                 };
@@ -358,7 +359,7 @@ pub fn line(level: Level, text: &str) -> String {
     format!("PGWAKE {} - {text}", level.word().to_uppercase())
 }
 
-fn describe_healthy(s: &Sample, tracker: &Tracker) -> String {
+fn describe_healthy(s: &Sample, tracker: &Watch) -> String {
     let ready = &s.counts.ready;
     let oldest = &s.vitals.oldest_ready;
     let mut text = match ready.current() {
@@ -374,7 +375,7 @@ fn describe_healthy(s: &Sample, tracker: &Tracker) -> String {
             text += &format!(" ({jobs} due)");
         }
     }
-    if let Some(doubt) = tracker.facts(s).health().too_early() {
+    if let Some(doubt) = tracker.assessment(s).health.too_early() {
         text += &format!(" ({doubt})");
     }
     text
@@ -411,7 +412,7 @@ mod tests {
     use chrono::DateTime;
 
     fn checked(s: Sample, ranges: &Ranges) -> (Level, String) {
-        check(&[s], &Tracker::new(Thresholds::default(), 30.0), ranges)
+        check(&[s], &Watch::new(Thresholds::default(), 30.0), ranges)
     }
 
     #[test]
@@ -452,7 +453,7 @@ mod tests {
         assert!(line.starts_with("PGWAKE UNKNOWN - jobs oldest_ready_job_age timed out | "), "{line}");
         assert!(line.contains("'jobs oldest_ready_job_age'=U;60;600;0;"), "{line}");
         assert_eq!(
-            check(&[], &Tracker::new(Thresholds::default(), 30.0), &Ranges::default()).0.exit_code(),
+            check(&[], &Watch::new(Thresholds::default(), 30.0), &Ranges::default()).0.exit_code(),
             3
         );
     }

@@ -1,6 +1,5 @@
 //! The assessment in the shapes that commands and lists show.
 
-pub(crate) mod blamed;
 pub mod check;
 pub(crate) mod queue_row;
 mod quieting;

@@ -2,14 +2,17 @@
 //! own row.
 
 use std::cmp::Reverse;
+use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 
-use crate::diagnosis::assessment::headline::{Diagnosis, Inputs, diagnose_among, worst_among};
+use crate::diagnosis::assessment::headline::{Diagnosis, unless_disconnected};
 use crate::diagnosis::findings::find;
-use crate::diagnosis::rule::finding::{Finding, Level, Scope};
+use crate::diagnosis::rule::finding::{Finding, Level};
+use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::series::Curve;
-use crate::model::{OutageKind, Reading, Sample};
+use crate::diagnosis::watch::QueueWatch;
+use crate::model::{LinkState, OutageKind, Reading, Sample};
 use crate::text::{age, count, counted, rate};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,10 +58,6 @@ pub(crate) struct RowFigures {
     pub done_per_second: Option<f64>,
 }
 
-fn is_of_queue(finding: &Finding) -> bool {
-    matches!(finding.scope, Scope::Queue | Scope::Samples)
-}
-
 impl QueueRow {
     pub(crate) fn new(kind: RowKind, name: impl Into<String>, verdict: Diagnosis) -> Self {
         Self {
@@ -77,22 +76,32 @@ impl QueueRow {
     }
 
     /// Its verdict leaves out the problems of the server.
-    pub(crate) fn of_queue(queue: &str, inputs: &Inputs<'_>) -> Self {
-        let done_per_second = inputs.series.rate(Curve::Done, inputs.mono);
+    pub(crate) fn of_queue<V: Default>(
+        queue: &QueueWatch<V>,
+        facts: Option<Facts<'_>>,
+        link: &LinkState,
+        mono: Duration,
+    ) -> Self {
+        let done_per_second = queue.series.rate(Curve::Done, mono);
+        let headline = facts.map(|facts| queue.assess(facts, mono).headline_of_queue.clone());
         Self {
-            queue: queue.to_owned(),
-            figures: inputs.facts.map(|facts| RowFigures::of(facts.sample, done_per_second)),
-            age_s: inputs.facts.map(|facts| facts.age_s),
-            is_stale: inputs.facts.is_some_and(|facts| facts.age_s > facts.longest_pause_s()),
-            ..Self::new(RowKind::Queue, queue, diagnose_among(inputs, is_of_queue))
+            queue: queue.name.clone(),
+            figures: facts.map(|facts| RowFigures::of(facts.sample, done_per_second)),
+            age_s: facts.map(|facts| facts.age_s),
+            is_stale: facts.is_some_and(|facts| facts.age_s > facts.longest_pause_s()),
+            ..Self::new(RowKind::Queue, &queue.name, unless_disconnected(headline, link, mono))
         }
     }
 
     /// The worst problem of the server, by the sample of any of its queues.
-    pub(crate) fn of_server(name: &str, inputs: &Inputs<'_>) -> Option<Self> {
-        let verdict = worst_among(inputs, |finding| !is_of_queue(finding))?;
-        let age_s = inputs.facts.map(|facts| facts.age_s);
-        Some(Self { age_s, ..Self::new(RowKind::Server, name, verdict) })
+    pub(crate) fn of_server<V: Default>(
+        name: &str,
+        queue: &QueueWatch<V>,
+        facts: Facts<'_>,
+        mono: Duration,
+    ) -> Option<Self> {
+        let verdict = queue.assess(facts, mono).headline_of_server.clone()?;
+        Some(Self { age_s: Some(facts.age_s), ..Self::new(RowKind::Server, name, verdict) })
     }
 
     pub(crate) fn level(&self) -> Level {

@@ -2,9 +2,8 @@
 
 use chrono::{DateTime, Utc};
 
-use crate::diagnosis::findings::{
-    FINDINGS, failing, find, job_repeats, job_runs_long, jobs_blocked, no_worker,
-};
+use crate::diagnosis::assessment::verdicts::Verdicts;
+use crate::diagnosis::findings::{failing, find, job_repeats, job_runs_long, jobs_blocked, no_worker};
 use crate::diagnosis::findings::{
     never_claimed, rows_locked, scheduled_overdue, type_waits, unknown_state, worker_gone,
 };
@@ -58,13 +57,13 @@ impl Why {
 }
 
 /// Explains why a job doesn't run, or says that it does.
-pub fn explain(job: &JobFacts, facts: Facts<'_>) -> Why {
-    let why = find_reason(job, facts);
+pub(crate) fn explain(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
+    let why = find_reason(job, facts, verdicts);
     Why { action: why.action.filter(|action| !facts.sample.ways.refused.contains(action)), ..why }
 }
 
-fn find_reason(job: &JobFacts, facts: Facts<'_>) -> Why {
-    let mut why = explain_state(job, facts);
+fn find_reason(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
+    let mut why = explain_state(job, facts, verdicts);
     let is_open = matches!(job.row.state, Some(JobState::Ready | JobState::Scheduled | JobState::Running));
     let has_failed =
         job.row.state == Some(JobState::Failed) || is_open && job.row.attempts.is_some_and(|n| n > 0);
@@ -87,7 +86,7 @@ fn repeats(job: &JobFacts, facts: Facts<'_>) -> Option<String> {
     Some(job_repeats::describe(attempts, lost_runs))
 }
 
-fn explain_state(job: &JobFacts, facts: Facts<'_>) -> Why {
+fn explain_state(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
     match job.row.state {
         Some(JobState::Done) => because("done", "it's done"),
         Some(JobState::Failed) => {
@@ -103,7 +102,7 @@ fn explain_state(job: &JobFacts, facts: Facts<'_>) -> Why {
         }),
         Some(JobState::Running) => explain_running(job, facts),
         Some(JobState::Scheduled) => explain_scheduled(job, facts),
-        Some(JobState::Ready) => explain_ready(job, facts),
+        Some(JobState::Ready) => explain_ready(job, facts, verdicts),
         None => because(
             unknown_state::FINDING.name,
             format!("its status {:?} isn't in the profile, so no worker claims it", job.status),
@@ -229,7 +228,7 @@ fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
     because("running", format!("{locked}; {sign_of_life}"))
 }
 
-fn explain_ready(job: &JobFacts, facts: Facts<'_>) -> Why {
+fn explain_ready(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
     if let Some(pause) = facts.pauses().iter().find(|pause| pause.covers(&job.row.job_type)) {
         let what = if pause.job_type.is_empty() || pause.is_queue { "its queue" } else { "its type" };
         let since = pause.lasted(facts.sample.taken_at).map_or_else(String::new, |lasted| {
@@ -254,7 +253,7 @@ fn explain_ready(job: &JobFacts, facts: Facts<'_>) -> Why {
             format!("its row is locked by {}", describe_locker(locker)),
         );
     }
-    let (blocked, unknown) = find_blocker(facts);
+    let (blocked, unknown) = find_blocker(verdicts);
     let passed_over =
         type_waits::of_type(facts, &job.row.job_type).map(|text| because(type_waits::FINDING.name, text));
     match (blocked, passed_over) {
@@ -268,20 +267,19 @@ fn explain_ready(job: &JobFacts, facts: Facts<'_>) -> Why {
 }
 
 /// Explains why a job can't even be read.
-pub fn explain_unread(trouble: &str, facts: Facts<'_>) -> Why {
-    find_blocker(facts).0.unwrap_or_else(|| because("unknown", format!("it can't be read: {trouble}")))
+pub(crate) fn explain_unread(trouble: &str, verdicts: &Verdicts) -> Why {
+    find_blocker(verdicts).0.unwrap_or_else(|| because("unknown", format!("it can't be read: {trouble}")))
 }
 
 /// Returns the first finding that blocks all claims, and the findings ahead of it that couldn't be checked.
-fn find_blocker(facts: Facts<'_>) -> (Option<Why>, Vec<String>) {
+fn find_blocker(verdicts: &Verdicts) -> (Option<Why>, Vec<String>) {
     let mut unknown = Vec::new();
-    let mut blockers: Vec<_> = FINDINGS.iter().filter(|f| f.stops_claims != StopsClaims::No).collect();
-    blockers.sort_by_key(|finding| finding.stops_claims);
-    for finding in blockers {
-        let judged = finding.judge(facts);
-        match judged.verdict {
+    let mut blockers: Vec<_> = verdicts.all().filter(|(f, _)| f.stops_claims != StopsClaims::No).collect();
+    blockers.sort_by_key(|(finding, _)| finding.stops_claims);
+    for (finding, judged) in blockers {
+        match &judged.verdict {
             Verdict::Bad => {
-                let text = format!("{}: {}", finding.title_for(&judged), judged.detail);
+                let text = format!("{}: {}", finding.title_for(judged), judged.detail);
                 return (Some(because(finding.name, text)), unknown);
             }
             Verdict::Unknown(why) => unknown.push(format!("{}: {why}", finding.title)),

@@ -1,14 +1,12 @@
 //! The records that decide a page, in words.
 
-use crate::diagnosis::harm::WorkState;
-use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::harm::{Work, WorkState};
 use crate::text::{age, ago, counted};
 
 const MOST_TYPES: usize = 5;
 
 /// One line for the queue, and one for each of the types that wait longest or fail most.
-pub(crate) fn describe_work(facts: Facts<'_>) -> Vec<String> {
-    let work = facts.work();
+pub(crate) fn describe_work(work: &Work) -> Vec<String> {
     let mut lines = vec![describe("all jobs", &work.queue)];
     let mut types = Vec::from_iter(&work.types);
     types.retain(|work| work.job_type.as_ref().is_some_and(|name| !name.is_empty()));

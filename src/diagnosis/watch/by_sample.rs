@@ -7,13 +7,14 @@ use chrono::{DateTime, Utc};
 
 use super::Watch;
 use super::queue::QueueWatch;
+use crate::diagnosis::assessment::Assessment;
 use crate::diagnosis::assessment::alerts::{Change, State};
-use crate::diagnosis::assessment::headline::{Diagnosis, Inputs, diagnose};
+use crate::diagnosis::assessment::headline::{Diagnosis, unless_disconnected};
 use crate::diagnosis::assessment::problem::Problem;
 use crate::diagnosis::rule::finding::Finding;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::series::{Curve, Series};
-use crate::model::{Backlog, Reading, Sample};
+use crate::model::{Backlog, LinkState, Reading, Sample};
 
 impl Watch {
     /// Adds a sample, dated by the server's clock. `heard` is the wake-ups per second since the previous sample, or `None`
@@ -34,7 +35,7 @@ impl Watch {
         self.add_backlog(backlog, at);
     }
 
-    fn moment(&self, queue: &QueueWatch) -> Duration {
+    pub(in crate::diagnosis) fn moment(&self, queue: &QueueWatch) -> Duration {
         queue.arrived().unwrap_or_default().max(self.now)
     }
 
@@ -65,29 +66,22 @@ impl Watch {
         self.queue(queue).into_iter().flat_map(|queue| queue.alerts.all())
     }
 
+    pub(crate) fn assessment(&self, sample: &Sample) -> Arc<Assessment> {
+        let new = QueueWatch::default();
+        let queue = self.queue(&sample.queue).unwrap_or(&new);
+        queue.assess(self.facts(sample), self.moment(queue))
+    }
+
     pub fn diagnose(&self, sample: &Sample) -> Diagnosis {
-        self.with_inputs(sample, diagnose)
+        let mono = self.queue(&sample.queue).map_or(self.now, |queue| self.moment(queue));
+        unless_disconnected(Some(self.assessment(sample).headline.clone()), &self.link, mono)
     }
 
     pub(crate) fn problem_rows(&self, sample: &Sample) -> Arc<[Problem]> {
-        let Some(queue) = self.queue(&sample.queue) else { return Arc::default() };
-        self.with_inputs(sample, |inputs| queue.problems.rows(inputs))
-    }
-
-    pub(in crate::diagnosis) fn with_inputs<T>(
-        &self,
-        sample: &Sample,
-        judge: impl FnOnce(&Inputs<'_>) -> T,
-    ) -> T {
-        let new = QueueWatch::default();
-        let queue = self.queue(&sample.queue).unwrap_or(&new);
-        judge(&Inputs {
-            facts: Some(self.facts(sample)),
-            alerts: &queue.alerts,
-            series: &queue.series,
-            link: &self.link,
-            mono: self.moment(queue),
-        })
+        if self.queue(&sample.queue).is_none() || matches!(self.link, LinkState::Down { .. }) {
+            return Arc::default();
+        }
+        self.assessment(sample).problems.clone()
     }
 }
 

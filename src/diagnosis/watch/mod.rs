@@ -2,6 +2,7 @@
 //! `status`, `check`, `metrics`, the report and a fleet only read it. Times are monotonic.
 
 mod by_sample;
+mod kept_assessment;
 mod queue;
 mod reconnects;
 mod totals;

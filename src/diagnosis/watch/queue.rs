@@ -6,15 +6,19 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 
+use super::kept_assessment::{KeptAssessment, Subject};
 use super::reconnects::Reconnects;
 use super::totals::WorkerTotals;
 use crate::config::Thresholds;
+use crate::diagnosis::assessment::Assessment;
 use crate::diagnosis::assessment::alerts::{Change, QueueAlerts};
-use crate::diagnosis::assessment::headline::{Inputs, with_onsets};
+use crate::diagnosis::assessment::grounds::Grounds;
+use crate::diagnosis::assessment::headline::{Diagnosis, unless_disconnected};
 use crate::diagnosis::assessment::problem_log::ProblemLog;
-use crate::diagnosis::state::assessment::Memo;
+use crate::diagnosis::assessment::verdicts::Verdicts;
 use crate::diagnosis::state::facts::Facts;
-use crate::diagnosis::state::series::{Heard, Series, Trend};
+use crate::diagnosis::state::memo::{Data, Memo, Recent};
+use crate::diagnosis::state::series::Series;
 use crate::model::{Backlog, Holder, LinkState, Reading, Rebuilt, Sample};
 
 /// How much of each series a fleet keeps.
@@ -26,13 +30,6 @@ pub(super) struct Rules {
     pub limits: Thresholds,
     pub fallback_s: f64,
     pub is_in_fleet: bool,
-}
-
-/// What the last samples add to the newest.
-#[derive(Clone, Copy)]
-struct Recent {
-    heard: Option<Heard>,
-    trend: Trend,
 }
 
 /// The fields of the view `V` read like its own.
@@ -51,7 +48,8 @@ pub struct QueueWatch<V = ()> {
     pub(crate) reconnects: Reconnects,
     /// All wake-ups on its channels until the newest sample.
     wakeups: u64,
-    assessment: Memo,
+    memo: Memo,
+    assessment: KeptAssessment,
     view: V,
 }
 
@@ -124,22 +122,27 @@ impl<V: Default> QueueWatch<V> {
         }
         self.sample = Some((sample.clone(), mono));
         self.take_groups();
+        self.assess_new(&sample, rules, mono)
+    }
+
+    /// Judges the newest sample, lets the alerts and the log of problems follow it, and keeps its assessment.
+    fn assess_new(&mut self, sample: &Sample, rules: &Rules, mono: Duration) -> Vec<Change> {
         let mut alerts = std::mem::take(&mut self.alerts);
-        let changes = alerts.observe(self.facts_of(&sample, &rules.limits, rules.fallback_s, mono));
-        self.alerts = alerts;
-        let mut problems = std::mem::take(&mut self.problems);
-        let inputs = Inputs {
-            facts: Some(self.facts_of(&sample, &rules.limits, rules.fallback_s, mono)),
-            alerts: &self.alerts,
-            series: &self.series,
-            link: &LinkState::Up,
-            mono,
-        };
+        let mut log = std::mem::take(&mut self.problems);
+        let facts = self.facts_of(sample, &rules.limits, rules.fallback_s, mono);
+        let verdicts = Verdicts::new(facts);
+        let changes = alerts.advance(facts, &verdicts);
+        let grounds = Grounds { facts, verdicts: &verdicts, alerts: &alerts, series: &self.series, mono };
         if !rules.is_in_fleet {
-            problems.observe(&inputs);
+            log.observe(grounds);
         }
-        self.alerts = with_onsets(&inputs);
-        self.problems = problems;
+        let alerts = grounds.alerts_with_starts();
+        if let Some(data) = self.data_of(sample) {
+            let assess = || Assessment::new(Grounds { alerts: &alerts, ..grounds }, &log);
+            self.assessment.get_or_make(Subject { data, stale_at: None }, assess);
+        }
+        self.alerts = alerts;
+        self.problems = log;
         changes
     }
 
@@ -166,11 +169,11 @@ impl<V: Default> QueueWatch<V> {
     /// The rebuilt past arrives between two samples, and moves the starts of problems.
     pub(super) fn set_past(&mut self, past: Reading<Rebuilt>, mono: Duration) {
         self.series.set_past(past, mono);
-        self.assessment = Memo::default();
+        self.memo = Memo::default();
+        self.assessment = KeptAssessment::default();
     }
 
-    /// Everything that findings judge. Alerts and all outputs get their facts here. Until the newest sample is stale, they
-    /// share its assessment, as of its arrival.
+    /// Everything that findings judge. Until the newest sample is stale, the recent past is that of its arrival.
     pub(crate) fn facts_of<'a>(
         &'a self,
         sample: &'a Sample,
@@ -184,18 +187,39 @@ impl<V: Default> QueueWatch<V> {
             ..Facts::new(sample, backlog.map(Arc::as_ref), limits, fallback_s)
         };
         let recent = |at: Duration| Recent { heard: self.series.heard(at), trend: self.series.trend(at) };
-        let newest = self
-            .sample
-            .as_ref()
-            .filter(|(newest, _)| std::ptr::eq(&**newest, sample) || **newest == *sample);
-        let (Recent { heard, trend }, memo) = match newest {
-            Some((newest, arrived)) if facts.age_s <= facts.longest_pause_s() => {
-                let assessment = self.assessment.about(newest, backlog);
-                (assessment.part("recent", || recent(*arrived)), Some(assessment))
+        let is_fresh = facts.age_s <= facts.longest_pause_s();
+        let (Recent { heard, trend }, memo) = match self.data_of(sample).zip(self.arrived()) {
+            Some((data, arrived)) if is_fresh => {
+                (self.memo.recent(data, || recent(arrived)), Some(&self.memo))
             }
             _ => (recent(mono), None),
         };
         Facts { heard, trend, memo, ..facts }
+    }
+
+    /// `None` unless it's the newest sample, or a copy of it.
+    fn data_of(&self, sample: &Sample) -> Option<Data> {
+        let (newest, _) = self.sample.as_ref()?;
+        let is_newest = std::ptr::eq(&**newest, sample) || **newest == *sample;
+        is_newest.then(|| Data::of(newest, self.backlog.as_ref().map(|(backlog, _)| backlog)))
+    }
+
+    /// `facts` are those of [`QueueWatch::facts_of`]. It's made again if the backlog is newer, or the sample is stale.
+    pub(crate) fn assess(&self, facts: Facts<'_>, mono: Duration) -> Arc<Assessment> {
+        let make = || {
+            let verdicts = Verdicts::new(facts);
+            let grounds =
+                Grounds { facts, verdicts: &verdicts, alerts: &self.alerts, series: &self.series, mono };
+            Assessment::new(grounds, &self.problems)
+        };
+        let Some(data) = self.data_of(facts.sample) else { return Arc::new(make()) };
+        let stale_at = (facts.age_s > facts.longest_pause_s()).then_some(mono);
+        self.assessment.get_or_make(Subject { data, stale_at }, make)
+    }
+
+    /// `None`: no sample has arrived.
+    pub(crate) fn headline(&self, facts: Option<Facts<'_>>, link: &LinkState, mono: Duration) -> Diagnosis {
+        unless_disconnected(facts.map(|facts| self.assess(facts, mono).headline.clone()), link, mono)
     }
 
     /// The server's clock at `mono`, extrapolated from the newest sample. `None` before the first sample.

@@ -3,8 +3,8 @@
 
 use super::model::{Model, Watcher};
 use super::world::{Setting, Traffic, Workers};
+use crate::diagnosis::Diagnosis;
 use crate::diagnosis::Level;
-use crate::diagnosis::headline::Diagnosis;
 use crate::sets::{Set, in_two_sets};
 
 const MINUTE: i64 = 60;

@@ -6,8 +6,8 @@ mod model;
 mod reads;
 mod world;
 
+use crate::diagnosis::Diagnosis;
 use crate::diagnosis::Level;
-use crate::diagnosis::headline::Diagnosis;
 use crate::sets::{Set, in_two_sets};
 use model::Model;
 use reads::at;

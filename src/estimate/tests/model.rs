@@ -6,7 +6,7 @@ use std::ops::{Deref, DerefMut};
 use super::reads::at;
 use super::world::{Setting, World};
 use crate::config::Thresholds;
-use crate::diagnosis::headline::Diagnosis;
+use crate::diagnosis::Diagnosis;
 use crate::diagnosis::{Level, Watch};
 use crate::estimate::{Counted, Estimator, Followed};
 use crate::model::{Reading, Sample, Trouble};

@@ -223,7 +223,7 @@ fn add_worker_totals(page: &mut Page, name: &str, totals: &WorkerTotals) {
 fn add_derived(page: &mut Page, watch: &Watch, s: &Sample) {
     let queue = [s.queue.as_str()];
     page.put("pgwake_claimed_jobs_per_second", &queue, watch.claimed_per_second(s).current().copied());
-    if let Some(leases) = watch.facts(s).lease_counts().current() {
+    if let Some(leases) = watch.assessment(s).stuck_leases.counts.current() {
         page.put("pgwake_abandoned_leases", &queue, leases.abandoned() as f64);
         page.put("pgwake_long_leases", &queue, leases.long as f64);
     }
@@ -248,10 +248,10 @@ pub(super) fn add_unresolved_alerts(page: &mut Page, watch: &Watch) {
 
 /// Adds a queue's alerts. Server-wide alerts are added only once (`is_first`), with an empty queue label.
 fn add_alerts(page: &mut Page, watch: &Watch, s: &Sample, is_first: bool) {
-    let facts = watch.facts(s);
-    page.put_flag("pgwake_waiting_unknown", &[&s.queue], facts.blind_spot().is_some());
-    page.put_flag("pgwake_health_unknown", &[&s.queue], facts.health().is_unknown());
-    page.put_flag("pgwake_starts_unknown", &[&s.queue], facts.awaits_a_start());
+    let assessment = watch.assessment(s);
+    page.put_flag("pgwake_waiting_unknown", &[&s.queue], assessment.health.is_waiting_unknown);
+    page.put_flag("pgwake_health_unknown", &[&s.queue], assessment.health.is_unknown());
+    page.put_flag("pgwake_starts_unknown", &[&s.queue], assessment.health.awaits_a_start);
     for (job_type, at) in &s.activity.successes.by_type {
         page.put(
             "pgwake_last_success_timestamp_seconds",
@@ -265,7 +265,7 @@ fn add_alerts(page: &mut Page, watch: &Watch, s: &Sample, is_first: bool) {
             continue;
         }
         let phase = state.phase;
-        if phase == Phase::Ok && alert.judge(facts).verdict.why_unjudged().is_some() {
+        if phase == Phase::Ok && assessment.verdicts.of(alert).verdict.why_unjudged().is_some() {
             continue;
         }
         let queue = if is_of_server { "" } else { s.queue.as_str() };

@@ -83,8 +83,9 @@ pub(super) fn work(page: &mut Page<'_>) {
     if facts.age_s > facts.longest_pause_s() {
         return;
     }
+    let Some(assessment) = page.ui.app.assessment(page.ui.now) else { return };
     page.heading("What decides the level");
-    for line in describe_work(facts) {
+    for line in describe_work(&assessment.work) {
         page.text(&line, Role::Text);
     }
 }

@@ -98,7 +98,7 @@ fn leases(page: &mut Page<'_>, facts: Facts<'_>) {
         0 if !all.is_empty() => "the table names no worker".to_owned(),
         holders => count(holders),
     });
-    let reading = facts.lease_counts();
+    let reading = page.ui.app.lease_counts(page.ui.now);
     if let Some(leases) = reading.value() {
         page.fields([
             ("abandoned", format!("{}: the worker is gone", count(leases.orphaned))),

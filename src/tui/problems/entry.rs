@@ -1,7 +1,7 @@
 //! The text of one problem, or of the verdict, broken into the lines that it gets.
 
 use super::keys::{self, Offer};
-use crate::diagnosis::headline::Diagnosis;
+use crate::diagnosis::Diagnosis;
 use crate::diagnosis::{Level, Problem, Stage};
 use crate::text::{width, wrap};
 use crate::tui::Ui;

@@ -14,7 +14,7 @@ use super::state::table::Row;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Scope};
 use crate::diagnosis::Level;
-use crate::diagnosis::headline::describe_pauses;
+use crate::diagnosis::describe_pauses;
 use crate::diagnosis::views::queue_row::QueueRow;
 use crate::text::count;
 use entry::{Entry, INDENT};

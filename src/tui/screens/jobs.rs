@@ -6,7 +6,7 @@ use ratatui::layout::{Constraint, Layout, Rect};
 use super::job_types::SAME_MOMENT_S;
 pub(super) use super::job_types::draw_types;
 use crate::config::keys::Action;
-use crate::diagnosis::why_job_waits::is_growing;
+use crate::diagnosis::views::why_job_waits::is_growing;
 use crate::model::{Cause, Holder, JobRow, JobState, Quality, Reading};
 use crate::text::{ago, count, counted, fit, fit_apart};
 use crate::tui::paint::{self, Piece, shorten_middle};

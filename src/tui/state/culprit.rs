@@ -6,7 +6,7 @@ use super::listing::sessions::key_without_session;
 use super::listing::table::Row;
 use super::{App, Screen, notice};
 use crate::config::keys::Action;
-use crate::diagnosis::why_job_waits::is_growing;
+use crate::diagnosis::views::why_job_waits::is_growing;
 use crate::diagnosis::{Culprit, FINDINGS, Problem, fits_pattern};
 use crate::model::{Cause, Lease, Now};
 
@@ -94,8 +94,8 @@ pub(super) fn select_for_verdict(app: &mut App, action: Action, now: Now) {
 
 /// After `action` has shown a list, selects the culprit of this alert.
 pub(super) fn select_for_alert(app: &mut App, alert: usize, action: Action, now: Now) {
-    let judged = FINDINGS.get(alert).zip(app.finding_facts(now)).map(|(alert, facts)| alert.judge(facts));
-    if let Some(aim) = judged.and_then(|judged| aim_of(app, &judged.culprits, action)) {
+    let Some((alert, assessment)) = FINDINGS.get(alert).zip(app.assessment(now)) else { return };
+    if let Some(aim) = aim_of(app, &assessment.verdicts.of(alert).culprits, action) {
         app.notice = None;
         select(app, aim, now);
     }

@@ -59,7 +59,7 @@ fn of_queue<'a>(app: &'a App, queue: &'a QueueState, now: Now) -> QueueReport<'a
         diagnosis: app.diagnosis_of(queue, now),
         facts: queue.facts(&app.setup, app.shown_now(now).mono),
         series: &queue.series,
-        problems: app.judge(queue, now, |inputs| queue.problems.rows(inputs)),
+        problems: app.problems_of(queue, now),
         solved: queue
             .newest()
             .into_iter()

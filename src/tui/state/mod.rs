@@ -61,8 +61,8 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::config::Keymap;
 use crate::config::keys::{Key, Scope};
-use crate::diagnosis::headline::{self, Diagnosis, Inputs};
 use crate::diagnosis::series::Series;
+use crate::diagnosis::{Assessment, Diagnosis};
 use crate::diagnosis::{Finding, FleetView, Judged, Problem};
 use crate::model::{Event, LeaseDetail, LinkState, Now, QueueFacts, Sample, WorkerEvent};
 use dialogs::dialog::Dialog;
@@ -353,10 +353,15 @@ impl App {
 
     /// Findings that currently apply or whose alerts are firing, most serious first.
     pub fn problems(&self, now: Now) -> Vec<(&'static Finding, Judged)> {
-        match (&self.world().link, self.finding_facts(now), self.queue()) {
-            (LinkState::Up, Some(facts), Some(queue)) => headline::problems(facts, &queue.alerts),
+        match (&self.world().link, self.assessment(now)) {
+            (LinkState::Up, Some(assessment)) => assessment.ranked.clone(),
             _ => Vec::new(),
         }
+    }
+
+    /// Of the queue and the moment on the screen.
+    pub(crate) fn assessment(&self, now: Now) -> Option<std::sync::Arc<Assessment>> {
+        self.queue()?.assessment(&self.setup, self.shown_now(now).mono)
     }
 
     /// Whether work gets done, and if not, why and since when.
@@ -384,18 +389,8 @@ impl App {
     }
 
     fn diagnosis_of(&self, queue: &QueueState, now: Now) -> Diagnosis {
-        self.judge(queue, now, headline::diagnose)
-    }
-
-    fn judge<T>(&self, queue: &QueueState, now: Now, judge: impl FnOnce(&Inputs<'_>) -> T) -> T {
         let mono = self.shown_now(now).mono;
-        judge(&Inputs {
-            facts: queue.facts(&self.setup, mono),
-            alerts: &queue.alerts,
-            series: &queue.series,
-            link: &self.world().link,
-            mono,
-        })
+        queue.headline(queue.facts(&self.setup, mono), &self.world().link, mono)
     }
 
     pub fn only_holder(&self) -> Option<&str> {

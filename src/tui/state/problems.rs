@@ -9,13 +9,21 @@ use super::listing::table::Row;
 use super::{App, Screen, culprit};
 use crate::config::keys::Action;
 use crate::diagnosis::{Problem, Stage, Step};
-use crate::model::{JobAction, Now};
+use crate::model::{JobAction, LinkState, Now};
+use crate::tui::state::QueueState;
 
 impl App {
     /// The problems of the moment on the screen, worst first.
     pub(crate) fn problem_rows(&self, now: Now) -> Arc<[Problem]> {
-        let Some(queue) = self.queue() else { return Arc::default() };
-        self.judge(queue, now, |inputs| queue.problems.rows(inputs))
+        self.queue().map(|queue| self.problems_of(queue, now)).unwrap_or_default()
+    }
+
+    pub(super) fn problems_of(&self, queue: &QueueState, now: Now) -> Arc<[Problem]> {
+        if matches!(self.world().link, LinkState::Down { .. }) {
+            return Arc::default();
+        }
+        let assessment = queue.assessment(&self.setup, self.shown_now(now).mono);
+        assessment.map(|assessment| assessment.problems.clone()).unwrap_or_default()
     }
 
     pub(crate) fn selected_problem(&self) -> Option<&Problem> {

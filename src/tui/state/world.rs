@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::listing::seen_causes::SeenCauses;
@@ -11,7 +12,7 @@ use super::listing::type_trends::TypeTrends;
 use super::log::events::Log;
 use super::setup::Setup;
 use super::timeline::Steps;
-use crate::diagnosis::{Facts, QueueWatch, Watch};
+use crate::diagnosis::{Assessment, Facts, QueueWatch, Watch};
 use crate::export::happenings::Happening;
 use crate::model::{Embedded, Guide, LinkState, Offer, QueueFacts, Role, Sample};
 
@@ -47,6 +48,11 @@ impl QueueState {
     pub fn facts<'a>(&'a self, setup: &'a Setup, mono: Duration) -> Option<Facts<'a>> {
         let (sample, _) = self.sample.as_ref()?;
         Some(self.facts_of(sample, &setup.thresholds, setup.fallback_s, mono))
+    }
+
+    /// `None` before the first sample.
+    pub(crate) fn assessment(&self, setup: &Setup, mono: Duration) -> Option<Arc<Assessment>> {
+        Some(self.assess(self.facts(setup, mono)?, mono))
     }
 }
 

@@ -158,7 +158,8 @@ pub(super) fn runbook(ui: Ui<'_>, alert: &Finding, top: usize, cells: usize, roo
 
 /// The alert's current evidence, and its runbook.
 pub(in crate::tui) fn runbook_rows(ui: Ui<'_>, alert: &Finding, cells: usize) -> Rows {
-    let judged = ui.app.finding_facts(ui.now).map(|facts| alert.judge(facts));
+    let known = ui.app.assessment(ui.now).zip(ui.app.finding_facts(ui.now));
+    let judged = known.map(|(assessment, facts)| assessment.verdicts.with_age(alert, facts));
     let mut rows = vec![state_row(ui, alert, judged.as_ref())];
     if let Some(judged) = judged.filter(|judged| judged.verdict == Verdict::Bad) {
         push_wrapped(ui, &mut rows, &judged.detail, Role::Text, cells);

@@ -2,7 +2,7 @@
 
 use super::rows::{Rows, field, field_text, key_hints, push_field, push_wrapped, scroll};
 use crate::config::keys::Action;
-use crate::diagnosis::why_job_waits::{explain, history};
+use crate::diagnosis::views::why_job_waits::{explain, history};
 use crate::model::{JobAction, JobDetail, JobFacts, JobState};
 use crate::text::bytes_count;
 use crate::tui::paint::Piece;
@@ -37,8 +37,12 @@ pub(super) fn job(ui: Ui<'_>, view: &JobView, cells: usize, room: usize) -> Rows
 fn push_job(ui: Ui<'_>, rows: &mut Rows, view: &JobView, detail: &JobDetail, f: &JobFacts, cells: usize) {
     // Job details are always live, so use live data from the job's own queue, even if the screen is frozen.
     let queue = ui.app.live().queue(&view.queue);
-    let facts = queue.and_then(|queue| queue.facts(ui.app.setup(), ui.now.mono));
-    let why = facts.map(|facts| explain(f, facts).text).unwrap_or_default();
+    let mut why = String::new();
+    if let Some(queue) = queue
+        && let Some(facts) = queue.facts(ui.app.setup(), ui.now.mono)
+    {
+        why = explain(f, facts, &queue.assess(facts, ui.now.mono).verdicts).text;
+    }
     push_wrapped(ui, rows, &why, Role::Title, cells);
     rows.push(Vec::new());
     let expired = f.expires.is_some_and(|e| e <= detail.taken_at) && f.row.state == Some(JobState::Running);

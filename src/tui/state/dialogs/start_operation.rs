@@ -6,7 +6,6 @@ use super::before_writing::{ask_first, may_ask};
 use super::dialog::{Dialog, JobView};
 use super::operation_popup::Popup;
 use super::table_view::Next;
-use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::model::{Ending, Intent, JobAction, Now, Operation, Preview, Which, WriteNeed, session_name};
 use crate::operations::{note_dead_workers, preview_end};
 use crate::tui::state::job_sets::{Chosen, one_job};
@@ -99,12 +98,12 @@ pub(in crate::tui::state) fn on_job(
 /// Tells the preview of a release which workers are dead. That takes a watch, which the preview's session doesn't have.
 pub(in crate::tui::state) fn add_known_deaths(app: &App, preview: &mut Preview, now: Now) {
     let Operation::Jobs { queue, action: JobAction::Release, .. } = &preview.operation else { return };
-    let facts = app.live().queue(queue).and_then(|queue| queue.facts(app.setup(), now.mono));
-    let Some(facts) = facts else { return };
-    let mut judge = LeaseJudge::new(facts);
+    let Some(queue) = app.live().queue(queue) else { return };
+    let Some(facts) = queue.facts(app.setup(), now.mono) else { return };
+    let assessment = queue.assess(facts, now.mono);
     let mut orphans = HashMap::new();
     for lease in facts.sample.leases.current().into_iter().flatten() {
-        if matches!(judge.standing(lease), Standing::Orphaned(_)) {
+        if assessment.stuck_leases.orphans.contains(&lease.id) {
             orphans.insert(&lease.id, lease);
         }
     }

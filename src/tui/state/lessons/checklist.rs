@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::diagnosis::{Verdict, headline};
+use crate::diagnosis::Verdict;
 use crate::model::{
     BURST, ByType, Effect, Event, Expected, Injection, InjectionStage, LOST_LISTEN, Link, LinkState,
     Listen, ListenState, Moments, Now, POISON, Reading, Sample, ScanReason, Sign, Step, WorkerRow,
@@ -193,12 +193,12 @@ impl Checklist {
         if facts.sample.taken_at < done {
             return false;
         }
-        let problems = || headline::problems(facts, &queue.alerts);
+        let problems = &queue.assess(facts, now.mono).ranked;
         match sign {
-            Sign::Finding(name) => problems()
+            Sign::Finding(name) => problems
                 .iter()
                 .any(|(finding, judged)| finding.name == name && judged.verdict == Verdict::Bad),
-            Sign::NoProblem => facts.sample.counts.ready.is_current() && problems().is_empty(),
+            Sign::NoProblem => facts.sample.counts.ready.is_current() && problems.is_empty(),
             _ => self.sample_shows(sign, queue, facts.sample, done) == Some(true),
         }
     }

@@ -23,9 +23,10 @@ pub(crate) struct AlertList {
 impl AlertList {
     pub(crate) fn new(app: &App, now: Now) -> Self {
         let Some(queue) = app.queue() else { return Self::default() };
-        let facts = app.finding_facts(now);
-        let judged: Vec<Judged> =
-            facts.iter().flat_map(|facts| FINDINGS.iter().map(|alert| alert.judge(*facts))).collect();
+        let mut judged = Vec::new();
+        if let Some((assessment, facts)) = app.assessment(now).zip(app.finding_facts(now)) {
+            judged.extend(FINDINGS.iter().map(|alert| assessment.verdicts.with_age(alert, facts)));
+        }
         let verdict = |at: usize| judged.get(at).map(|judged| &judged.verdict);
         let phases: Vec<Phase> = queue.alerts.all().map(|(_, state)| state.phase).collect();
         let (mut problems, mut others): (Vec<usize>, Vec<usize>) = (0..FINDINGS.len())

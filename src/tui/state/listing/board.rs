@@ -88,11 +88,15 @@ impl App {
     pub(crate) fn trouble_elsewhere(&self, now: Now) -> Option<Elsewhere> {
         let here: Vec<(Level, &QueueState)> = self.other_queues_in_trouble().collect();
         let worst = here.iter().rev().max_by_key(|(level, _)| *level);
-        let worst =
-            worst.map(|(_, queue)| self.judge(queue, now, |it| QueueRow::of_queue(&queue.name, it)));
+        let worst = worst.map(|(_, queue)| self.row_of(queue, now));
         let candidates = self.board.elsewhere.first().cloned().into_iter().chain(worst);
         let row = candidates.max_by_key(QueueRow::level).filter(|row| row.level() >= Level::Warn)?;
         Some(Elsewhere { row, more: here.len() + self.board.elsewhere.len() - 1 })
+    }
+
+    fn row_of(&self, queue: &QueueState, now: Now) -> QueueRow {
+        let mono = self.shown_now(now).mono;
+        QueueRow::of_queue(queue, queue.facts(&self.setup, mono), &self.world().link, mono)
     }
 
     fn other_queues_in_trouble(&self) -> impl Iterator<Item = (Level, &QueueState)> {
@@ -161,9 +165,11 @@ pub(in crate::tui::state) fn refresh(app: &mut App, now: Now) {
 
 fn own_rows(app: &App, now: Now) -> Vec<QueueRow> {
     let queues = &app.world().queues;
-    let of_queue = |queue: &QueueState| app.judge(queue, now, |it| QueueRow::of_queue(&queue.name, it));
-    let of_server =
-        app.queue().and_then(|queue| app.judge(queue, now, |it| QueueRow::of_server("server", it)));
+    let of_queue = |queue: &QueueState| app.row_of(queue, now);
+    let of_server = app
+        .queue()
+        .zip(app.finding_facts(now))
+        .and_then(|(queue, facts)| QueueRow::of_server("server", queue, facts, app.shown_now(now).mono));
     let is_up = app.world().link_refusal().is_none();
     let mut rows: Vec<QueueRow> = queues.iter().map(of_queue).chain(of_server.filter(|_| is_up)).collect();
     rows.iter_mut().for_each(|row| row.is_stale |= !is_up);

@@ -12,7 +12,8 @@ pub(crate) use super::worker_list::holder_title;
 use super::worker_list::worker_lines;
 use super::{empty_columns, marks};
 use crate::diagnosis::Facts;
-use crate::model::{Backlog, Cause, Holder, JobRow, Lease, Now, Pause};
+use crate::diagnosis::leases::counts::LeaseCounts;
+use crate::model::{Backlog, Cause, Holder, JobRow, Lease, Now, Pause, Reading};
 use crate::tui::state::log::events;
 use crate::tui::state::{App, JobsView, Screen};
 
@@ -139,6 +140,10 @@ impl App {
     /// The input for evaluating findings, built from the data on the screen.
     pub fn finding_facts(&self, now: Now) -> Option<Facts<'_>> {
         self.queue()?.facts(&self.setup, self.shown_now(now).mono)
+    }
+
+    pub(crate) fn lease_counts(&self, now: Now) -> Reading<LeaseCounts> {
+        self.assessment(now).map(|assessment| assessment.stuck_leases.counts.clone()).unwrap_or_default()
     }
 
     pub fn types(&self) -> Vec<&TypeLine> {

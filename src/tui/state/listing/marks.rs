@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 use std::sync::{Arc, Weak};
 
+use crate::diagnosis::Blamed;
 use crate::diagnosis::Level;
 use crate::diagnosis::leases::counts::StuckLeases;
-use crate::diagnosis::views::blamed::Blamed;
-use crate::diagnosis::why_job_waits::is_growing;
+use crate::diagnosis::views::why_job_waits::is_growing;
 use crate::model::{Backlog, Cause, JobRow, JobState, Lease, LeaseDetail, Sample};
 use crate::tui::state::App;
 
@@ -35,12 +35,12 @@ fn updated(mut marks: Marks, app: &App) -> Option<Marks> {
     if is_same_sample && marks.backlog.ptr_eq(&backlog) {
         return Some(marks);
     }
-    let facts = queue.facts(&app.setup, *arrived)?;
+    let assessment = queue.assessment(&app.setup, *arrived)?;
     if !is_same_sample {
-        marks.stuck = facts.stuck_leases();
+        marks.stuck = assessment.stuck_leases.clone();
         marks.lease_order = order_leases(sample, &marks.stuck);
     }
-    marks.blamed = Blamed::find(facts, &queue.alerts);
+    marks.blamed = assessment.blamed.clone();
     Some(Marks { sample: Arc::downgrade(sample), backlog, ..marks })
 }
 

@@ -6,7 +6,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::diagnosis::figures::{CLAIM_SUCCESS, OLDEST, QUEUE_USAGE};
 use crate::diagnosis::series::Curve;
-use crate::diagnosis::{FINDINGS, Facts, Level, Verdict};
+use crate::diagnosis::{Facts, Level, Verdict};
 use crate::model::{Holder, Quality, Reading, Sample};
 use crate::text::{age, count, counted, percent, rate, wrap};
 use crate::tui::paint::level_symbol;
@@ -69,7 +69,7 @@ fn queue(ui: Ui<'_>, facts: Facts<'_>) -> [Line; 2] {
         format!("NOTIFY {whole}"),
         "NOTIFY".to_owned(),
     ];
-    let second = Line::new(wordings, Role::Dim).marked(level(ui, facts, QUEUE_USAGE, is_beyond));
+    let second = Line::new(wordings, Role::Dim).marked(level(ui, QUEUE_USAGE, is_beyond));
     [first, if is_beyond { second } else { note_or(ready.note, second) }]
 }
 
@@ -112,7 +112,7 @@ fn oldest(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
         Some(Some(seconds)) => {
             let with_limit = |word: &str| format!("{}, {word} {}", text.value, whole_seconds(limit_s));
             Line::new([with_limit("limit"), with_limit("max"), text.value.clone()], text.role)
-                .marked(level(ui, facts, OLDEST, *seconds > limit_s))
+                .marked(level(ui, OLDEST, *seconds > limit_s))
         }
     };
     [first, note_or(text.note, trend(ui, Curve::OldestReady, limit_s, cells))]
@@ -134,7 +134,7 @@ fn leases(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
         wordings.push(format!("{held} held by {mark}{}", counted(holders, "worker")));
     }
     wordings.extend([format!("{held} held"), held]);
-    [Line::new(wordings, text.role), note_or(text.note, stuck_leases(facts))]
+    [Line::new(wordings, text.role), note_or(text.note, stuck_leases(ui))]
 }
 
 pub(in crate::tui) fn named_holders(sample: &Sample) -> u64 {
@@ -142,8 +142,8 @@ pub(in crate::tui) fn named_holders(sample: &Sample) -> u64 {
         as u64
 }
 
-fn stuck_leases(facts: Facts<'_>) -> Line {
-    let reading = facts.lease_counts();
+fn stuck_leases(ui: Ui<'_>) -> Line {
+    let reading = ui.app.lease_counts(ui.now);
     let Some(leases) = reading.current() else {
         return Line::new(reading.trouble().map(|why| format!("— {why}")), Role::Unknown);
     };
@@ -193,7 +193,7 @@ fn claims(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
             return [Line::new(["no claims"], text.role), note_or(text.note, per_second)];
         };
         let wordings = [format!("{} succeed", text.value), format!("{} ok", text.value), text.value];
-        let level = level(ui, facts, CLAIM_SUCCESS, *share < facts.limits.claim_success);
+        let level = level(ui, CLAIM_SUCCESS, *share < facts.limits.claim_success);
         return [Line::new(wordings, text.role).marked(level), note_or(text.note, per_second)];
     }
     if let Some(jobs) = facts.sample.clients.claims.current().and_then(|claims| claims.jobs_per_claim) {
@@ -251,12 +251,16 @@ fn trend(ui: Ui<'_>, curve: Curve, least: f64, cells: usize) -> Line {
     Line::new([spark(&columns, full)], Role::Spark)
 }
 
-fn level(ui: Ui<'_>, facts: Facts<'_>, figure: &str, is_beyond_limit: bool) -> Level {
-    if ui.app.is_stale(ui.now) {
+fn level(ui: Ui<'_>, figure: &str, is_beyond_limit: bool) -> Level {
+    let Some(assessment) = ui.app.assessment(ui.now).filter(|_| !ui.app.is_stale(ui.now)) else {
         return Level::Unknown;
-    }
-    let findings = FINDINGS.iter().filter(|finding| finding.rates(figure));
-    let bad = findings.filter(|finding| finding.judge(facts).verdict == Verdict::Bad);
+    };
+    let bad =
+        assessment.verdicts.all().filter(|(it, judged)| it.rates(figure) && judged.verdict == Verdict::Bad);
     // A finding may tolerate a harmless value. The tile still marks it.
-    bad.map(|finding| finding.level).max().unwrap_or(if is_beyond_limit { Level::Warn } else { Level::Ok })
+    bad.map(|(finding, _)| finding.level).max().unwrap_or(if is_beyond_limit {
+        Level::Warn
+    } else {
+        Level::Ok
+    })
 }

@@ -2,10 +2,8 @@
 
 use std::collections::HashSet;
 
-use crate::diagnosis::assessment::alerts::QueueAlerts;
-use crate::diagnosis::assessment::headline;
 use crate::diagnosis::rule::culprit::Culprit;
-use crate::diagnosis::rule::finding::{Rows, Verdict};
+use crate::diagnosis::rule::finding::{Finding, Judged, Rows, Verdict};
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::facts::Facts;
 
@@ -25,10 +23,9 @@ pub(crate) struct Blamed {
 }
 
 impl Blamed {
-    pub(crate) fn find(facts: Facts<'_>, alerts: &QueueAlerts) -> Self {
+    pub(super) fn find(facts: Facts<'_>, problems: &[(&'static Finding, Judged)]) -> Self {
         let mut blamed = Self::default();
-        let problems = headline::problems(facts, alerts);
-        for (finding, judged) in &problems {
+        for (finding, judged) in problems {
             if let Rows::By(rows) = finding.rows
                 && judged.verdict == Verdict::Bad
                 && judged.culprits.iter().any(|culprit| matches!(culprit, Culprit::Lease(_)))
@@ -39,7 +36,7 @@ impl Blamed {
                 }
             }
         }
-        for culprit in problems.into_iter().flat_map(|(_, judged)| judged.culprits) {
+        for culprit in problems.iter().flat_map(|(_, judged)| judged.culprits.clone()) {
             match culprit {
                 Culprit::Worker(name) => _ = blamed.workers.insert(name),
                 Culprit::Type(name) => _ = blamed.types.insert(name),

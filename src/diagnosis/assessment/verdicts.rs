@@ -1,0 +1,34 @@
+//! What each finding says about one sample.
+
+use crate::diagnosis::findings::FINDINGS;
+use crate::diagnosis::rule::finding::{Finding, Judged, Scope};
+use crate::diagnosis::state::facts::Facts;
+
+/// In the order of [`FINDINGS`].
+#[derive(Clone, Debug)]
+pub(crate) struct Verdicts(Vec<Judged>);
+
+impl Verdicts {
+    pub(in crate::diagnosis) fn new(facts: Facts<'_>) -> Self {
+        Self(FINDINGS.iter().map(|finding| finding.judge(facts)).collect())
+    }
+
+    pub(crate) fn all(&self) -> impl Iterator<Item = (&'static Finding, &Judged)> {
+        FINDINGS.iter().zip(&self.0)
+    }
+
+    pub(crate) fn of(&self, finding: &Finding) -> &Judged {
+        let found = self.all().find(|(other, _)| *other == finding);
+        found.map(|(_, judged)| judged).expect("every finding is in FINDINGS")
+    }
+
+    /// The same with the sample's present age, which is the one figure that changes between two samples.
+    pub(crate) fn with_age(&self, finding: &Finding, facts: Facts<'_>) -> Judged {
+        if finding.scope == Scope::Samples { finding.judge(facts) } else { self.of(finding).clone() }
+    }
+
+    /// The findings that hold, and that the user ignores.
+    pub(in crate::diagnosis) fn ignored(&self) -> impl Iterator<Item = (&'static Finding, &Judged)> {
+        self.all().filter_map(|(finding, judged)| Some((finding, judged.ignored.as_deref()?)))
+    }
+}

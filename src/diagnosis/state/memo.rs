@@ -1,0 +1,68 @@
+//! Keeps the facts that are costly to work out, because many findings ask for them.
+
+use std::sync::{Arc, Weak};
+
+use parking_lot::Mutex;
+
+use super::series::{Heard, Trend};
+use crate::diagnosis::harm::Work;
+use crate::model::{Backlog, Sample};
+
+/// Tells whether a queue's data is still the same. It keeps the data's address from being used again.
+#[derive(Clone, Debug, Default)]
+pub(in crate::diagnosis) struct Data {
+    sample: Weak<Sample>,
+    backlog: Weak<Backlog>,
+}
+
+impl Data {
+    pub(in crate::diagnosis) fn of(sample: &Arc<Sample>, backlog: Option<&Arc<Backlog>>) -> Self {
+        Self { sample: Arc::downgrade(sample), backlog: backlog.map(Arc::downgrade).unwrap_or_default() }
+    }
+}
+
+impl PartialEq for Data {
+    fn eq(&self, other: &Self) -> bool {
+        self.sample.ptr_eq(&other.sample) && self.backlog.ptr_eq(&other.backlog)
+    }
+}
+
+/// What the last samples add to the newest.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::diagnosis) struct Recent {
+    pub heard: Option<Heard>,
+    pub trend: Trend,
+}
+
+/// What has been worked out about the newest sample of one queue. The queue's limits must stay the same.
+#[derive(Debug, Default)]
+pub struct Memo(Mutex<Known>);
+
+#[derive(Debug, Default)]
+struct Known {
+    data: Data,
+    recent: Option<Recent>,
+    work: Option<Arc<Work>>,
+}
+
+/// A copy starts empty, because the many copies for going back in time are rarely shown.
+impl Clone for Memo {
+    fn clone(&self) -> Self {
+        Self::default()
+    }
+}
+
+impl Memo {
+    /// Starts anew, unless it's about this data.
+    pub(in crate::diagnosis) fn recent(&self, data: Data, find: impl FnOnce() -> Recent) -> Recent {
+        let mut known = self.0.lock();
+        if known.data != data {
+            *known = Known { data, ..Known::default() };
+        }
+        *known.recent.get_or_insert_with(find)
+    }
+
+    pub(in crate::diagnosis) fn work(&self, find: impl FnOnce() -> Arc<Work>) -> Arc<Work> {
+        self.0.lock().work.get_or_insert_with(find).clone()
+    }
+}
