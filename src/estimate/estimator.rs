@@ -120,7 +120,7 @@ impl Estimator {
             *failed -= self.counters.newly_given_up;
         }
         if let Some(ends) = read.ends.take() {
-            self.ends.add(ends, sample);
+            self.ends.add(ends, sample, self.counters.last_id);
         }
         sample.activity = Activity { attempts: self.ends.attempts.clone(), ..take(&mut read.activity) };
         if !sample.groups.is_unread() && !self.ends.done.is_unread() {

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | When was work last done, and what proves it? | `pace`, with `line`, `change` and `proof` |
 //! | How long do jobs usually wait for a start? | `pauses` |
-//! | When will the backlog be gone? | `shrinking` |
+//! | When will the backlog be gone? | `shrinking`, `dropped` |
 //! | How many jobs arrive and get done? | `account`, and `rates` for pgwake's own workers |
 //! | What has ended, and how much of it failed? | `history` |
 //! | How long do jobs run, and who holds them? | `runs`, `leases`, `session_watch` |
@@ -14,6 +14,7 @@
 
 mod account;
 mod change;
+mod dropped;
 mod estimator;
 mod history;
 mod leases;

@@ -13,6 +13,7 @@
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::change::{Change, Moment, RunMemory};
+use super::dropped::Dropped;
 use super::history::Sums;
 use super::line::LineWatch;
 use super::observation::Followed;
@@ -50,6 +51,7 @@ pub(super) struct Progress {
     runs: RunMemory,
     pauses: Pauses,
     shrinking: Shrinking,
+    dropped: Dropped,
     /// Since when no move can have been missed.
     watched_since: DateTime<Utc>,
     /// The last move that pgwake saw itself.
@@ -72,6 +74,7 @@ impl Progress {
     pub(super) fn forget_jobs(&mut self) {
         self.line = LineWatch::default();
         self.before = None;
+        self.dropped = Dropped::default();
     }
 
     /// Adds the pace and the line to the sample.
@@ -98,6 +101,7 @@ impl Progress {
             reported_after: counters.reported_after,
             succeeded_after: ends.succeeded_after,
             do_all_fail: self.do_all_fail(sample),
+            are_ids_gone: counters.are_ids_gone == Some(true),
         };
         let has_moved = change.has_any_job_started || proof::is_end_seen(&evidence);
         let worked_before = self.last_work;
@@ -117,6 +121,7 @@ impl Progress {
             self.line.mark_overtaken(sample, &pace, counters.last_id, ends.served_after, read);
             sample.activity.line = self.line.describe(now);
         }
+        pace.dropped = self.dropped.update(sample, |seconds| ends.succeeded_within(seconds));
         pace.shrinks_by = self.shrinks_by(sample, &change, ends);
         pace.late_since = self.late_since(sample, limit_s);
         sample.activity.pace = Some(pace);
@@ -274,6 +279,9 @@ impl Progress {
             // An age may have been measured late, so the job's own due time is better.
             due: latest([due_by_age, self.line.first_due()]),
         };
+        if self.dropped.is_recent(sample.taken_at) {
+            self.shrinking.forget_counts();
+        }
         let rate = self.shrinking.update(sample, &front, ends);
         // Jobs that fail leave the line, too.
         rate.filter(|_| !self.do_all_fail(sample))

@@ -3,11 +3,13 @@
 //! Many libraries delete a job that has succeeded, so the table often can't say. Then weaker signs stand in. Ids, counters
 //! and ages never count on their own, because a rollback or a purge moves them, too.
 //!
-//! 1. Each function in [`PROOFS`] says when its kind of proof last held.
+//! 1. Each function in [`PROOFS`] says when its kind of proof last held. Starts prove nothing where the table
+//!    would show a success, or while several jobs are in a crash loop.
 //! 2. The newest time wins. Of two equal times, the one that's higher in the list wins.
 //! 3. Unless that's newer than the last work that was known before, the latter stays.
 //!
-//! Example: the table records a success 40 s ago, and a new job has held a lease for 5 s. The last work was 5 s ago, by
+//! Example: the table has kept a success of 40 s ago, and may have deleted others. A new job has held a lease for 5 s.
+//! The last work was 5 s ago, by
 //! `RecordedStart`. If that's the job's third attempt, it may be a crash loop. Then the last work was 40 s ago, by
 //! `RecordedSuccess`.
 
@@ -15,7 +17,7 @@ use chrono::{DateTime, Utc};
 
 use super::change::{Change, RunMemory};
 use super::times::{latest, seconds_before, seconds_between};
-use crate::model::constants::STOPPED_AFTER_S;
+use crate::model::constants::{FEW_FAILED, FRESH_ATTEMPTS, STOPPED_AFTER_S};
 use crate::model::{Attempts, Lease, Proof, Sample};
 
 type Time = Option<DateTime<Utc>>;
@@ -56,6 +58,8 @@ pub(super) struct Evidence<'a> {
     pub succeeded_after: Time,
     /// Whether several jobs have just failed, and the ids show that none has succeeded since the last work.
     pub do_all_fail: bool,
+    /// Whether more ids were used since the last sample than there are new jobs.
+    pub are_ids_gone: bool,
 }
 
 pub(super) fn last_work(evidence: &Evidence<'_>, known: Option<LastWork>) -> Option<LastWork> {
@@ -125,13 +129,14 @@ fn new_job_failed(evidence: &Evidence<'_>) -> Time {
 /// A start shows work only if earlier runs are gone. Otherwise each worker may take a job and die.
 fn start_seen(evidence: &Evidence<'_>) -> Time {
     let change = evidence.change;
-    evidence.now_if(change.has_new_job_started && !change.do_runs_pile_up && !evidence.do_all_fail)
+    let is_telling = !change.do_runs_pile_up && !evidence.do_all_fail && evidence.may_starts_prove_work();
+    evidence.now_if(change.has_new_job_started && is_telling)
 }
 
 /// For the runs that began while pgwake wasn't looking. A run that has outlasted the last success by minutes shows that
 /// starts prove nothing here.
 fn recorded_start(evidence: &Evidence<'_>) -> Time {
-    if evidence.change.are_runs_compared {
+    if evidence.change.are_runs_compared || !evidence.may_starts_prove_work() {
         return None;
     }
     let sample = evidence.sample;
@@ -148,6 +153,16 @@ fn recorded_start(evidence: &Evidence<'_>) -> Time {
 impl Evidence<'_> {
     fn now_if(&self, holds: bool) -> Time {
         holds.then_some(self.sample.taken_at)
+    }
+
+    fn may_starts_prove_work(&self) -> bool {
+        // Missing ids may mean that the library has begun to delete its successes.
+        let record = whole_record(self.sample).filter(|record| record.is_whole);
+        let would_show_success =
+            record.is_some_and(|record| record.has_all_successes) && !self.are_ids_gone;
+        let leases = self.sample.leases.current().into_iter().flatten();
+        let restarted = leases.filter(|lease| lease.attempts.is_some_and(|runs| runs > FRESH_ATTEMPTS));
+        !would_show_success && (restarted.count() as u64) < FEW_FAILED
     }
 
     fn success_on_whole_record(&self) -> Time {
@@ -207,6 +222,7 @@ mod tests {
                 reported_after: self.reported_after,
                 succeeded_after: self.succeeded_after,
                 do_all_fail: false,
+                are_ids_gone: false,
             };
             last_work(&evidence, None)
         }
@@ -223,6 +239,21 @@ mod tests {
             scene.attempts.all.last_success_s = Some(40.0);
             assert_eq!(scene.last_work(), Some(LastWork { at: ago(seconds), proof }));
         }
+    }
+
+    #[test]
+    fn a_start_is_no_work_where_all_successes_are_kept_or_beside_a_crash_loop() {
+        let change = || Change { has_new_job_started: true, ..Change::default() };
+        let attempts = Attempts {
+            has_successes: true,
+            has_all_successes: true,
+            is_whole: true,
+            ..Attempts::default()
+        };
+        let kept = Scene { attempts, leases: vec![lease(1, 0)], change: change(), ..Scene::default() };
+        assert_eq!(kept.last_work(), None);
+        let leases = [vec![lease(3, 9); 5], vec![lease(1, 0)]].concat();
+        assert_eq!(Scene { leases, change: change(), ..Scene::default() }.last_work(), None);
     }
 
     #[test]

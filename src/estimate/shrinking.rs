@@ -44,6 +44,11 @@ pub(super) struct Shrinking {
 }
 
 impl Shrinking {
+    /// Then only the jobs that get done count.
+    pub(super) fn forget_counts(&mut self) {
+        self.counts.clear();
+    }
+
     /// Jobs per second by which the backlog shrinks, by its size or by its age. `None` unless the first of them take part.
     pub(super) fn update(&mut self, sample: &Sample, front: &Front, ends: &Sums) -> Option<f64> {
         let now = sample.taken_at;

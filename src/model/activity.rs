@@ -127,6 +127,9 @@ impl Activity {
 pub struct Attempts {
     /// Whether successes leave a trace. If not, failures are all that's known.
     pub has_successes: bool,
+    /// Whether the library's rules or the ids show that none of them is deleted at once.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_all_successes: bool,
     /// Why successes weren't read, if the library records them.
     pub gap: Option<String>,
     /// Whether every attempt of that time was read. The newest rows by key miss old jobs that ended just now.
@@ -417,6 +420,9 @@ pub struct Pace {
     /// Jobs per second by which the backlog has been worked off in the last minutes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shrinks_by: Option<f64>,
+    /// About this many waiting jobs have left the table without running, since the last sample that said so.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dropped: Option<u64>,
     /// The longest time for which a job was due and none started, if work moved often enough to say.
     pub longest_pause_s: Option<f64>,
     /// Only in older recordings: the longest wait of a job that others overtook, and that then started.

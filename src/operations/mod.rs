@@ -8,6 +8,7 @@ mod caveats;
 mod command;
 mod examples;
 mod failed_preview;
+mod idle_queue;
 mod ids;
 mod jobs;
 mod listed;

@@ -40,6 +40,7 @@ pub(super) async fn add_warnings(
     preview.release =
         Some(Release { leases, late_result, assumption: profile.lease_assumption(), warnings: 0 });
     word_warnings(preview);
+    preview.warnings.extend(super::idle_queue::warning(scene).await?);
     Ok(())
 }
 

@@ -39,14 +39,14 @@ pub use mark::Mark;
 pub(crate) use observe::ReportedReconnect;
 pub(crate) use observe::{
     ActivityPlan, AuditTrail, Bucket, Class, Connected, DeadPages, Detail, End, Ends, EndsOfType, Extent,
-    FirstJob, FoundJob, Group, Groups, HistoryPoint, HistoryWatch, LISTED_JOBS, LeaseLimits, OpenJobs,
-    Outcome, PageTally, Places, Question, Ranges, Rows, Scan, Share, Span, StatePlaces, Thinning, Wanted,
-    WorkerPast, read_pasts, sum_by_cause, sum_by_type, timings,
+    FirstJob, FoundJob, Group, Groups, HistoryPoint, HistoryWatch, IdGaps, LISTED_JOBS, LeaseLimits,
+    OpenJobs, Outcome, PageTally, Places, Question, Ranges, Rows, Scan, Share, Span, StatePlaces, Thinning,
+    Wanted, WorkerPast, read_pasts, sum_by_cause, sum_by_type, timings,
 };
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};
 #[cfg(test)]
-pub(crate) use observe::{Errors, Kind, OpenJob, Record};
+pub(crate) use observe::{Errors, IdGap, Kind, OpenJob, Record};
 #[doc(hidden)]
 pub use plans::{MissingFigures, Part};
 #[doc(hidden)]

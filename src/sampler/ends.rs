@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::estimate::History;
-use crate::model::constants::FEW_FAILED;
+use crate::model::constants::{FAILURES_ARE_OLD_S, FEW_FAILED, LAST_JOBS};
 use crate::model::{JobState, Limits, Sample};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, Ends, LISTED_JOBS, Queue, Span};
@@ -28,6 +28,8 @@ const MANY_WAITING: i64 = 20_000;
 pub(super) struct EndsReader {
     last: Option<LastRead>,
     further_at: Option<Instant>,
+    /// By the last whole read.
+    failed_lately: usize,
 }
 
 #[derive(Clone, Copy)]
@@ -56,6 +58,32 @@ impl EndsReader {
 
     /// `None` if the table says nothing about how attempts end.
     pub(super) async fn read(
+        &mut self,
+        session: &Session,
+        queue: &Queue,
+        plan: &ActivityPlan,
+        sample: &Sample,
+        limits: &[Limits],
+    ) -> Result<Option<Ends>, Error> {
+        let Some(mut read) = self.read_ends(session, queue, plan, sample, limits).await? else {
+            return Ok(None);
+        };
+        if read.span.newer_than_s.is_none() {
+            self.failed_lately = failed_lately(&read);
+        }
+        let retried: usize = read.types.iter().map(|of| of.retried.len()).sum();
+        let do_many_fail = (retried + self.failed_lately) as u64 >= LAST_JOBS;
+        if do_many_fail && read.record.may_delete {
+            read.ids = match queue.id_gaps(session).await {
+                Err(e) if e.is_session_lost() => return Err(e),
+                // Then the share of the failures stays unknown.
+                ids => ids.unwrap_or_default(),
+            };
+        }
+        Ok(Some(read))
+    }
+
+    async fn read_ends(
         &mut self,
         session: &Session,
         queue: &Queue,
@@ -104,6 +132,12 @@ impl EndsReader {
         self.last = Some(LastRead { at: now, whole_at: now, failed, has_few_rows });
         Ok(Some(read))
     }
+}
+
+/// The jobs that have failed for good within a day.
+fn failed_lately(read: &Ends) -> usize {
+    let times = read.types.iter().flat_map(|of| &of.failed).filter_map(|end| end.at.or(end.due));
+    times.filter(|at| read.now - at < FAILURES_ARE_OLD_S).count()
 }
 
 /// Jobs that back off may wait behind many others.

@@ -180,7 +180,7 @@ async fn a_wait_is_compared_with_the_usual_pause() {
                   update rows set due = started + case when id % 5 = 2 then interval '29 s' else '1 s' end,
                   ended = started where state = 'done'";
     sql(&scene.db.connect().await, polled).await;
-    scene.expect("healthy", "workers usually take jobs within 29.0s");
+    scene.expect("healthy", "workers usually pause for up to 29.0s");
 }
 
 #[tokio::test]

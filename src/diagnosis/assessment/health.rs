@@ -173,7 +173,7 @@ fn why_waiting_is_normal(facts: Facts<'_>) -> Option<String> {
         && pause >= WAITS_S
         && still_s <= pause + WAITS_S
     {
-        return Some(format!("workers usually take jobs within {}", age(pause)));
+        return Some(format!("workers usually pause for up to {}", age(pause)));
     }
     let poll_s = *facts.sample.activity.poll.current()?;
     let is_alive = facts.sample.live_workers().next().is_some();

@@ -5,7 +5,7 @@ use chrono::{DateTime, Utc};
 use super::grounds::Grounds;
 use super::headline;
 use crate::diagnosis::rule::culprit::Culprit;
-use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Rows, Verdict};
+use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Rows, StopsClaims, Verdict};
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::rule::summary::{Spell, Step, Summary};
 use crate::diagnosis::state::facts::Facts;
@@ -44,6 +44,8 @@ pub(crate) struct Problem {
     /// Its level while it's open.
     level: Level,
     acts_as: Option<&'static Finding>,
+    /// Whether its evidence is weaker than its finding's title.
+    is_guess: bool,
     pub summary: Summary,
     pub since: Option<Since>,
     pub until: Option<DateTime<Utc>>,
@@ -61,6 +63,7 @@ impl Problem {
             stage,
             level: finding.level,
             acts_as: None,
+            is_guess: false,
             summary,
             since,
             until,
@@ -87,6 +90,13 @@ impl Problem {
 
     pub(crate) fn with_consequences(&self) -> impl Iterator<Item = &Self> {
         std::iter::once(self).chain(&self.consequences)
+    }
+
+    /// Whether its consequences are proven to follow from it. If not, they only hold, too.
+    pub(crate) fn is_proven_cause(&self) -> bool {
+        let is_only_a_sign =
+            matches!(self.finding.stops_claims, StopsClaims::Suspect | StopsClaims::Symptom);
+        !self.is_guess && !is_only_a_sign
     }
 
     fn explains(&self, other: &Self) -> bool {
@@ -176,6 +186,7 @@ fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -
         rows.push(Problem {
             level: if summary.is_harmless { said.level.min(finding.level) } else { said.level },
             acts_as: judged.acts_as,
+            is_guess: judged.title.is_some(),
             ..Problem::new(finding, stage, Spell { summary, since, until: None })
         });
     }

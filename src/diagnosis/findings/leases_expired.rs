@@ -1,7 +1,6 @@
 //! Leases have expired, and no worker has claimed their jobs within a fallback interval.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::harm::Harm;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::model::Rescuer;
 use crate::text::{ago, counted};
@@ -44,10 +43,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let earliest = facts.expired_leases().min_by_key(|lease| lease.expires);
     let culprits = earliest.into_iter().flat_map(Culprit::of_lease);
+    let is_cause = facts.is_owed_for(&Vec::from_iter(facts.expired_leases()));
     if !is_by_claim {
         let detail = format!("{figure}, the first expired {} · {}", ago(overdue), facts.about_rescue());
         let judged = Judged::bad(figure).blaming(culprits).because(detail).about_leases(facts);
-        return super::as_cause_if(facts.is_held_up_by(&Vec::from_iter(facts.expired_leases())), judged);
+        return super::as_cause_if(is_cause, judged);
     }
     let holders = s.holders.current().into_iter().flatten();
     let holder = holders.filter(|h| h.expired > 0).max_by_key(|h| h.expired);
@@ -59,7 +59,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let detail =
         format!("{figure}, the first expired {}, and no worker has claimed its job{holder}", ago(overdue));
     let judged = Judged::bad(figure).blaming(named.into_iter().chain(culprits));
-    super::as_cause_if(facts.work().has(Harm::Stopped), judged.because(detail).about_leases(facts))
+    super::as_cause_if(is_cause, judged.because(detail).about_leases(facts))
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

@@ -10,7 +10,7 @@ use crate::text::{age, count};
 finding! {
     name: "stopped",
     title: "work has stopped",
-    fires_when: "for 5 minutes, or `oldest_ready` if that's longer, jobs have been due or 20 have been stuck, and none has succeeded",
+    fires_when: "for 5 minutes, or `oldest_ready` if that's longer, jobs have been due, 20 have been stuck or 5 have been stuck again and again, and none has succeeded",
     gauge: Gauge::Harm(figures::OLDEST),
     level: Level::Critical,
     lasts: Lasts::Fact,

@@ -84,9 +84,9 @@ impl<'a> Facts<'a> {
         ))
     }
 
-    /// `, usually within 2.0s`.
+    /// `, usual pause 2.0s`. It's the time between two starts, and no job's wait.
     pub(in crate::diagnosis) fn about_usual_pause(&self) -> String {
         self.usual_pause()
-            .map_or_else(String::new, |pause| format!(", usually within {}", age(pause.max(1.0))))
+            .map_or_else(String::new, |pause| format!(", usual pause {}", age(pause.max(1.0))))
     }
 }

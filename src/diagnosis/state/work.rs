@@ -11,7 +11,8 @@ use crate::diagnosis::harm::{Harm, Work, WorkState};
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::model::constants::{
-    FORGOTTEN_AFTER, JUST_NOW_S, LAST_JOBS, MANY_STUCK, MOST_LEFTOVERS, STOPPED_AFTER_S,
+    FEW_FAILED, FORGOTTEN_AFTER, FRESH_ATTEMPTS, JUST_NOW_S, LAST_JOBS, MANY_STUCK, MOST_LEFTOVERS,
+    STOPPED_AFTER_S,
 };
 use crate::model::{JobShare, Lease, Rescuer};
 
@@ -145,6 +146,7 @@ impl<'a> Facts<'a> {
         let mut judge = LeaseJudge::new(*self);
         let mut due_s = None;
         let mut stuck_s = Vec::new();
+        let mut restarted = Vec::new();
         for lease in self.leases().iter().filter(|lease| self.is_awaited(lease)) {
             let expired_s = lease.expires.filter(|_| lease.has_lapsed(self.sample.taken_at));
             let expired_s = expired_s.map(|at| self.seconds_since(at));
@@ -157,11 +159,25 @@ impl<'a> Facts<'a> {
             match judge.standing(lease) {
                 Standing::Long(run) => stuck_s.push(run.seconds - run.limit.seconds),
                 Standing::Expired | Standing::Orphaned(_) => stuck_s.extend(expired_s),
-                Standing::Normal | Standing::Undated => {}
+                Standing::Normal | Standing::Undated => continue,
+            }
+            if lease.attempts.is_some_and(|runs| runs > FRESH_ATTEMPTS) {
+                restarted.push(lease);
             }
         }
         stuck_s.sort_by(|a, b| b.total_cmp(a));
-        stuck_s.get(MANY_STUCK - 1).copied().into_iter().chain(due_s).max_by(f64::total_cmp)
+        let owed = [stuck_s.get(MANY_STUCK - 1).copied(), due_s, self.owed_across_restarts_s(&restarted)];
+        owed.into_iter().flatten().max_by(f64::total_cmp)
+    }
+
+    /// For how long several jobs have been stuck again and again. Whatever hands them out anew leaves them alone for at least
+    /// as long as the longest has run now, so each earlier run took that long, too.
+    fn owed_across_restarts_s(&self, restarted: &[&Lease]) -> Option<f64> {
+        let runs_s = restarted.iter().filter_map(|lease| lease.known_run_s(self.sample.taken_at));
+        let longest_s = runs_s.max_by(f64::total_cmp)?;
+        let mut attempts: Vec<i64> = restarted.iter().filter_map(|lease| lease.attempts).collect();
+        attempts.sort_by(|a, b| b.cmp(a));
+        Some((attempts.get(FEW_FAILED as usize - 1)? - 1) as f64 * longest_s)
     }
 
     fn types_with_usual_long_runs(&self) -> BTreeSet<&'a str> {
@@ -197,18 +213,41 @@ impl<'a> Facts<'a> {
         late.seconds > late.limit_s
     }
 
-    /// Whether these stuck jobs are why work is owed: they're many, or all that runs of the type that's latest.
-    pub(in crate::diagnosis) fn is_held_up_by(&self, stuck: &[&Lease]) -> bool {
-        if stuck.len() >= MANY_STUCK && self.work().has(Harm::Stopped) {
-            return true;
-        }
+    /// Whether these abandoned jobs are why work is owed. Their workers are gone, so they fill no worker's place, and a
+    /// release would start no other job.
+    pub(in crate::diagnosis) fn is_owed_for(&self, abandoned: &[&Lease]) -> bool {
+        let is_nothing_else_owed = self.work().has(Harm::Stopped) && !self.is_any_late();
+        is_nothing_else_owed || self.hold_what_others_need(abandoned)
+    }
+
+    /// Whether these long runs are why work is owed. They may fill all places that the latest type has, but only of a worker
+    /// that's still there.
+    pub(in crate::diagnosis) fn is_held_up_by(&self, long: &[&Lease]) -> bool {
+        let are_many = long.len() >= MANY_STUCK;
+        let is_nothing_else_owed = are_many && self.work().has(Harm::Stopped) && !self.is_any_late();
+        let is_worker_there =
+            self.sample.live_workers().next().is_some() || self.unusual_pause(self.oldest_free()).is_none();
+        let fill_all_places = self.is_any_late() && is_worker_there && self.are_all_of_latest_type(long);
+        is_nothing_else_owed || fill_all_places || self.hold_what_others_need(long)
+    }
+
+    /// Whether they're all that runs of the type whose jobs wait longest.
+    fn are_all_of_latest_type(&self, stuck: &[&Lease]) -> bool {
         let name = match self.latest_type() {
             Some(Culprit::Type(name)) => name,
             _ => String::new(),
         };
         let of_type = |lease: &Lease| name.is_empty() || lease.job_type == name;
         let running = self.leases().iter().filter(|lease| of_type(lease)).count();
-        self.is_any_late() && running > 0 && stuck.iter().filter(|lease| of_type(lease)).count() == running
+        running > 0 && stuck.iter().filter(|lease| of_type(lease)).count() == running
+    }
+
+    /// Whether one of them has a lock, a key or a place under a limit, and all late jobs wait for such a thing.
+    fn hold_what_others_need(&self, stuck: &[&Lease]) -> bool {
+        let Some(held) = self.sample.activity.held_back.current() else { return false };
+        let is_holder = |id: &String| stuck.iter().any(|lease| lease.id == *id);
+        let are_in_the_way = held.blocked.iter().any(|group| group.by.job.as_ref().is_some_and(is_holder));
+        are_in_the_way && self.is_any_late() && self.oldest_free() <= self.lateness().limit_s
     }
 
     /// Why it's too early to say that no work is done.

@@ -94,7 +94,13 @@ impl History {
         }
         let kept_s = self.successes_kept_s(of);
         for job in &mut jobs {
-            job.has_share &= Some(job.ago_s) <= kept_s;
+            let are_successes_kept = kept_s.is_some_and(|seconds| job.ago_s <= seconds);
+            let is_none_deleted = self.unbroken_from.is_some_and(|id| job.id >= id);
+            job.has_share = match self.ends.record.has_successes {
+                // Successes that are still there may be beyond the reach of the record.
+                true => job.has_share && (are_successes_kept || is_none_deleted),
+                false => is_none_deleted || (job.has_share && are_successes_kept),
+            };
         }
         jobs.sort_by(|a, b| a.ago_s.total_cmp(&b.ago_s));
         jobs
@@ -121,7 +127,7 @@ impl History {
         Some(oldest.map_or(f64::INFINITY, |at| self.ago_s(at).max(FAILURES_ARE_OLD_S)))
     }
 
-    fn listed_job(&self, end: &End) -> JobEnd {
+    pub(super) fn listed_job(&self, end: &End) -> JobEnd {
         let seen = end.first_failed.or(end.at);
         let first = if end.attempts > LASTING_ATTEMPTS { end.due.or(seen) } else { seen.or(end.due) };
         let is_lasting = end.outcome == Outcome::Failed || end.attempts >= LASTING_ATTEMPTS;

@@ -18,6 +18,7 @@ mod sums;
 mod surge;
 #[cfg(test)]
 mod tests;
+mod unbroken_ids;
 
 use std::collections::HashMap;
 
@@ -51,6 +52,8 @@ pub(crate) struct History {
     /// When the first read was.
     began: f64,
     has_future_ends: bool,
+    /// From this id on, every job is still in the table.
+    unbroken_from: Option<i64>,
 }
 
 impl History {
@@ -62,7 +65,7 @@ impl History {
         let has_future_ends = future >= FUTURE_ENDS;
         ends.record.lacks_end_times |= has_future_ends;
         let whole_since = if ends.is_cut { ends.oldest_at } else { None };
-        Self { whole_since, began: ends.now, has_future_ends, ends }
+        Self { whole_since, began: ends.now, has_future_ends, unbroken_from: None, ends }
     }
 
     /// Adds a later read.

@@ -67,6 +67,7 @@ impl History {
         self.add_streak(&mut attempts.all, jobs.iter().flatten());
         attempts.has_successes = self.shows_successes(&attempts.all);
         if attempts.has_successes {
+            attempts.has_all_successes = !self.ends.record.may_delete || self.ends.is_dense == Some(true);
             self.add_starts(&mut attempts, newest);
         }
         attempts

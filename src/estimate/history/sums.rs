@@ -7,7 +7,7 @@ use super::{History, NEWEST, time};
 use crate::estimate::account::Vanished;
 use crate::estimate::times::seconds_before;
 use crate::model::{Attempts, ByType, LastJobs, Reading, Sample, Trouble};
-use crate::queue::{Ends, timings};
+use crate::queue::{End, Ends, timings};
 
 #[derive(Default)]
 pub(in crate::estimate) struct Sums {
@@ -23,15 +23,21 @@ pub(in crate::estimate) struct Sums {
 }
 
 impl Sums {
-    /// `Ok(None)`: the table says nothing about ends.
-    pub(in crate::estimate) fn add(&mut self, read: Result<Option<Ends>, Trouble>, sample: &Sample) {
+    /// `Ok(None)`: the table says nothing about ends. `last_id` is the value of the ids' sequence.
+    pub(in crate::estimate) fn add(
+        &mut self,
+        read: Result<Option<Ends>, Trouble>,
+        sample: &Sample,
+        last_id: Option<i64>,
+    ) {
         let at = sample.taken_at;
         match read {
             Ok(Some(read)) => {
-                let history = match self.history.take() {
+                let mut history = match self.history.take() {
                     Some(known) => known.with(read),
                     None => History::new(read),
                 };
+                history.unbroken_from = history.find_unbroken_ids(last_id);
                 let jobs: Vec<_> = history.ends.types.iter().map(|of| history.jobs_of(of)).collect();
                 self.attempts = Reading::exact(history.attempts(&jobs), at);
                 self.last_jobs = history
@@ -61,19 +67,23 @@ impl Sums {
         self.history.as_ref()?.oldest_success_s()
     }
 
-    /// The jobs that have succeeded within this time of the last read, and that had become due by then.
+    /// The jobs that have succeeded within this time of the last read.
+    pub(in crate::estimate) fn succeeded_within(&self, seconds: f64) -> u64 {
+        self.successes(seconds).map(End::jobs).sum()
+    }
+
+    /// Those of them that had become due by then.
     pub(in crate::estimate) fn succeeded_of_due(&self, within_s: f64, due_by: DateTime<Utc>) -> u64 {
-        let Some(history) = &self.history else { return 0 };
         let due_by = due_by.timestamp_millis() as f64 / 1e3;
-        let mut jobs = 0;
-        for of in &history.ends.types {
-            for end in of.logged.iter().take_while(|end| history.ago_s(time(end)) <= within_s) {
-                if !end.has_failed() && end.due.is_some_and(|due| due <= due_by) {
-                    jobs += end.jobs();
-                }
-            }
-        }
-        jobs
+        self.successes(within_s).filter(|end| end.due.is_some_and(|due| due <= due_by)).map(End::jobs).sum()
+    }
+
+    fn successes(&self, within_s: f64) -> impl Iterator<Item = &End> {
+        let ends = self.history.iter().flat_map(move |history| {
+            let is_new = move |end: &&End| history.ago_s(time(end)) <= within_s;
+            history.ends.types.iter().flat_map(move |of| of.logged.iter().take_while(is_new))
+        });
+        ends.filter(|end| !end.has_failed())
     }
 
     /// `sample` has everything else.

@@ -4,7 +4,7 @@ use chrono::DateTime;
 
 use super::{History, last_hour};
 use crate::model::{Attempts, FailedJobs, Rebuilt, Sample};
-use crate::queue::{End, Ends, EndsOfType, OpenJob, OpenJobs, Outcome, Record, Span};
+use crate::queue::{End, Ends, EndsOfType, IdGap, IdGaps, OpenJob, OpenJobs, Outcome, Record, Span};
 
 const NOW: f64 = 1e9;
 const ROWS: usize = 1_000;
@@ -38,6 +38,7 @@ fn read(table: &[End], now: f64, rows: usize, newer_than_s: Option<f64>) -> Ends
         is_cut: count >= rows,
         first_id: None,
         is_dense: None,
+        ids: None,
         types: vec![EndsOfType {
             job_type: "mail".to_owned(),
             key: "mail".to_owned(),
@@ -220,8 +221,30 @@ fn the_example_of_shares() {
 fn the_example_of_a_surge() {
     for (new, surge) in [(0, None), (12, Some(12))] {
         let table = [ends(new, Outcome::Failed, 5.0, 5.0), ends(24, Outcome::Failed, 1_800.0, 3_600.0)];
-        let mut read = read(&table.concat(), NOW, ROWS, None);
+        let mut table = table.concat();
+        for (id, end) in (1..).zip(table.iter_mut().rev()) {
+            end.job = id * 100;
+        }
+        let mut read = read(&table, NOW, ROWS, None);
         read.record.has_successes = false;
         assert_eq!(failed(&History::new(read)).unwrap().surge.map(|surge| surge.jobs), surge);
+    }
+}
+
+#[test]
+fn the_example_of_unbroken_ids() {
+    let mut read = read(&[], NOW, ROWS, None);
+    read.record.has_successes = false;
+    read.types[0].retried =
+        (0..100).map(|n| end(1_100 - n, Outcome::WaitsForRetry, NOW - n as f64 * 6.0)).collect();
+    read.ids = Some(IdGaps {
+        newest: 1_100,
+        gaps: vec![IdGap { below: 1_001, missing: 600 }, IdGap { below: 400, missing: 0 }],
+    });
+    let mut history = History::new(read);
+    for (last_id, with_share) in [(Some(1_100), 100), (None, 100), (Some(1_110), 0)] {
+        history.unbroken_from = history.find_unbroken_ids(last_id);
+        let jobs = history.jobs_of(&history.ends.types[0]);
+        assert_eq!(jobs.iter().filter(|job| job.has_share).count(), with_share, "{last_id:?}");
     }
 }

@@ -7,9 +7,9 @@ mod reads;
 mod world;
 
 use crate::diagnosis::Diagnosis;
-use crate::diagnosis::Level;
+use crate::diagnosis::{Level, Step};
 use crate::sets::{Set, in_two_sets};
-use model::Model;
+use model::{Model, Watcher};
 use reads::at;
 use world::{Setting, Workers};
 
@@ -175,5 +175,71 @@ fn slow_jobs_that_will_be_done_within_the_hour_page_for_no_newcomer() {
             model.pass(710);
             run(&mut model, 240, &[level]);
         }
+    }
+}
+
+/// Every fault here is the workers', so a release would start no job.
+#[test]
+fn no_fault_offers_a_release_as_the_cure_for_waiting_jobs() {
+    for fault in [Workers::Hang, Workers::CrashLoop] {
+        for (keeps_done, lease_s) in [(true, Some(30)), (false, Some(30)), (true, None)] {
+            let mut model = Model::new(Setting { keeps_done, lease_s, run_s: 1, ..Setting::default() }, 1);
+            model.traffic.workers = 3;
+            run(&mut model, 120, &[Level::Ok]);
+            model.workers = fault;
+            run(&mut model, 40, ANY);
+            model.workers = Workers::Gone;
+            run(&mut model, 360, ANY);
+            let verdict = run(&mut model, 120, &[Level::Critical]);
+            assert!(verdict.name.starts_with("nothing-"), "{fault:?}, {:?}: {verdict:?}", model.setting);
+            assert_ne!(model.watcher.offered_step(), Some(Step::Release), "{fault:?}, {:?}", model.setting);
+        }
+    }
+}
+
+#[test]
+fn a_crash_loop_pages_although_a_quick_reaper_lets_no_job_wait() {
+    let mut model = Model::new(Setting { keeps_done: true, run_s: 1, ..Setting::default() }, 1);
+    model.traffic.gap_s = 12;
+    run(&mut model, 300, &[Level::Ok]);
+    model.workers = Workers::CrashLoopWithReaper;
+    run(&mut model, 600, ANY);
+    run(&mut model, 600, &[Level::Critical]);
+    model.watcher = Watcher::new();
+    run(&mut model, 30, &[Level::Critical]);
+    model.fix();
+    run(&mut model, 300, ANY);
+    assert!(!model.watcher.pages());
+}
+
+#[test]
+fn jobs_that_are_dropped_do_not_work_off_the_backlog() {
+    let mut model = Model::new(Setting { keeps_done: true, run_s: 10, ..Setting::default() }, 1);
+    (0..3_000).for_each(|_| model.add(700));
+    run(&mut model, 60, ANY);
+    for _ in 0..5 {
+        model.purge(200);
+        let mut told = 0;
+        for _ in 0..13 {
+            assert_eq!(model.step_by(5).level, Level::Critical, "at {}", model.now);
+            told += model.watcher.sample.activity.pace.as_ref().unwrap().dropped.unwrap_or(0);
+        }
+        assert!((190..=201).contains(&told), "{told}");
+    }
+}
+
+#[test]
+fn unbroken_ids_prove_that_every_job_fails_where_successes_are_deleted() {
+    for reads_sequence in [true, false] {
+        let mut model = Model::new(Setting { reads_sequence, ..Setting::default() }, 1);
+        model.traffic.tries = 25;
+        model.traffic.workers = 20;
+        run(&mut model, 120, &[Level::Ok]);
+        model.workers = Workers::FailAll;
+        run(&mut model, 420, ANY);
+        run(&mut model, 600, &[Level::Critical]);
+        model.fix();
+        run(&mut model, 180, ANY);
+        assert!(!model.watcher.pages(), "{reads_sequence}");
     }
 }

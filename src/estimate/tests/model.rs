@@ -7,7 +7,7 @@ use super::reads::at;
 use super::world::{Setting, World};
 use crate::config::Thresholds;
 use crate::diagnosis::Diagnosis;
-use crate::diagnosis::{Level, Watch};
+use crate::diagnosis::{Level, Step, Watch};
 use crate::estimate::{Counted, Estimator, Followed};
 use crate::model::{Reading, Sample, Trouble};
 
@@ -86,6 +86,11 @@ impl Watcher {
             .unwrap();
         }
         verdict
+    }
+
+    /// The key of the first problem.
+    pub(super) fn offered_step(&self) -> Option<Step> {
+        Some(self.watch.problem_rows(&self.sample).first()?.summary.step)
     }
 
     pub(super) fn pages(&self) -> bool {

@@ -7,7 +7,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use super::world::{End, Job, World};
 use crate::estimate::FirstJobs;
 use crate::model::{ByType, JobState, Lease, Reading, RunClues, Sample, Surveyed, TypeCount};
-use crate::queue::{self, Ends, EndsOfType, FirstJob, FoundJob, Outcome, Record, Span};
+use crate::queue::{self, Ends, EndsOfType, FirstJob, FoundJob, IdGap, IdGaps, Outcome, Record, Span};
 
 const TYPES: [&str; 2] = ["common", "rare"];
 /// The newest rows that are read. It's fewer than pgwake reads, to keep the tests quick.
@@ -42,6 +42,7 @@ impl World {
                 job_type: job.job_type.to_owned(),
                 attempts: Some(job.attempts),
                 since: job.started.map(at),
+                expires: job.started.zip(self.setting.lease_s).map(|(start, seconds)| at(start + seconds)),
                 run: RunClues { due: Some(at(job.due)), ..RunClues::default() },
                 ..Lease::default()
             });
@@ -67,7 +68,7 @@ impl World {
         counts.running = Reading::exact(leases.len() as u64, now);
         counts.scheduled = Reading::exact((self.jobs.len() - ready.len() - leases.len()) as u64, now);
         counts.failed = Reading::exact(self.failed, now);
-        counts.expired = Reading::exact(0, now);
+        counts.expired = Reading::exact(leases.iter().filter(|it| it.is_expired(now)).count() as u64, now);
         figures.vitals.oldest_ready =
             Reading::exact(ready.first().map(|job| self.ago_s(job.due) + delay_s), now);
         figures.leases = Reading::exact(leases, now);
@@ -134,6 +135,23 @@ impl World {
         Some(self.newest_ends().len() >= 3 && self.newest_ends().len() as i64 * 5 >= span * 4)
     }
 
+    fn id_gaps(&self) -> Option<IdGaps> {
+        if self.setting.keeps_done || self.retried().count() as u64 + self.failed < 20 {
+            return None;
+        }
+        let mut ids: Vec<i64> =
+            self.jobs.iter().chain(self.ends.iter().map(|end| &end.job)).map(|job| job.id).collect();
+        ids.sort_by(|a, b| b.cmp(a));
+        let mut gaps = Vec::new();
+        for pair in ids.windows(2).filter(|pair| pair[0] - pair[1] > 1).take(100) {
+            gaps.push(IdGap { below: pair[0], missing: pair[0] - pair[1] - 1 });
+        }
+        if gaps.len() < 100 {
+            gaps.push(IdGap { below: *ids.last()?, missing: 0 });
+        }
+        Some(IdGaps { newest: ids[0], gaps })
+    }
+
     /// What a read of the newest rows returns that leaves out those before `known_until`.
     pub(super) fn ends(&self, known_until: Option<i64>) -> Ends {
         let rows = self.newest_ends();
@@ -177,6 +195,7 @@ impl World {
             is_cut: rows.len() >= ROWS,
             first_id: rows.first().map(|end| end.job.id),
             is_dense: self.are_ids_dense(),
+            ids: self.id_gaps(),
             types,
         }
     }

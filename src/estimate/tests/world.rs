@@ -18,6 +18,8 @@ pub(super) enum Workers {
     CrashWithNewIds,
     /// Each new worker takes a job and dies, and the job stays running.
     CrashLoop,
+    /// The same, and a reaper hands each job out again after 90 s.
+    CrashLoopWithReaper,
     /// They hold their jobs for ever.
     Hang,
     /// Every job of this type fails.
@@ -44,6 +46,8 @@ pub(super) struct Setting {
     pub(super) upserts: bool,
     /// With 0, no lease is ever seen.
     pub(super) run_s: i64,
+    /// Nobody takes a job over when its lease has ended.
+    pub(super) lease_s: Option<i64>,
 }
 
 impl Setting {
@@ -225,6 +229,9 @@ impl World {
     }
 
     fn start_runs(&mut self) {
+        if self.workers == Workers::CrashLoopWithReaper {
+            return self.restart_and_lose();
+        }
         let is_busy =
             |job: &&Job| job.started.is_some() && !(job.is_lost && self.workers == Workers::CrashLoop);
         let mut free = self.traffic.workers.saturating_sub(self.jobs.iter().filter(is_busy).count());
@@ -251,6 +258,15 @@ impl World {
             if !job.is_lost && self.run_s(&self.jobs[place]) == 0 {
                 self.end(place);
             }
+        }
+    }
+
+    fn restart_and_lose(&mut self) {
+        for job in self.jobs.iter_mut().filter(|job| job.started.is_none_or(|at| at + 90 <= self.now)) {
+            job.started = Some(self.now);
+            job.attempts += 1;
+            job.is_lost = true;
+            self.last_move = Some(self.now);
         }
     }
 

@@ -5,6 +5,7 @@ use tokio_postgres::types::Type;
 
 use super::activity::chosen;
 use super::activity_plan::ActivityPlan;
+use super::id_gaps::IdGaps;
 use super::sql::{LISTED_JOBS, Record};
 use crate::model::{Attempts, JobState};
 use crate::postgres::{Error, Param, Session, column, text_column, texts_column};
@@ -46,6 +47,8 @@ pub(crate) struct Ends {
     /// The lowest id among those rows, and whether nearly all later ones are there. `None` if the ids aren't numbers.
     pub first_id: Option<i64>,
     pub is_dense: Option<bool>,
+    /// Read apart, and only while many jobs fail.
+    pub ids: Option<IdGaps>,
     pub types: Vec<EndsOfType>,
 }
 
@@ -165,6 +168,7 @@ impl Queue {
             is_cut: logged >= span.rows,
             first_id,
             is_dense: ids.map(|ids| logged >= 3 && logged as f64 >= ids as f64 * DENSE),
+            ids: None,
             types,
         }))
     }

@@ -14,6 +14,7 @@ mod first_groups;
 mod first_jobs;
 mod groups;
 mod history;
+mod id_gaps;
 mod inspect;
 mod job_log;
 mod library_workers;
@@ -47,6 +48,9 @@ pub(crate) use groups::{Bucket, Class, Group, Groups, PageTally};
 #[cfg(test)]
 pub(crate) use groups::{Errors, Kind};
 pub(crate) use history::{HistoryPoint, HistoryWatch};
+#[cfg(test)]
+pub(crate) use id_gaps::IdGap;
+pub(crate) use id_gaps::IdGaps;
 pub(in crate::queue) use inspect::payload_pattern;
 pub(crate) use library_workers::Connected;
 pub(in crate::queue) use lookups::look_up;

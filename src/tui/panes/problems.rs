@@ -49,7 +49,8 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
     }
     let mut said = ShownFacts::of(&summary.evidence);
     for effect in &row.consequences {
-        page.heading(&format!("As a result, {}", effect.summary.title));
+        let link = if row.is_proven_cause() { "As a result," } else { "Also:" };
+        page.heading(&format!("{link} {}", effect.summary.title));
         page.text(
             &said.rest_of(&without_error(&effect.summary.evidence, summary.error.as_ref())),
             Role::Text,

@@ -62,7 +62,8 @@ impl Entry {
         }
         let effects: Vec<&str> = row.consequences.iter().map(|it| it.summary.title.as_str()).collect();
         if !effects.is_empty() {
-            rest.push(format!("as a result, {}", effects.join(", ")));
+            let link = if row.is_proven_cause() { "as a result," } else { "also:" };
+            rest.push(format!("{link} {}", effects.join(", ")));
         }
         Self {
             level: (!row.is_quiet()).then(|| row.level()),

@@ -63,6 +63,7 @@ pub(super) fn on_sample(app: &mut App, sample: &Arc<Sample>, now: Now) -> Option
     let alarm = log_alerts(&mut app.world, &sample.queue, &changes, now);
     log_changes(app, before.as_deref(), sample, now);
     log_expired(&mut app.world, before.as_deref(), sample, now);
+    log_dropped(&mut app.world, sample, now);
     if app
         .world
         .queues
@@ -85,6 +86,18 @@ fn log_reconnects(world: &mut World, before: Option<&Sample>, after: &Sample, no
         let when = if seconds > LATE_S { format!(" ({})", ago(seconds)) } else { String::new() };
         world.log.push(now, Tone::Back, format!("{}: {}{when}", after.queue, reconnect_text(event)));
     }
+}
+
+fn log_dropped(world: &mut World, sample: &Sample, now: Now) {
+    let Some(jobs) = sample.activity.pace.as_ref().and_then(|pace| pace.dropped) else { return };
+    // The counts and the ends aren't of the same instant, so only the first digits are known.
+    let step = 10_u64.pow(jobs.max(1).ilog10().saturating_sub(1));
+    let about = counted((jobs + step / 2) / step * step, "waiting job");
+    let text = format!(
+        "{}: about {about} left the table without running, by a DELETE or a retention rule",
+        sample.queue
+    );
+    world.log.push(now, Tone::Warn, text);
 }
 
 /// Logs a line when the first expired leases appear, and another when none are left.

@@ -33,6 +33,7 @@ pub(in crate::queue) struct ActivityStatements {
     pub awaits_poll: String,
     pub workers: String,
     pub open_jobs: String,
+    pub id_gaps: String,
 }
 
 #[derive(Clone, Debug)]
@@ -87,6 +88,7 @@ impl LibraryBuilder<'_> {
             awaits_poll: lists.awaits_poll(missing),
             workers: self.workers(),
             open_jobs: lists.open_jobs(missing),
+            id_gaps: self.id_gaps().unwrap_or_default(),
         }
     }
 

@@ -1,0 +1,134 @@
+//! Have waiting jobs left the table without running?
+//!
+//! Some libraries delete a job that has waited for too long. The backlog then shrinks, although nothing gets done. Only a table
+//! that records its successes can tell the two apart.
+//!
+//! 1. Whenever the ends are read, the counts are compared with those of up to a minute ago.
+//! 2. Jobs are *missing* if there are fewer ready ones, and fewer in all states but done.
+//! 3. The missing jobs that no success of that time explains were dropped. Jobs that arrived meanwhile hide as many.
+//!
+//! Example: 6,000 jobs wait. Three seconds later 298 do, and two have succeeded. So 5,700 were dropped.
+
+use std::collections::VecDeque;
+
+use chrono::{DateTime, Utc};
+
+use super::proof::whole_record;
+use super::times::seconds_between;
+use crate::model::Sample;
+use crate::model::constants::STOPPED_AFTER_S;
+
+const COMPARED_FOR_S: f64 = 60.0;
+/// The counts and the ends aren't of the same instant, and a success may be committed after the time that it records.
+const SLACK_S: f64 = 2.0;
+const FEWEST: u64 = 10;
+/// Jobs that keep being dropped are told once in this time.
+const TOLD_EVERY_S: f64 = 60.0;
+
+struct Counted {
+    at: DateTime<Utc>,
+    ready: u64,
+    undone: u64,
+}
+
+#[derive(Default)]
+pub(super) struct Dropped {
+    /// Oldest first.
+    earlier: VecDeque<Counted>,
+    last_at: Option<DateTime<Utc>>,
+    untold: u64,
+    told_at: Option<DateTime<Utc>>,
+}
+
+impl Dropped {
+    /// `succeeded_within` counts the successes of the last seconds. Returns the jobs that it's time to tell of.
+    pub(super) fn update(&mut self, sample: &Sample, succeeded_within: impl Fn(f64) -> u64) -> Option<u64> {
+        let now = sample.taken_at;
+        if let Some(jobs) = self.find(sample, succeeded_within) {
+            self.untold += jobs;
+            self.last_at = Some(now);
+        }
+        if self.untold == 0 || self.told_at.is_some_and(|at| seconds_between(at, now) < TOLD_EVERY_S) {
+            return None;
+        }
+        self.told_at = Some(now);
+        Some(std::mem::take(&mut self.untold))
+    }
+
+    /// Whether the counts of the last minutes say nothing about work.
+    pub(super) fn is_recent(&self, now: DateTime<Utc>) -> bool {
+        self.last_at.is_some_and(|at| seconds_between(at, now) < STOPPED_AFTER_S)
+    }
+
+    fn find(&mut self, sample: &Sample, succeeded_within: impl Fn(f64) -> u64) -> Option<u64> {
+        let record = whole_record(sample).filter(|record| record.is_whole)?;
+        let now = counted(sample).filter(|now| sample.activity.attempts.at() == Some(now.at))?;
+        let known_s =
+            record.reach_s.map_or(COMPARED_FOR_S, |reach_s| (reach_s - SLACK_S).min(COMPARED_FOR_S));
+        self.earlier.retain(|then| (0.0..=known_s).contains(&seconds_between(then.at, now.at)));
+        let mut dropped = None;
+        for then in self.earlier.back().into_iter().chain(self.earlier.front()) {
+            let missing = then.ready.saturating_sub(now.ready).min(then.undone.saturating_sub(now.undone));
+            let seconds = seconds_between(then.at, now.at);
+            // The slack decides whether any were dropped, and doesn't change their number.
+            if missing >= FEWEST + succeeded_within(seconds + SLACK_S) * 3 / 2 {
+                dropped = Some(missing - succeeded_within(seconds));
+                break;
+            }
+        }
+        if dropped.is_some() {
+            self.earlier.clear();
+        }
+        self.earlier.push_back(now);
+        dropped
+    }
+}
+
+fn counted(sample: &Sample) -> Option<Counted> {
+    let counts = &sample.counts;
+    if counts.has_earlier(sample.taken_at) || counts.failed.exact_value() != counts.failed.current() {
+        return None;
+    }
+    Some(Counted {
+        at: sample.taken_at,
+        ready: *counts.ready.exact_value()?,
+        undone: counts.open()?.unsigned_abs() + counts.failed.exact_value().unwrap_or(&0),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::TimeDelta;
+
+    use super::*;
+    use crate::model::{Attempts, Reading};
+
+    /// 6,000 jobs wait, and then these numbers.
+    fn told(ready: u64, scheduled: u64, successes: u64) -> Option<u64> {
+        let mut dropped = Dropped::default();
+        let mut told = None;
+        for (second, ready, scheduled) in [(0, 6_000, 0), (3, ready, scheduled)] {
+            let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+            let mut sample = Sample::empty("jobs", at);
+            sample.counts.ready = Reading::exact(ready, at);
+            sample.counts.scheduled = Reading::exact(scheduled, at);
+            sample.counts.running = Reading::exact(0, at);
+            sample.counts.failed = Reading::exact(0, at);
+            let record = Attempts { has_successes: true, is_whole: true, ..Attempts::default() };
+            sample.activity.attempts = Reading::exact(record, at);
+            told = dropped.update(&sample, |_| successes);
+        }
+        told
+    }
+
+    #[test]
+    fn the_example() {
+        assert_eq!(told(298, 0, 2), Some(5_700));
+    }
+
+    #[test]
+    fn jobs_that_succeeded_or_were_put_off_were_not_dropped() {
+        assert_eq!(told(298, 0, 5_690), None);
+        assert_eq!(told(298, 5_700, 2), None);
+    }
+}

@@ -1,0 +1,43 @@
+//! Warns that a release gets no job done while no worker takes any.
+
+use super::one_job::Scene;
+use crate::config::Thresholds;
+use crate::postgres::Error;
+use crate::queue::{Outcome, Span};
+use crate::text::age;
+
+/// Enough of the newest ends to find one of the last minute.
+const ENDS: i64 = 100;
+
+/// `None` if jobs don't wait, jobs get done, or a release may free what the others wait for. It's only a hint, so a figure
+/// that can't be read gives none.
+pub(super) async fn warning(scene: Scene<'_>) -> Result<Option<String>, Error> {
+    match stalled_s(scene).await {
+        Ok(seconds) => Ok(seconds.map(|seconds| {
+            format!(
+                "The oldest ready job has waited {} already. A release starts no worker, so released jobs will wait, too.",
+                age(seconds)
+            )
+        })),
+        Err(e) if e.is_session_lost() => Err(e),
+        Err(_) => Ok(None),
+    }
+}
+
+async fn stalled_s(Scene { session, queue, .. }: Scene<'_>) -> Result<Option<f64>, Error> {
+    let late_s = Thresholds::default().oldest_ready_s;
+    let (oldest_s, _) = queue.oldest_ready(session).await?;
+    let Some(mut waited_s) = oldest_s.filter(|seconds| *seconds > late_s) else { return Ok(None) };
+    let plan = queue.plan_activity(session).await?;
+    if let Some(held) = queue.held_back(session, &plan).await? {
+        waited_s = held.oldest_free_s.unwrap_or(0.0);
+    }
+    if let Some(ends) = queue.ends(session, &plan, Span::all_of(ENDS), &[]).await? {
+        let logged = ends.types.iter().flat_map(|of| &of.logged);
+        let mut successes = logged.filter(|end| end.outcome == Outcome::Succeeded).filter_map(|end| end.at);
+        if successes.any(|at| ends.now - at <= late_s) {
+            return Ok(None);
+        }
+    }
+    Ok((waited_s > late_s).then_some(waited_s))
+}
