@@ -8,8 +8,8 @@ use chrono::{DateTime, Utc};
 use parking_lot::Mutex;
 use tokio::join;
 
+use super::answers::{only_if, reading};
 use super::locks::{self, LockSummary, Wanted};
-use super::reading::{only_if, reading};
 use super::server_figures::{self, Clock, Connections};
 use super::vacuum_blockers::find_vacuum_blockers;
 use crate::model::{NotifyLock, Reading, Session as Listed, SessionMark, TableLock, VacuumBlocker};

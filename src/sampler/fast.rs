@@ -9,10 +9,10 @@ use chrono::{DateTime, TimeDelta, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
+use super::answers::{only_if, reading};
 use super::ask_server::{ServerAnswers, ServerQuestions, SharedFigures, ask_server};
 use super::clients::ClientWatch;
 use super::glimpses::Glimpses;
-use super::reading::{only_if, reading};
 use super::readings::{Answers, Audience, Budget, Context, JobFigures, Readings, Sharers, Surveys};
 use super::server_figures;
 use super::standby;

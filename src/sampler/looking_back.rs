@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use tokio::join;
 
+use super::answers::reading;
 use super::opened::Opened;
-use super::reading::reading;
 use super::readings::Surveys;
 use crate::estimate::last_hour;
 use crate::model::{Event, FEW_QUEUES, LastHour, Reading, Rebuilt, Sink, Trouble};

@@ -1,6 +1,7 @@
 //! Reads the figures from the database: a fast pass every second, and a slow pass for the expensive ones.
 
 mod activity;
+mod answers;
 mod ask_server;
 mod attention;
 mod catalog_watch;
@@ -9,6 +10,7 @@ mod clients;
 mod ends;
 mod event_buffer;
 mod fast;
+mod fast_loop;
 mod first_jobs;
 mod fleet;
 mod glimpses;
@@ -18,9 +20,7 @@ mod looking_back;
 mod opened;
 mod passes;
 mod queue_changes;
-mod reading;
 mod readings;
-mod run;
 mod runner;
 pub(crate) mod server_figures;
 mod setup;
@@ -32,8 +32,8 @@ mod worker_steps;
 
 pub(crate) use attention::Shown;
 pub use event_buffer::{EventBuffer, log_note};
+pub use fast_loop::{Sampler, pause};
 pub(crate) use fleet::{Crowdings, FleetSetup, Origin, Patterns, watch_fleet};
-pub use run::{Sampler, pause};
 pub(crate) use runner::{Controls, Depth, Progress, Runner};
 pub use setup::Setup;
 pub use slow::SlowSampler;

@@ -8,7 +8,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::sleep;
 
 use super::attention::Attention;
-use super::run::Sampler;
+use super::fast_loop::Sampler;
 use super::slow::SlowSampler;
 use crate::model::{Event, Intent, Link, Note, Sink};
 use crate::postgres::{Error, ListenConfig, Listener};

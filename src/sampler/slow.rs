@@ -13,10 +13,10 @@ use tokio::join;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 
+use super::answers::reading;
 use super::attention::Attention;
 use super::looking_back::LookingBack;
 use super::opened::{Opened, open};
-use super::reading::reading;
 use super::readings::{Audience, Budget, Context, Readings, Surveys};
 use super::server_figures::Clock;
 use super::setup::Setup;

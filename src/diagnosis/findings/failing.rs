@@ -5,7 +5,7 @@ use crate::diagnosis::harm::{Harm, Weight};
 use crate::diagnosis::rule::failed_jobs;
 use crate::diagnosis::rule::finding::StartOf;
 use crate::diagnosis::rule::summary::Summary;
-use crate::diagnosis::state::failures::Failures;
+use crate::diagnosis::state::jobs::failures::Failures;
 use crate::model::constants::STOPPED_AFTER_S;
 use crate::text::counted;
 

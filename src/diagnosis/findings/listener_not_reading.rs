@@ -1,7 +1,7 @@
 //! A listener doesn't read what the server sends, and keeps the notification queue from shrinking.
 
 use super::{Culprit, Facts, Judged, finding};
-use crate::diagnosis::state::listeners;
+use crate::diagnosis::state::wake_ups::listeners;
 use crate::text::count;
 
 finding! {

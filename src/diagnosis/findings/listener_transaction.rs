@@ -1,7 +1,7 @@
 //! A listening session has a transaction open, so the notification queue can't shrink.
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
-use crate::diagnosis::state::listeners;
+use crate::diagnosis::state::wake_ups::listeners;
 use crate::model::{Session, SessionMark};
 use crate::text::age;
 

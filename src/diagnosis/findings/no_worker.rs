@@ -6,7 +6,7 @@ use super::{
 };
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::rule::summary::{Step, Summary};
-use crate::diagnosis::state::presence::Presence;
+use crate::diagnosis::state::workers::presence::Presence;
 use crate::model::{JobMatch, JobState, Trouble};
 use crate::text::{count, counted};
 

@@ -2,7 +2,7 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::rows;
-use crate::diagnosis::state::standstill::Standstill;
+use crate::diagnosis::state::jobs::standstill::Standstill;
 use crate::model::Lease;
 use crate::model::constants::{MANY_HELD, STOPPED_AFTER_S};
 use crate::text::{age, counted};

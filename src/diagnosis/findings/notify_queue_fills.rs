@@ -1,7 +1,7 @@
 //! The server's notification queue is filling up. When it's full, no commit with a wake-up succeeds.
 
 use super::{Culprit, Facts, Judged, figures, finding};
-use crate::diagnosis::state::listeners::{queue_holder, queue_holder_pid};
+use crate::diagnosis::state::wake_ups::listeners::{queue_holder, queue_holder_pid};
 use crate::text::{age, percent};
 
 finding! {

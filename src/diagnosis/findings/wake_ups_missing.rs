@@ -2,8 +2,8 @@
 
 use super::{Facts, Judged, finding};
 use crate::diagnosis::rule::summary::{Step, Summary};
-use crate::diagnosis::state::wake_chain::Break;
-use crate::diagnosis::state::wake_ups::WakeUps;
+use crate::diagnosis::state::wake_ups::chain::Break;
+use crate::diagnosis::state::wake_ups::missing_link::WakeUps;
 use crate::text::percent;
 
 finding! {

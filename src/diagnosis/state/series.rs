@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::claimed::{ClaimParts, RunningJobs};
-use super::wake_chain::{Chain, ChainWatch};
+use crate::diagnosis::state::jobs::claimed::{ClaimParts, RunningJobs};
+use crate::diagnosis::state::wake_ups::chain::{Chain, ChainWatch};
 use crate::model::{Reading, Rebuilt, Sample, Stretch, TableRates};
 
 /// Number of points to keep: an hour at one sample per second, about 700 kB.

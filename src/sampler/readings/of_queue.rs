@@ -21,7 +21,7 @@ use crate::config::Sampling;
 use crate::model::{ByType, JobGroups, JobState, Limits, Pause, Quality, Reading, Trouble, as_age};
 use crate::postgres::{Error, Session};
 use crate::queue::{Groups, LeaseLimits, Part, Places, Question, Queue, Rows};
-use crate::sampler::reading::reading;
+use crate::sampler::answers::reading;
 
 /// A pass looks for locked jobs on this many pages.
 const LOCK_CHECK_PAGES: usize = 4;

@@ -15,7 +15,7 @@ use crate::config::Sampling;
 use crate::model::{JobState, Quality, Reading, Surveyed};
 use crate::postgres::{Error, Session};
 use crate::queue::{Bucket, Part, Places, Queue};
-use crate::sampler::reading::only_if;
+use crate::sampler::answers::only_if;
 use crate::sampler::readings::job_figures::JobFigures;
 
 /// `status` and `check` take this many samples.

@@ -2,8 +2,8 @@
 
 use std::cmp::Reverse;
 
-use super::facts::Facts;
 use crate::diagnosis::harm::{Weight, WorkState};
+use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{FAILING_SHARE, FEW_FAILED, PROBABLE_SHARE, STOPPED_AFTER_S};
 use crate::model::{Attempts, FailedJobs, JobShare, LastJobs, Outcomes, Quality, Surge, Trouble};
 use crate::text::{age, count};
@@ -51,12 +51,15 @@ impl<'a> Facts<'a> {
         self.describe_failures(self.work().records().find(|work| work.job_type.as_deref() == job_type)?)
     }
 
-    pub(super) fn failed_jobs(&self, job_type: Option<&str>) -> Option<&'a FailedJobs> {
+    pub(in crate::diagnosis::state) fn failed_jobs(
+        &self,
+        job_type: Option<&str>,
+    ) -> Option<&'a FailedJobs> {
         let last = self.sample.activity.last_jobs.current()?;
         job_type.map_or(Some(&last.all), |name| last.types.get(name))
     }
 
-    pub(super) fn read_ago_s(&self) -> f64 {
+    pub(in crate::diagnosis::state) fn read_ago_s(&self) -> f64 {
         self.sample.activity.last_jobs.at().map_or(0.0, |at| (self.sample.taken_at - at).as_seconds_f64())
     }
 

@@ -1,7 +1,7 @@
 //! Whether pgwake has seen enough of the waiting jobs to say that all is well.
 
-use super::facts::Facts;
 use crate::diagnosis::rule::figures::OLDEST;
+use crate::diagnosis::state::facts::Facts;
 use crate::model::Trouble;
 use crate::text::age;
 

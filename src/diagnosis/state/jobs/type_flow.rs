@@ -1,6 +1,6 @@
 //! One account of each type's recent runs, from the table's record and from the leases that pgwake saw.
 
-use super::facts::Facts;
+use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{RECORDED_RUNS, SAME_AGE_S, SEEN_RUNS};
 use crate::model::{SeenRuns, TypeCount, TypeOutcomes};
 
@@ -21,7 +21,7 @@ impl<'a> Facts<'a> {
         self.sample.activity.attempts.value().map_or(&[], |attempts| &attempts.types)
     }
 
-    pub(super) fn seen_types(&self) -> &'a [SeenRuns] {
+    pub(in crate::diagnosis::state) fn seen_types(&self) -> &'a [SeenRuns] {
         self.sample.activity.pace.as_ref().map_or(&[], |pace| &pace.runs)
     }
 

@@ -1,6 +1,6 @@
 //! When a backlog that shrinks will be gone.
 
-use super::facts::Facts;
+use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{LARGE_BACKLOG, RATE_NOISE, SMALLEST_BACKLOG};
 use crate::model::{Quality, TypeCount};
 use crate::text::ago;

@@ -1,6 +1,6 @@
 //! Tells the rows that nobody waits for from the rest. They're no evidence for any other finding.
 
-use super::facts::Facts;
+use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{FORGOTTEN_AFTER, WAITS_S};
 use crate::model::{Lease, OvertakenJob};
 

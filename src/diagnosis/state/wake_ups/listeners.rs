@@ -1,7 +1,7 @@
 //! Tells listeners from other sessions. The server doesn't show who listens, so a session is called a listener only
 //! if it ran LISTEN, is being sent notifications, or is open while notifications pile up.
 
-use super::facts::Facts;
+use crate::diagnosis::state::facts::Facts;
 use crate::model::{Session, SessionMark};
 use crate::text::age;
 

@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 
-use super::facts::Facts;
-use super::limits::Lateness;
 use crate::diagnosis::harm::{Harm, Work, WorkState};
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::culprit::Culprit;
+use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::limits::Lateness;
 use crate::model::constants::{
     FEW_FAILED, FORGOTTEN_AFTER, FRESH_ATTEMPTS, JUST_NOW_S, LAST_JOBS, MANY_STUCK, MOST_LEFTOVERS,
     STOPPED_AFTER_S,

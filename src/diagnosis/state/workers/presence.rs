@@ -1,6 +1,6 @@
 //! Whether any worker is there, by the best evidence that the queue has: reports, heartbeats, a leader or sessions.
 
-use super::facts::Facts;
+use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{HINTED_RATE, PICK_UP_S, RECENT_REPORT_S};
 use crate::model::{KnownWorker, Trouble, WorkerRecord};
 use crate::text::{age, ago, counted};

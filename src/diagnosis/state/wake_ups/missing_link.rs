@@ -1,7 +1,7 @@
 //! Which link is missing between a new job and its claim: the wake-up, or a worker's answer to it.
 
-use super::facts::Facts;
-use super::wake_chain::{Break, Chain, Polling, Step, Wait};
+use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::wake_ups::chain::{Break, Chain, Polling, Step, Wait};
 use crate::model::constants::{
     FAR_BEYOND_POLL, JUST_NOW_S, NOT_ANNOUNCED, NOT_POLLED_S, PICK_UP_S, SAME_AGE_S,
 };

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use super::facts::Facts;
+use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{AFTER_THE_STOP, JUST_NOW_S};
 use crate::model::{BudgetState, KnownWorker, Trouble, WorkerSessions};
 use crate::text::{age, ago, counted};
@@ -40,22 +40,22 @@ impl<'a> Facts<'a> {
     }
 
     /// Whether this is somebody else's queue, whose workers don't report to pgwake.
-    pub(super) fn reports_no_workers(&self) -> bool {
+    pub(in crate::diagnosis::state) fn reports_no_workers(&self) -> bool {
         let workers = &self.sample.workers;
         matches!(workers.trouble(), Some(Trouble::NotApplicable(_)))
             || self.sample.ways.is_foreign && workers.current().is_some_and(Vec::is_empty)
     }
 
-    pub(super) fn worker_sessions(&self) -> Option<WorkerSessions> {
+    pub(in crate::diagnosis::state) fn worker_sessions(&self) -> Option<WorkerSessions> {
         self.sample.activity.sessions.current().copied()
     }
 
-    pub(super) fn has_worker_session(&self) -> bool {
+    pub(in crate::diagnosis::state) fn has_worker_session(&self) -> bool {
         self.worker_sessions().is_some_and(|sessions| sessions.workers > 0)
     }
 
     /// Whether the library's workers elect a leader, and there is none.
-    pub(super) fn lacks_leader(&self) -> bool {
+    pub(in crate::diagnosis::state) fn lacks_leader(&self) -> bool {
         self.sample.activity.leader.current() == Some(&None)
     }
 

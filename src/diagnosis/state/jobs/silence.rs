@@ -1,6 +1,6 @@
 //! Compares the time since a type's last success with its `expect_every`.
 
-use super::facts::Facts;
+use crate::diagnosis::state::facts::Facts;
 use crate::model::Limits;
 
 pub(in crate::diagnosis) struct Silence<'a> {

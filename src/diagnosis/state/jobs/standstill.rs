@@ -1,6 +1,6 @@
 //! Whether jobs that could start have waited unusually long while none started or ended. That's a symptom, not a cause.
 
-use super::facts::Facts;
+use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::POLL_SLACK_S;
 use crate::text::age;
 

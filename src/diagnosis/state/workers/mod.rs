@@ -1,0 +1,4 @@
+//! Is any worker there, and which ones are dead?
+
+pub(in crate::diagnosis) mod presence;
+mod records;
