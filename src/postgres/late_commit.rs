@@ -1,7 +1,7 @@
 //! A transaction whose results must be dealt with before it's committed.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_util::FutureExt;
 use tokio_postgres::Row;
@@ -10,6 +10,11 @@ use tokio_postgres::types::Type;
 use super::error::Error;
 use super::{DEADLINE, Param, Session};
 use crate::model::ErrorDetails;
+
+/// A change switches to the role's own search_path for the table's triggers. The next statement mustn't be parsed under that.
+const KEEP_PATH: &str = "select set_config('pgwake.safe_path', current_setting('search_path'), true);";
+const RESTORE_PATH: &str =
+    "select pg_catalog.set_config('search_path', pg_catalog.current_setting('pgwake.safe_path'), true)";
 
 /// A statement that a transaction may run, with the types of its parameters.
 pub(crate) struct Planned<'a> {
@@ -24,6 +29,7 @@ pub(crate) struct Transaction<'a> {
     session: &'a Session,
     is_shared: bool,
     is_over: bool,
+    has_run_any: AtomicBool,
 }
 
 impl Drop for Transaction<'_> {
@@ -47,10 +53,10 @@ impl Session {
             guards += &Box::pin(self.approve(sql, &types)).await?.to_sql();
         }
         let is_shared = Arc::strong_count(&self.client) > 1;
-        let transaction = Transaction { session: self, is_shared, is_over: false };
+        let transaction = Transaction { session: self, is_shared, is_over: false, has_run_any: AtomicBool::new(false) };
         if !is_shared {
             self.connection.is_reserved.store(true, Ordering::Relaxed);
-            let begin = format!("begin; {}{guards}", self.settings.set_local());
+            let begin = format!("begin; {}{KEEP_PATH}{guards}", self.settings.set_local());
             self.within(DEADLINE, self.client.batch_execute(&begin)).await?;
         }
         Ok(transaction)
@@ -62,6 +68,9 @@ impl Transaction<'_> {
     pub(crate) async fn query(&self, sql: &str, params: &[Param<'_>]) -> Result<Vec<Row>, Error> {
         if self.is_shared {
             return self.session.query(sql, params).await;
+        }
+        if self.has_run_any.swap(true, Ordering::Relaxed) {
+            self.session.within(DEADLINE, self.session.client.batch_execute(RESTORE_PATH)).await?;
         }
         Box::pin(self.session.within(DEADLINE, self.session.send(sql, None, params))).await
     }

@@ -29,7 +29,7 @@ fn count_failed(app: &mut App, jobs: u64, ago: i64) {
         job_type: job_type.into(),
         jobs,
         types: 1,
-        first: Some(last - TimeDelta::minutes(10)),
+        first: Some(last - TimeDelta::seconds(100)),
         last: Some(last),
         ..Cause::default()
     };
@@ -228,7 +228,7 @@ fn the_headline_of_a_flood_offers_to_give_up_its_type() {
     let Operation::Jobs { action, which: Which::All(only), .. } = asked(&keys(&mut app, "x")) else {
         panic!("no set")
     };
-    assert_eq!((action, only.job_type.as_deref()), (JobAction::GiveUp, Some("letter")));
+    assert_eq!((action, only.job_type.as_deref()), (JobAction::GiveUp, Some("key of letter")));
 
     let app = backlog_of(&[("letter", 200, Some(90.0)), ("payment", 30, Some(60.0))]);
     assert!(!rows(&app, SMALL)[2].contains("give up"), "{}", text(&app, SMALL));

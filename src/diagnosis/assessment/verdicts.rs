@@ -18,8 +18,8 @@ impl Verdicts {
     }
 
     pub(crate) fn of(&self, finding: &Finding) -> &Judged {
-        let found = self.all().find(|(other, _)| *other == finding);
-        found.map(|(_, judged)| judged).expect("every finding is in FINDINGS")
+        // A finding is only made for that list.
+        &self.0[FINDINGS.iter().take_while(|other| *other != finding).count()]
     }
 
     /// The same with the sample's present age, which is the one figure that changes between two samples.

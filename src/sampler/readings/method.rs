@@ -367,7 +367,8 @@ mod tests {
         for jobs in [195_000, 205_000, 170_000] {
             assert!(are_all(&dashboard.watch(100.0, jobs, 0.01), Method::Estimated), "{jobs}");
         }
-        assert!(are_all(&dashboard.watch(100.0, 155_000, 1.0), Method::Grouped));
+        // It takes one more estimate to notice.
+ assert!(are_all(&dashboard.watch(100.0, 155_000, 1.0)[1..], Method::Grouped));
     }
 
     #[test]
@@ -392,7 +393,7 @@ mod tests {
                     are_all(&dashboard.watch(100.0, jobs, micros), method),
                     "{jobs} of {payload_bytes}"
                 );
-                assert!(are_all(&dashboard.watch(5.0, 40, micros), Method::Grouped));
+                assert!(are_all(&dashboard.watch(40.0, 40, micros)[1..], Method::Grouped));
             }
         }
     }

@@ -193,18 +193,12 @@ impl LibraryBuilder<'_> {
         )))
     }
 
-    /// The id, if it's a column of whole numbers.
-    pub(in crate::queue) fn numbered_id(&self) -> Option<&String> {
-        let column = self.l.job.id.strip_prefix("t.")?.trim_matches('"');
-        self.types.integers.iter().any(|name| name == column).then_some(&self.l.job.id)
-    }
-
     /// $1 limit of rows, $2 limit of gaps.
     pub(super) fn id_gaps(&self) -> Option<String> {
         if self.has_state_in_table(JobState::Done) && !self.dates_successes() {
             return None;
         }
-        let (id, relation) = (self.numbered_id()?, self.p.relation());
+        let (id, relation) = (self.has_whole_ids().then_some(&self.l.job.id)?, self.p.relation());
         Some(format!(
             "select id::int8, newest::int8, missing::int8 from (\n  \
                select id, first_value(id) over down as newest, id - lead(id) over down - 1 as missing\n  \
@@ -215,7 +209,7 @@ impl LibraryBuilder<'_> {
 
     /// With a long backlog the newest rows are all still waiting, so it also reads back from where the workers are.
     fn newest_by_key(&self, missing: &MissingFigures) -> Option<String> {
-        let (id, relation) = (self.numbered_id()?, self.p.relation());
+        let (id, relation) = (self.has_whole_ids().then_some(&self.l.job.id)?, self.p.relation());
         let newest = format!("from {relation} t order by {id} desc");
         Some(self.history_of_rows(&format!(
             "(\n     (select * {newest} limit $1)\n     union all\n     \
