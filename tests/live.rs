@@ -52,4 +52,5 @@ mod queue;
 mod sampler;
 mod sizes;
 mod traps;
+mod verdict;
 mod worker;

@@ -53,7 +53,8 @@ impl Session {
             guards += &Box::pin(self.approve(sql, &types)).await?.to_sql();
         }
         let is_shared = Arc::strong_count(&self.client) > 1;
-        let transaction = Transaction { session: self, is_shared, is_over: false, has_run_any: AtomicBool::new(false) };
+        let transaction =
+            Transaction { session: self, is_shared, is_over: false, has_run_any: AtomicBool::new(false) };
         if !is_shared {
             self.connection.is_reserved.store(true, Ordering::Relaxed);
             let begin = format!("begin; {}{KEEP_PATH}{guards}", self.settings.set_local());

@@ -28,7 +28,8 @@ static NO_PAGES: Vec<i64> = Vec::new();
 /// The states whose places a statement has as parameters.
 fn states_of(sql: &str) -> impl Iterator<Item = JobState> {
     let has_any = sql.contains("pgwake_range");
-    let has = move |state: &JobState| has_any && sql.contains(&format!("${}::int8[]", places_param(*state)));
+    let has =
+        move |state: &JobState| has_any && sql.contains(&format!("${}::int8[]", places_param(*state)));
     JobState::ALL.into_iter().filter(has)
 }
 

@@ -368,7 +368,7 @@ mod tests {
             assert!(are_all(&dashboard.watch(100.0, jobs, 0.01), Method::Estimated), "{jobs}");
         }
         // It takes one more estimate to notice.
- assert!(are_all(&dashboard.watch(100.0, 155_000, 1.0)[1..], Method::Grouped));
+        assert!(are_all(&dashboard.watch(100.0, 155_000, 1.0)[1..], Method::Grouped));
     }
 
     #[test]

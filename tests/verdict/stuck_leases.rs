@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::library_scene::Scene;
+use crate::commands::library_scene::Scene;
 use crate::support::library::fixture;
 use crate::support::queue::run as sql;
 

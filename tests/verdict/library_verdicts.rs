@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-use super::library_scene::Scene;
+use crate::commands::library_scene::Scene;
 use crate::effort::every_third;
 use crate::program;
 use crate::sets::{Set, in_two_sets};

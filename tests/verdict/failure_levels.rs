@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::levels::{TABLE, add, check, expect, table, waiting};
-use super::own_table::Own;
+use crate::commands::own_table::Own;
 use crate::program::patient_config;
 
 /// The last of them ended `ago`, and the others `apart` before each other.

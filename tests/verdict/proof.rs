@@ -3,7 +3,7 @@
 use pgwake::model::Sample;
 use pgwake::sampler::{Sampler, Setup};
 
-use super::own_table::Own;
+use crate::commands::own_table::Own;
 use crate::support::queue::{conninfo, run as sql};
 
 const LARAVEL: &str = r#"

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::own_table::Own;
+use crate::commands::own_table::Own;
 use crate::exporter::Exporter;
 use crate::program::patient_config;
 use crate::support::database;

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::library_scene::Scene;
+use crate::commands::library_scene::Scene;
 use crate::program;
 use crate::sets::{Set, in_two_sets};
 use crate::support::library::fixture;
