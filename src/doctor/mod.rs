@@ -237,9 +237,12 @@ impl Checks<'_> {
         }
         let mut printed = HashSet::new();
         for f in &mut self.found {
-            let had_fix = !f.sql.is_empty();
-            f.sql.retain(|sql| printed.insert(sql.clone()));
-            if had_fix && f.sql.is_empty() {
+            let mut is_new = false;
+            for sql in &f.sql {
+                is_new |= printed.insert(sql.clone());
+            }
+            if !f.sql.is_empty() && !is_new {
+                f.sql.clear();
                 f.advice = Some("a statement above fixes this, too".to_owned());
             }
             f.sql.iter_mut().for_each(|sql| *sql = printable_sql(sql));

@@ -87,7 +87,6 @@ impl ClaimedJob {
             Stage::Ended(_) if self.is_recording => {
                 self.renew_at.max(Instant::now() + Duration::from_millis(500))
             }
-
             Stage::Ended(_) => self.renew_at,
             _ => self.renew_at.min(self.stop_at),
         }
@@ -252,7 +251,6 @@ impl InFlight {
             job: Some(Box::new(job)),
             row: None,
             is_recording: false,
-
             unanswered: false,
             may_be_rewound: false,
             fetched_bytes: 0,

@@ -2,22 +2,48 @@
 
 use std::time::{Duration, Instant};
 
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use super::Setup;
 use super::inflight::{ClaimedJob, Stage, time_asleep};
 use super::run::Run;
 use super::sessions::{Outcome, SentClaim, SessionId};
 use super::stats::Pace;
-use crate::model::WorkerEvent;
+use super::unfinished;
+use crate::model::{JobState, WorkerEvent};
 use crate::postgres::Error;
 use crate::queue::{Giveback, LostClaim, Queue};
 
 /// Pauses between two attempts to undo a claim that PostgreSQL may still commit.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
 const LONGEST_PAUSE: Duration = Duration::from_secs(3);
+/// How long the worker looks for its lost jobs when it ends.
+const LOOKUP_TIME: Duration = Duration::from_secs(5);
 
 impl Run {
+    /// Names the lost jobs that are still running, and returns how many they are.
+    pub(super) async fn name_jobs_left_running(&mut self) -> u64 {
+        let Some((_, session)) = self.sessions.any() else { return 0 };
+        let mut running = Vec::new();
+        let look = async {
+            for (at, id) in self.unfinished.lost() {
+                let job = self.served[*at].queue.job(&session, id, false).await;
+                if job.is_ok_and(|job| job.is_some_and(|job| job.row.state == Some(JobState::Running))) {
+                    running.push(id.clone());
+                }
+            }
+        };
+        let _ = timeout(LOOKUP_TIME, look).await;
+        if !running.is_empty() {
+            let text = format!(
+                "{} ran here, but the table still says running; look before you release",
+                unfinished::name(&running)
+            );
+            self.note(true, text);
+        }
+        running.len() as u64
+    }
+
     /// Renews each lease after a third of its length, or gives the job back if it hasn't started. Stops jobs whose
     /// lease is lost.
     pub(super) async fn renew_leases(&mut self, now: Instant) {

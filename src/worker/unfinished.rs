@@ -1,16 +1,9 @@
 //! The jobs that ran, and whose rows don't say so. The worker names them at its end, because they may run again.
 
-use std::time::Duration;
-
-use tokio::time::timeout;
-
-use super::run::Run;
-use crate::model::JobState;
 use crate::text::{clean, count, counted};
 
 /// So many lost jobs are remembered, and so many jobs are named.
 const MOST: usize = 100;
-const LOOKUP_TIME: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 pub(super) struct Unfinished {
@@ -33,6 +26,10 @@ impl Unfinished {
         self.lost.push((queue, id.to_owned()));
     }
 
+    pub(super) fn lost(&self) -> &[(usize, String)] {
+        &self.lost
+    }
+
     pub(super) fn refused_jobs(&self) -> u64 {
         self.refused.len() as u64
     }
@@ -46,31 +43,6 @@ impl Unfinished {
             "; {} ran without a recorded result, and may run again unless you mark that by hand",
             name(&self.refused)
         )
-    }
-}
-
-impl Run {
-    /// Names the lost jobs that are still running, and returns how many they are.
-    pub(super) async fn name_jobs_left_running(&mut self) -> u64 {
-        let Some((_, session)) = self.sessions.any() else { return 0 };
-        let mut running = Vec::new();
-        let look = async {
-            for (at, id) in &self.unfinished.lost {
-                let job = self.served[*at].queue.job(&session, id, false).await;
-                if job.is_ok_and(|job| job.is_some_and(|job| job.row.state == Some(JobState::Running))) {
-                    running.push(id.clone());
-                }
-            }
-        };
-        let _ = timeout(LOOKUP_TIME, look).await;
-        if !running.is_empty() {
-            let text = format!(
-                "{} ran here, but the table still says running; look before you release",
-                name(&running)
-            );
-            self.note(true, text);
-        }
-        running.len() as u64
     }
 }
 

@@ -69,17 +69,19 @@ async fn where_no_job_had_two_tries_a_job_gets_one() {
 }
 
 #[tokio::test]
-async fn with_and_without_fencing_a_job_fails_at_the_same_attempt() {
+async fn a_job_fails_at_the_default_attempt_unless_the_profile_has_fencing() {
     let rest = "columns = { id = 'id', status = 'status', run_at = 'run_at', attempts = 'attempts', locked_by = 'locked_by', \
                             locked_until = 'locked_until' }
                 states = { ready = 'ready', running = 'running', done = 'done', failed = 'failed' }";
-    for fencing in ["", "fencing = 'holder-attempts'"] {
+    for (fencing, warning, failed) in
+        [("", "only pgwake's default", "102"), ("fencing = 'holder-attempts'", "tried for ever", "none")]
+    {
         let rows = "insert into tasks (id, status, attempts) values (101, 'ready', 3), (102, 'ready', 4)";
         let own = Own::new(&format!("{TASKS} {rows}")).await;
         let ran = own.drain(&own.profile(&format!("table = 'tasks'\n{fencing}\n{rest}")), "false").0;
-        assert!(ran.err.contains("only pgwake's default"), "{ran:?}");
-        let ends = "select bool_and((status = 'failed') = (attempts = 5)) and max(attempts) = 5 from tasks where id > 100";
-        assert_eq!(own.text(ends).await, "true", "{fencing}");
+        assert!(ran.err.contains(warning), "{ran:?}");
+        let ends = "select coalesce(max(id)::text, 'none') from tasks where id > 100 and status = 'failed' and attempts = 5";
+        assert_eq!(own.text(ends).await, failed, "{fencing}");
     }
 }
 

@@ -132,6 +132,11 @@ async fn check(table: &str, stale: bool) {
         (&None::<std::time::SystemTime>, Type::TIMESTAMPTZ),
         (&None::<&str>, Type::TEXT),
         (&None::<&str>, Type::TEXT),
+        (&None::<std::time::SystemTime>, Type::TIMESTAMPTZ),
+        (&None::<std::time::SystemTime>, Type::TIMESTAMPTZ),
+        (&None::<&str>, Type::TEXT),
+        (&false, Type::BOOL),
+        (&false, Type::BOOL),
     ];
     for name in ["match_release", "match_retry", "match_give_up", "match_run_now"] {
         let text = plan(&client, &queue, name, which).await;

@@ -66,7 +66,9 @@ async fn a_fleet_and_a_new_exporter_see_a_backlog() {
 async fn a_range_of_the_users_own_is_decided_by_a_count_or_is_unknown() {
     let table = Table::of("delayed-job").await;
     table.add("failed", SMALL * 3, "'mail', 'no'").await;
-    table.sql("analyze").await;
+    // The gaps are jobs that may have succeeded.
+    table.sql("update delayed_jobs set id = id * 2 + 1000000").await;
+    table.sql("vacuum full analyze delayed_jobs").await;
     says(&table.run(Whole, &["check", "-W", "failed=59999"]), 1, "failed 60000 (59999)");
     says(&table.run(Whole, &["check", "-W", "failed=60000"]), 0, "0 ready");
     for range in ["failed=30000", "failed=90000", "failed=30000:"] {

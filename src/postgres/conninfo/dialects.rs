@@ -47,7 +47,7 @@ const OF_JDBC: &str = "\
     binarytransfer binarytransferdisable binarytransferenable cancelsignaltimeout classloaderstrategy cleanupsavepoints \
     connectexecutor connectexecutorarg convertbooleantonumeric databasemetadatacachefields \
     databasemetadatacachefieldsmib defaultrowfetchsize disablecolumnsanitiser escapesyntaxcallmode flushcacheonddl \
-    groupstartupparameters gsslib gssresponsetimeout gssusedefaultcreds hideunprivilegedobjects hostrecheckseconds \
+    groupstartupparameters gssresponsetimeout gssusedefaultcreds hideunprivilegedobjects hostrecheckseconds \
     jaasapplicationname jaaslogin loadbalancehosts localsocketaddress loggerfile loggerlevel loglevel \
     logservererrordetail logunclosedconnections maxresultbuffer maxsendbuffersize pemkeyalgorithm preferquerymode \
     preparedstatementcachequeries preparedstatementcachesizemib protocolversion querytimeout quotereturningidentifiers \
