@@ -54,6 +54,7 @@ impl Demo {
             Fault::MuteWakeups => self.controls.is_muted(),
             Fault::PauseProducers => self.controls.is_paused(),
             Fault::BadDeploy => self.worker_config.deploy.is_bad(),
+            Fault::StopScheduler => self.controls.scheduler.is_stopped(),
             Fault::KillWorkers => self.workers.lock().await.is_none(),
             _ => self.is_blocking(fault).await,
         }
@@ -73,6 +74,7 @@ impl Demo {
                 self.freeze_listener().await
             }
             Fault::BadDeploy => Ok(self.worker_config.deploy.switch()),
+            Fault::StopScheduler => Ok(self.controls.scheduler.switch()),
             Fault::ListenerDown => self.add_jobs_without_workers().await,
             Fault::HoldQueue
             | Fault::DeafListener

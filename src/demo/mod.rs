@@ -15,6 +15,7 @@ mod lessons;
 mod process;
 mod producers;
 mod reaper;
+mod scheduler;
 pub mod server;
 mod shared_server;
 mod standby;
@@ -141,6 +142,11 @@ impl Demo {
         server.settings.push(("synchronous_commit".to_owned(), "local".to_owned()));
         let server = SharedServer::start(server).await?;
         let (conninfo, _) = server.create_queues(DATABASE, &profiles).await?;
+
+        if options.rate > 0.0 {
+            let session = postgres::Session::connect(&conninfo, postgres::Purpose::Command).await?;
+            scheduler::Scheduler::add_past(&session).await?;
+        }
 
         let controls = Arc::new(Controls { rate: options.rate, ..Controls::default() });
         let worker_config = WorkerConfig {

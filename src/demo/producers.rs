@@ -8,6 +8,7 @@ use chrono::{TimeDelta, Utc};
 use tokio::time::sleep;
 
 use super::DemoError;
+use super::scheduler::{RECURRING_TYPE, Scheduler};
 use crate::model::{Event, Moments, POISON, Sink, Step, TimedStep, Who};
 use crate::postgres::{Backoff, Conninfo, Purpose, Session};
 use crate::queue::profile::Profile;
@@ -48,6 +49,7 @@ pub(super) struct Controls {
     pub rate: f64,
     pub muted: AtomicBool,
     pub paused: AtomicBool,
+    pub scheduler: Scheduler,
 }
 
 impl Controls {
@@ -157,7 +159,10 @@ pub(super) async fn produce(
                     flow.advance(now, now.saturating_sub(last).min(CATCH_UP), controls.rate());
                 last = now;
                 let muted = controls.is_muted();
-                let jobs: Vec<NewJob> = (0..jobs).map(|_| random_job(muted)).collect();
+                let mut jobs: Vec<NewJob> = (0..jobs).map(|_| random_job(muted)).collect();
+                if controls.scheduler.is_due(now) && controls.rate() > 0.0 {
+                    jobs.push(new_job(RECURRING_TYPE, 300, 0.0));
+                }
                 let messages: Vec<NewJob> = (0..messages).map(|_| random_message()).collect();
                 if let Some(sink) = sink.as_ref().filter(|_| !jobs.is_empty()) {
                     sink.emit(committed(jobs.len() as u64, u64::from(!muted)));

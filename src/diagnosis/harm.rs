@@ -5,8 +5,8 @@ use serde::Serialize;
 
 use crate::model::Proof;
 use crate::model::constants::{
-    BROKEN_IS_OVER_S, BROKEN_SHARE, FAILING_SHARE, FAILS_FOR_S, FAR_QUICKER, FEW_FAILED, PROBABLE_SHARE,
-    SHARE_MARGIN, STOPPED_AFTER_S, VERY_LATE, WORKED_OFF_WITHIN_S,
+    BROKEN_IS_OVER_S, BROKEN_SHARE, DEATHS_IN_A_ROW, FAILING_SHARE, FAILS_FOR_S, FAR_QUICKER, FEW_FAILED,
+    LOSS_SHARE, MARGIN, PROBABLE_SHARE, SHARE_MARGIN, STOPPED_AFTER_S, VERY_LATE, WORKED_OFF_WITHIN_S,
 };
 
 /// The record of the queue, and those of its types that have ready jobs, failures or a usual long run.
@@ -93,6 +93,10 @@ pub(crate) struct WorkState {
     /// The median time between two of the last failures.
     #[serde(rename = "failure_gap_seconds")]
     pub failure_gap_s: Option<f64>,
+    /// Of a type, from all that the table remembers: the jobs that have failed for good since its last success, and the
+    /// share of the last hour's if that loss goes on. They only warn.
+    pub deaths_in_a_row: Option<u64>,
+    pub death_share_of_hour: Option<f64>,
     pub is_paused: bool,
 }
 
@@ -118,6 +122,12 @@ impl WorkState {
         self.lasting_failed_share >= Some(share) && goes_on && !self.is_paused
     }
 
+    pub(crate) fn keeps_dying(&self) -> bool {
+        let do_all_die = self.deaths_in_a_row.is_some_and(|jobs| jobs >= DEATHS_IN_A_ROW);
+        let is_steady_loss = self.death_share_of_hour.is_some_and(|share| share >= LOSS_SHARE);
+        (do_all_die || is_steady_loss) && !self.is_paused
+    }
+
     /// `None` if no more jobs fail than on any day.
     pub(crate) fn weight_of_failures(&self) -> Option<Weight> {
         let has_share = |margin: f64| {
@@ -131,12 +141,15 @@ impl WorkState {
             Some(Weight::Broken)
         } else if self.keeps_failing(BROKEN_SHARE - SHARE_MARGIN) {
             Some(Weight::NearlyBroken)
-        } else if has_share(0.0) || fail_in_a_row(STOPPED_AFTER_S) {
+        } else if has_share(0.0) || fail_in_a_row(STOPPED_AFTER_S) || self.keeps_dying() {
             Some(Weight::Failing)
         } else if fail_in_a_row(FAILS_FOR_S) {
             Some(Weight::Suspicious)
         } else {
-            has_share(SHARE_MARGIN).then_some(Weight::NearlyFailing)
+            let is_nearly_a_loss =
+                self.death_share_of_hour.is_some_and(|share| share >= LOSS_SHARE * MARGIN);
+            (has_share(SHARE_MARGIN) || (is_nearly_a_loss && !self.is_paused))
+                .then_some(Weight::NearlyFailing)
         }
     }
 }

@@ -33,6 +33,7 @@ pub use rule::range::Range;
 pub use rule::since::Since;
 pub(crate) use rule::summary::{Step, StuckJobs};
 pub use state::facts::Facts;
+pub(crate) use state::jobs::schedules::{Schedule, Timing};
 pub use state::series;
 pub use views::check;
 pub use views::runbook;

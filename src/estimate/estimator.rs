@@ -10,10 +10,10 @@ use super::leases::{MissingWorkers, group_by_holder};
 use super::observation::{Counted, Followed};
 use super::other_states::{doubt_counts, forget_jobs};
 use super::pace::{FromCounters, Progress};
+use super::past::Remembered;
 use super::rates::WorkerHistory;
 use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
-use super::successes::SuccessWatch;
 use crate::config::Thresholds;
 use crate::model::{
     Activity, Counters, Flow, JobState, Lease, Reading, Sample, Trouble, Turnover, Vitals, WorkerRow,
@@ -31,7 +31,7 @@ pub(crate) struct Estimator {
     turnover: Option<Turnover>,
     ends: Sums,
     vanished: Vanished,
-    successes: SuccessWatch,
+    past: Remembered,
     runs: RunWatch,
     sessions: SessionWatch,
     /// For a table that may keep its rows: their last exact number, and whether that has ever fallen.
@@ -54,6 +54,11 @@ impl Estimator {
     /// Whether leases that are read between this sample and the next might give a running job its usual time.
     pub(crate) fn wants_glimpses(&self, sample: &Sample) -> bool {
         self.runs.wants_glimpses(sample)
+    }
+
+    /// Whether a type's deaths may raise a warning.
+    pub(crate) fn do_deaths_count(&self) -> bool {
+        self.past.do_deaths_count()
     }
 
     pub(crate) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
@@ -119,7 +124,16 @@ impl Estimator {
         if let Some(failed) = turnover.as_mut().and_then(|it| it.failed.as_mut()) {
             *failed -= self.counters.newly_given_up;
         }
+        if let Some(past) = read.past.take() {
+            self.past.add_past(past);
+        }
+        if let Some(schedules) = read.schedules.take() {
+            self.past.add_schedules(schedules, sample.taken_at);
+        }
         if let Some(ends) = read.ends.take() {
+            if let Ok(Some(ends)) = &ends {
+                self.past.add_ends(ends);
+            }
             self.ends.add(ends, sample, self.counters.last_id);
         }
         sample.activity = Activity { attempts: self.ends.attempts.clone(), ..take(&mut read.activity) };
@@ -143,7 +157,7 @@ impl Estimator {
         self.runs.update(sample);
         sample.activity.seen_ends = self.vanished.update(turnover, sample);
         let gone = self.vanished.just_succeeded().or(gone);
-        sample.activity.successes = self.successes.update(sample, self.ends.oldest_success_s(), gone);
+        self.past.complete(sample, self.ends.oldest_success_s(), gone);
         sample.flow = best_rates(sample, take(&mut self.done), &self.vanished);
         sample.activity.last_jobs = self.ends.last_jobs(sample, &self.vanished);
         doubt_counts(sample, &read.doubtful_states);

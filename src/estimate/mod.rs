@@ -7,6 +7,7 @@
 //! | When will the backlog be gone? | `shrinking`, `dropped` |
 //! | How many jobs arrive and get done? | `account`, and `rates` for pgwake's own workers |
 //! | What has ended, and how much of it failed? | `history` |
+//! | What does the table remember of each type, and which jobs recur? | `past` |
 //! | How long do jobs run, and who holds them? | `runs`, `leases`, `session_watch` |
 //!
 //! `estimator` has the order of the steps. Each algorithm opens with an example, which is its test `the_example`.
@@ -22,13 +23,13 @@ mod line;
 mod observation;
 mod other_states;
 mod pace;
+mod past;
 mod pauses;
 mod proof;
 mod rates;
 mod runs;
 mod session_watch;
 mod shrinking;
-mod successes;
 #[cfg(test)]
 mod tests;
 mod times;
@@ -36,4 +37,5 @@ mod times;
 pub(crate) use estimator::Estimator;
 pub(crate) use history::{History, last_hour};
 pub(crate) use observation::{Counted, FirstJobs, Followed};
+pub(crate) use past::PastRead;
 pub(crate) use runs::MOST_GLIMPSED;

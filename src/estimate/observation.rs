@@ -2,8 +2,9 @@
 
 use std::collections::HashMap;
 
+use super::past::PastRead;
 use crate::model::{Activity, Holder, JobState, LibraryWorker, Reading, Sample, Trouble, Ways};
-use crate::queue::{Connected, Ends, FirstJob, FoundJob};
+use crate::queue::{Connected, Ends, FirstJob, FoundJob, StoredSchedule};
 
 /// The first round.
 pub(crate) struct Counted<'a> {
@@ -34,6 +35,9 @@ pub(crate) struct Followed {
     pub first_jobs: Option<FirstJobs>,
     /// If they were asked for in this pass. `Ok(None)`: the table says nothing about them.
     pub ends: Option<Result<Option<Ends>, Trouble>>,
+    /// These two only if they were read in this pass.
+    pub past: Option<Result<PastRead, Trouble>>,
+    pub schedules: Option<Result<Vec<StoredSchedule>, Trouble>>,
     /// Seconds since a person last gave up a job. It's read only while jobs wait, and where no count shows that.
     pub last_give_up_s: Option<f64>,
     /// Whether other queues take their ids from the same sequence.

@@ -14,3 +14,11 @@ pub(super) fn seconds_between(from: DateTime<Utc>, to: DateTime<Utc>) -> f64 {
 pub(super) fn latest(times: impl IntoIterator<Item = Option<DateTime<Utc>>>) -> Option<DateTime<Utc>> {
     times.into_iter().flatten().max()
 }
+
+pub(super) fn epoch_s(at: DateTime<Utc>) -> f64 {
+    at.timestamp_micros() as f64 / 1e6
+}
+
+pub(super) fn from_epoch_s(seconds: f64) -> Option<DateTime<Utc>> {
+    DateTime::from_timestamp_millis((seconds * 1e3).round() as i64)
+}

@@ -53,6 +53,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Watch) -> Value {
         "ignored": rows.iter().filter(|row| row.stage == Stage::Ignored).map(|row| problem(row, facts)).collect::<Vec<_>>(),
         "work": *assessment.work,
         "last_successes": s.activity.successes.by_type.iter().map(|(name, at)| json!({ "type": name, "at": at })).collect::<Vec<_>>(),
+        "recurring": super::types::recurring(&assessment.schedules),
         "pauses": s.pauses.value(),
         "pauses_are_cut": s.pauses.value().is_some_and(|all| Pause::is_list_cut(all.len())),
         "queue_growth_per_second": reading(&s.evidence.queue_growth),

@@ -10,6 +10,7 @@ pub mod metrics;
 mod old_keys;
 pub(crate) mod report;
 mod text;
+pub(crate) mod types;
 
 pub use json::{lease, status};
 pub(crate) use log::reconnect_text;

@@ -87,6 +87,7 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> String {
         for advice in BTreeSet::from_iter(rows.iter().filter_map(|row| row.advice())) {
             let _ = writeln!(out, "  note: {advice}");
         }
+        out += &super::types::remarks(&tracker.assessment(s).schedules, s);
     }
     out
 }

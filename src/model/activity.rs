@@ -18,6 +18,11 @@ pub struct Activity {
     pub last_jobs: Reading<LastJobs>,
     #[serde(skip_serializing_if = "Successes::is_empty")]
     pub successes: Successes,
+    /// Unread where the table keeps no finished jobs, and in a fleet.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub past: Reading<std::sync::Arc<super::Past>>,
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub recurring: Reading<std::sync::Arc<[super::Recurring]>>,
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub held_back: Reading<HeldBack>,
     #[serde(skip_serializing_if = "Reading::is_unread")]
@@ -157,6 +162,8 @@ pub struct Outcomes {
     pub last_minute: Tally,
     pub last_success_s: Option<f64>,
     pub last_failure_s: Option<f64>,
+    /// The jobs that have succeeded since then. Only for a type.
+    pub successes_in_a_row: u64,
     /// Jobs that failed in the last five minutes, and after the last success.
     pub streak: u64,
     /// When the first of those failed.

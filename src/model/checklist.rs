@@ -79,6 +79,8 @@ pub(crate) enum Sign {
     PoisonAttemptFailed,
     OthersGetDone,
     PoisonFailed,
+    ScheduleOverdue,
+    SchedulesOnTime,
 }
 
 /// One item of a checklist.
@@ -132,6 +134,11 @@ impl Injection {
                 see(Sign::Finding("failing"), "pgwake names the type that fails, and its error"),
                 then(Sign::Undone, "you choose the fault again, which rolls the deploy back"),
                 then(Sign::NoProblem, "jobs succeed again; if any stay failed, the top row offers a retry"),
+            ],
+            Fault::StopScheduler => vec![
+                see(Sign::ScheduleOverdue, "pgwake says when the recurring job last ran"),
+                then(Sign::Undone, "you choose the fault again, which starts the scheduler"),
+                then(Sign::SchedulesOnTime, "the job is on time again"),
             ],
             Fault::KillListener => vec![
                 see(Sign::OwnSessionLost, "pgwake loses its LISTEN session"),

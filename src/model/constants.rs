@@ -133,6 +133,19 @@ pub(crate) const MOVES_SHOW_S: f64 = 1.0;
 /// This many running jobs need evidence that others succeed. In some libraries, a job that failed keeps its lease.
 pub(crate) const MANY_HELD: u64 = 10;
 
+// What the table remembers
+
+/// A type whose last jobs have died this often in a row is no longer unlucky.
+pub(crate) const DEATHS_IN_A_ROW: u64 = 3;
+/// From this share of the last hour's ends, and from [`LAST_JOBS`], deaths are a steady loss.
+pub(crate) const LOSS_SHARE: f64 = 0.2;
+/// A scheduler may add its job this late. pg-boss takes up to a minute.
+pub(crate) const SCHEDULER_LATE_S: f64 = 120.0;
+/// A type that came like clockwork is absent after this many turns. A nightly job misses two on a weekend.
+pub(crate) const MISSED_TURNS: f64 = 3.0;
+/// Runs that take this many times as long as usual explain a backlog.
+pub(crate) const SLOWER: f64 = 3.0;
+
 // Alerts
 
 /// Seconds that a yes-or-no condition must stay clear before its alert ends.

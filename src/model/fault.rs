@@ -38,6 +38,8 @@ text_enum! {
         RestartImmediate = "crash and restart the server",
         /// Every job of one type fails.
         BadDeploy = "a bad deploy (again: roll it back)",
+        /// The recurring job no longer comes. The others go on.
+        StopScheduler = "stop the scheduler (again: start it)",
     }
 }
 
@@ -62,6 +64,7 @@ impl Fault {
                 | Self::StopWorker
                 | Self::CrashPublisher
                 | Self::Poison
+                | Self::StopScheduler
         )
     }
 
@@ -69,6 +72,7 @@ impl Fault {
     pub fn expect(self) -> &'static str {
         match self {
             Self::BadDeploy => "invoice jobs fail; after the rollback, a retries them",
+            Self::StopScheduler => "after 30 s, the cleanup job is overdue on the Jobs screen",
             Self::KillListener => "a lost connection (57P01), then its recovery time",
             Self::FreezeListener => "within 9 s: no answer to a heartbeat, then a reconnect and a scan",
             Self::ListenerDown => "ready jobs pile up; the startup scan finds them all",

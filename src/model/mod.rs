@@ -28,6 +28,7 @@ mod lesson_script;
 mod libpq_keyword;
 mod moment;
 mod operation;
+mod past;
 mod proof;
 mod reading;
 mod sample;
@@ -84,6 +85,8 @@ pub use libpq_keyword::*;
 pub use moment::Moment;
 #[doc(hidden)]
 pub use operation::*;
+#[doc(hidden)]
+pub use past::{Deaths, EndedJobs, Past, Reach, Recurring, RunResult, TypeRecord};
 #[doc(hidden)]
 pub use proof::Proof;
 #[doc(hidden)]

@@ -36,7 +36,6 @@ pub use faults::*;
 pub(crate) use local_reports::{LocalReport, LocalReports};
 #[doc(hidden)]
 pub use mark::Mark;
-pub(crate) use observe::ReportedReconnect;
 pub(crate) use observe::{
     ActivityPlan, AuditTrail, Bucket, Class, Connected, DeadPages, Detail, End, Ends, EndsOfType, Extent,
     FirstJob, FoundJob, Group, Groups, HistoryPoint, HistoryWatch, IdGaps, LISTED_JOBS, LeaseLimits,
@@ -45,8 +44,11 @@ pub(crate) use observe::{
 };
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};
+pub(crate) use observe::{
+    EndSums, MOST_BUCKETS, PastPart, PastSource, ReportedReconnect, StoredSchedule, Times, ZONE_AGES,
+};
 #[cfg(test)]
-pub(crate) use observe::{Errors, IdGap, Kind, OpenJob, Record};
+pub(crate) use observe::{Errors, IdGap, Kind, OpenJob, Record, TypeSums};
 #[doc(hidden)]
 pub use plans::{MissingFigures, Part};
 #[doc(hidden)]

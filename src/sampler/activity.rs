@@ -11,6 +11,8 @@ use tokio::join;
 use super::ends::EndsReader;
 use super::fast::Histories;
 use super::first_jobs::FirstJobsReader;
+use super::past::{Allowance, PastReader};
+use super::readings::{Audience, Budget};
 use super::{server_figures, standby};
 use crate::config::Sampling;
 use crate::estimate::Followed;
@@ -46,6 +48,7 @@ struct Watch {
     still: Option<(StillCounts, Instant)>,
     first_jobs: FirstJobsReader,
     ends_reader: EndsReader,
+    past_reader: PastReader,
     /// These two are for the next sample.
     ends: Option<Result<Option<Ends>, Trouble>>,
     connected: Option<Connected>,
@@ -63,12 +66,16 @@ pub(super) struct Context<'a> {
     pub is_one_of_many: bool,
     /// Whether no screen shows these queues. Those in which nothing moves are then read rarely.
     pub is_unseen: bool,
+    pub audience: Audience,
 }
 
 impl Context<'_> {
     fn skips(&self, sample: &Sample) -> bool {
-        let is_expected = |own: &Limits| own.expect_every_s.is_some() && own.is_for_queue(&sample.queue);
-        self.is_one_of_many && is_calm(sample) && !self.limits.iter().any(is_expected)
+        self.is_one_of_many && is_calm(sample) && !self.expects_successes(sample)
+    }
+
+    fn expects_successes(&self, sample: &Sample) -> bool {
+        self.limits.iter().any(|own| own.expect_every_s.is_some() && own.is_for_queue(&sample.queue))
     }
 }
 
@@ -109,7 +116,7 @@ impl ActivityWatch {
         let reads = join_all(each.map(|(((watch, queue), sample), is_due)| {
             Box::pin(watch.observe(context, queue, sample, *is_due))
         }));
-        let all = if due.contains(&true) {
+        let mut all = if due.contains(&true) {
             let (all, took_ms) =
                 server_figures::measure(context.session, context.sampling.probe_timeout, reads).await;
             let share = if has_survey { SHARE_BESIDE_SURVEY } else { SHARE };
@@ -124,6 +131,13 @@ impl ActivityWatch {
         } else {
             reads.await
         };
+        // The past has its own pace, so its time mustn't count for that of the activity.
+        let budget = Budget::new(context.audience, context.sampling);
+        let each = watches.iter_mut().zip(queues).zip(samples).zip(&mut all);
+        join_all(each.map(|(((watch, queue), sample), followed)| {
+            Box::pin(watch.read_past(context, &budget, queue, sample, followed))
+        }))
+        .await;
         self.0.extend(queues.iter().map(|queue| queue.name().to_owned()).zip(watches));
         all
     }
@@ -196,6 +210,8 @@ impl Watch {
                 Err(why) => Some(why),
             },
             may_keep_rows: queue.may_keep_rows(),
+            past: None,
+            schedules: None,
         }
     }
 
@@ -274,6 +290,31 @@ impl Watch {
         }
     }
 
+    async fn read_past(
+        &mut self,
+        context: Context<'_>,
+        budget: &Budget,
+        queue: &Queue,
+        sample: &Sample,
+        followed: &mut Followed,
+    ) {
+        let Some((plan, _)) = self.plan.as_ref().filter(|_| why_not_now(sample).is_none()) else { return };
+        let history = context.histories.get(queue.name());
+        if let Some(Ok(Some(ends))) = &followed.ends {
+            self.past_reader.note_record(ends.record.is_whole);
+        }
+        let allowance = Allowance {
+            session: context.session,
+            budget,
+            is_one_of_many: context.is_one_of_many,
+            is_needed: context.expects_successes(sample),
+            do_deaths_count: history.is_some_and(|history| history.estimator.do_deaths_count()),
+        };
+        let found = self.past_reader.read(allowance, queue, plan, sample).await;
+        followed.past = found.past;
+        followed.schedules = found.schedules;
+    }
+
     fn follow(
         &mut self,
         answer: Result<Option<Connected>, Error>,
@@ -288,6 +329,7 @@ impl Watch {
     async fn plan(&mut self, session: &Session, queue: &Queue) -> Result<ActivityPlan, Error> {
         if self.planned_for.replace(queue.clone()).is_none_or(|planned| !planned.is_copy_of(queue)) {
             self.plan = None;
+            self.past_reader.restart();
         }
         if let Some((plan, _)) = self.plan.as_ref().filter(|(_, made)| made.elapsed() < PLAN_EVERY) {
             return Ok(plan.clone());

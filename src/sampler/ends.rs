@@ -109,7 +109,7 @@ impl EndsReader {
         }
         if read.record.has_successes && self.further_at.is_none_or(|at| at.elapsed() >= FURTHER_EVERY) {
             for rows in DEPTHS[1..].iter().copied() {
-                if !leaves_question(&read, sample, limits) {
+                if !History::new(read.clone()).may_show_more() {
                     break;
                 }
                 // Reading further back costs little if there's nothing more, and may then be repeated.
@@ -149,15 +149,4 @@ fn waiting_jobs_to_read(sample: &Sample) -> i64 {
         }
     }
     if retrying >= FEW_FAILED { MANY_WAITING } else { LISTED_JOBS as i64 }
-}
-
-fn leaves_question(read: &Ends, sample: &Sample, limits: &[Limits]) -> bool {
-    let history = History::new(read.clone());
-    let reach_s = read.oldest_at.map(|at| read.now - at);
-    let lacks_success = |own: &Limits| {
-        own.is_for_queue(&sample.queue)
-            && reach_s < own.expect_every_s
-            && !history.has_success(|job_type| own.covers(Some(job_type)))
-    };
-    history.may_show_more() || limits.iter().any(lacks_success)
 }

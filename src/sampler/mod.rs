@@ -19,6 +19,7 @@ mod locks;
 mod looking_back;
 mod opened;
 mod passes;
+mod past;
 mod queue_changes;
 mod readings;
 mod runner;

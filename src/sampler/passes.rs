@@ -100,6 +100,7 @@ impl Passes {
             is_standby,
             is_one_of_many,
             is_unseen: extent.is_unseen,
+            audience: extent.audience,
         };
         let queues: Vec<Queue> = queues.iter().map(|queue| self.surveys.queue(queue)).collect();
         let followed = Box::pin(self.activity.read(context, &queues, &samples)).await;

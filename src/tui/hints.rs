@@ -119,7 +119,8 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
         Action::Pause => app.list() != List::Leases && app.selected_type().is_some(),
         Action::Payload => app.list() == List::Jobs,
         Action::NextList => {
-            app.screen() == Screen::Overview || matches!(app.list(), List::Types | List::Causes)
+            app.screen() == Screen::Overview
+                || matches!(app.list(), List::Types | List::Recurring | List::Causes)
         }
         // The line below the verdict has it when it matters.
         Action::Table => false,

@@ -217,6 +217,18 @@ async fn a_bad_deploy_breaks_one_type_until_it_is_rolled_back() {
 }
 
 #[tokio::test]
+#[ignore = "second set"]
+async fn also_a_stopped_scheduler_shows_as_an_overdue_job() {
+    let demo = Broken::start().await;
+    demo.inject(Fault::StopScheduler).await;
+    let args = ["job", "--types", "--queue", "jobs", "-d", &demo.text];
+    let is_overdue = || crate::program::run(&args, &[], "").out.contains("~overdue");
+    wait_until("cleanup is overdue", DEADLINE, async || is_overdue().then_some(())).await;
+    assert_eq!(demo.inject(Fault::StopScheduler).await, "the scheduler runs again");
+    wait_until("cleanup is on time", DEADLINE, async || (!is_overdue()).then_some(())).await;
+}
+
+#[tokio::test]
 #[ignore = "weekly"]
 async fn a_poison_job_fails_after_five_attempts_and_other_jobs_keep_running() {
     let demo = Broken::start().await;

@@ -267,7 +267,7 @@ fn faults_are_offered_only_in_the_demo() {
         Fault::RestartFast,
     ];
     let more = Fault::ALL.into_iter().filter(|fault| !first.contains(fault));
-    for (key, fault) in "1234567890abcdefghi".chars().zip(first.into_iter().chain(more)) {
+    for (key, fault) in "1234567890abcdefghij".chars().zip(first.into_iter().chain(more)) {
         keys(&mut app, "F");
         assert_eq!(press(&mut app, Key::Char(key)), [Intent::Fault(fault)]);
     }

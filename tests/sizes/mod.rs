@@ -7,6 +7,8 @@ mod evidence;
 mod grants;
 mod library_advice;
 mod many_types;
+mod past;
+mod recurring;
 mod table;
 mod undo;
 mod watching;

@@ -8,6 +8,7 @@ use tokio_postgres::Client;
 
 use crate::program::{self, Ran};
 use crate::support::queue::{ask, migrate_in, run};
+use crate::support::server_errors::NoServerErrors;
 use crate::support::{Db, database};
 
 /// Counting stops here, so that small tables show what large ones do.
@@ -30,6 +31,7 @@ pub struct Table {
     args: Vec<String>,
     /// What pgwake calls the kinds `mail` and `report`. Empty if the table has no types.
     pub types: Vec<String>,
+    _errors: NoServerErrors,
 }
 
 fn header<'a>(sql: &'a str, name: &str) -> Option<&'a str> {
@@ -57,7 +59,7 @@ impl Table {
         let sql = std::fs::read_to_string(&file).unwrap();
         let words = |name| header(&sql, name).unwrap().split(' ').map(str::to_owned).collect::<Vec<_>>();
         let types = words("types").into_iter().filter(|word| word != "none").collect();
-        Self { db, client, args: words("args"), types }
+        Self { _errors: NoServerErrors::of(&db), db, client, args: words("args"), types }
     }
 
     /// Makes a library's table count as large from `rows` on.

@@ -15,6 +15,7 @@ pub mod one_sample;
 pub mod processes;
 pub mod proxy;
 pub mod queue;
+pub mod server_errors;
 pub mod standby;
 pub mod turns;
 
@@ -49,8 +50,12 @@ fn shared() -> &'static Shared {
 /// The server of this test's folder. Tests that stop, crash or freeze a server start their own.
 pub fn server() -> &'static Server {
     shared().server.get_or_init(|| {
-        let settings =
-            [("max_connections", "300"), ("autovacuum_naptime", "1h"), ("max_wal_size", "128MB")];
+        let settings = [
+            ("max_connections", "300"),
+            ("autovacuum_naptime", "1h"),
+            ("max_wal_size", "128MB"),
+            ("log_line_prefix", server_errors::PREFIX),
+        ];
         let settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
         let server = Server::start(Options { settings, ..copied() }).expect("a throwaway server");
         // The first session of a database writes a cache of its catalog. From now on, copies have that already.

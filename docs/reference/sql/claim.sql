@@ -7,7 +7,7 @@ with due as materialized (
            (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
            (t."status" = 'running') as expired,
            (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-           (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
+           (t."status" = 'running') and (coalesce(coalesce(t."attempts", 0) >= t."max_attempts", false)) as exhausted,
            coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
            t."locked_until" as lease_end
     from "pgwake"."jobs" t
@@ -25,7 +25,7 @@ with due as materialized (
              (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
              (t."status" = 'running') as expired,
              (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-             (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
+             (t."status" = 'running') and (coalesce(coalesce(t."attempts", 0) >= t."max_attempts", false)) as exhausted,
              coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
              t."locked_until" as lease_end
       from "pgwake"."jobs" t

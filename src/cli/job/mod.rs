@@ -16,6 +16,7 @@ use super::options::hints;
 use super::watch::{Look, Waits};
 use super::{Connect, Failure, Options, Outcome, print};
 use crate::diagnosis::views::why_job_waits::{Why, explain, explain_unread, history};
+use crate::export::types;
 use crate::model::{JobAction, JobDetail, JobFacts, JobState};
 use crate::text::{bytes_count, clean, did_you_mean, job_name};
 
@@ -25,8 +26,11 @@ pub struct JobArgs {
     #[command(subcommand)]
     command: Option<Below>,
     /// Id of a job, or a type: then the job of that type that has waited longest.
-    #[arg(value_name = "ID|TYPE", required = true)]
+    #[arg(value_name = "ID|TYPE", required_unless_present = "types")]
     pub job: Option<String>,
+    /// List every type that the table remembers, with its last success, and the recurring jobs.
+    #[arg(long, conflicts_with_all = ["job", "payload"])]
+    pub types: bool,
     /// Also print the start of the payload.
     #[arg(long)]
     pub payload: bool,
@@ -89,11 +93,18 @@ pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
     match (args.command, args.job) {
         (Some(Below::AlsoAtTop(command)), None) => run_command(connect, command).await,
         (Some(Below::Undo(args)), None) => operation::undo(connect, args).await,
+        (None, None) if args.types => list_types(connect, args.json).await,
         (None, Some(job)) => {
             show(connect, crate::operations::plain_id(&job), args.payload, args.json).await
         }
         _ => Err(Failure::usage(format!("job: give the id or type of a job, or one command; {COMMANDS}"))),
     }
+}
+
+async fn list_types(connect: &Connect, json: bool) -> Outcome {
+    let look = Box::pin(Look::in_full(&Options::load(connect, None)?, Waits::Never)).await?;
+    let watch = look.state.watch();
+    if json { print(&format!("{:#}\n", types::json(&watch))) } else { print(&types::text(&watch)) }
 }
 
 async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -> Outcome {

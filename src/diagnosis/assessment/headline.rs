@@ -201,6 +201,7 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
             .push(if health.ends == Answer::Idle { "none waits or runs" } else { "none waits" }.to_owned());
     }
     parts.extend(health.answers().into_iter().filter_map(Answer::text));
+    parts.extend(health.remarks.iter().cloned());
     parts.extend(facts.about_wake_ups());
     if health.answers() == [&Answer::Idle; 3] {
         parts.push(next_scheduled(facts));

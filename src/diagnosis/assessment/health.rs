@@ -6,6 +6,7 @@ use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::figures::OLDEST;
 use crate::diagnosis::rule::finding::{Level, Verdict};
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::schedules::Timing;
 use crate::model::constants::{JUST_NOW_S, MANY_HELD, MOVES_SHOW_S, STOPPED_AFTER_S, WAITS_S};
 use crate::model::{Attempts, OnFailure, Reading, Sample, SeenEnds, Tally, Trouble};
 use crate::text::{age, count, counted};
@@ -34,6 +35,8 @@ pub(crate) struct Health {
     pub(in crate::diagnosis) ends: Answer,
     /// Whether jobs wait, and nothing shows that any will start. That's neither healthy nor an alarm yet.
     pub awaits_a_start: bool,
+    /// What a healthy line adds: the deaths of the last hour, and recurring jobs that are absent.
+    pub remarks: Vec<String>,
     /// Whether it isn't known how many jobs wait, or for how long.
     pub is_waiting_unknown: bool,
 }
@@ -68,6 +71,7 @@ impl Health {
             awaits_a_start: facts.oldest() >= WAITS_S
                 && !seems_to_move
                 && matches!(starts, Answer::TooEarly(_)),
+            remarks: remarks(facts),
             is_waiting_unknown: facts.blind_spot().is_some(),
             starts,
             succeeds: succeeds(facts, verdicts),
@@ -118,6 +122,24 @@ impl Facts<'_> {
         }
         self.sample.vitals.oldest_ready.trouble().cloned()
     }
+}
+
+fn remarks(facts: Facts<'_>) -> Vec<String> {
+    let mut remarks = Vec::from_iter(facts.about_deaths());
+    let schedules = facts.schedules();
+    let mut absent = schedules.iter().filter(|of| of.timing == Timing::Absent);
+    if let Some(first) = absent.next() {
+        let others = match absent.count() {
+            0 => String::new(),
+            others => format!(", and {} more are overdue", count(others as u64)),
+        };
+        remarks.push(format!("{}{others}", first.remark(facts.sample.taken_at)));
+    }
+    let recurring = &facts.sample.activity.recurring;
+    if !recurring.is_unread() && !recurring.is_current() {
+        remarks.push("can't see the schedules".to_owned());
+    }
+    remarks
 }
 
 fn starts(facts: Facts<'_>) -> Answer {

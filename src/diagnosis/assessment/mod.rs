@@ -31,6 +31,7 @@ use self::verdicts::Verdicts;
 use crate::diagnosis::harm::Work;
 use crate::diagnosis::leases::counts::{StuckLeases, stuck_leases};
 use crate::diagnosis::rule::finding::{Finding, Judged, Scope};
+use crate::diagnosis::state::jobs::schedules::Schedule;
 
 /// All that pgwake concludes about one queue.
 #[derive(Debug)]
@@ -49,6 +50,8 @@ pub(crate) struct Assessment {
     pub problems: Arc<[Problem]>,
     pub stuck_leases: Arc<StuckLeases>,
     pub blamed: Blamed,
+    /// The recurring jobs, worst first.
+    pub schedules: Vec<Schedule>,
     /// Whether a few more seconds may show that things are better than the headline says.
     pub needs_longer_look: bool,
 }
@@ -71,6 +74,7 @@ impl Assessment {
             headline_of_server: worst_problem(grounds, &of_server),
             problems: log.rows(grounds, &ranked),
             stuck_leases: Arc::new(stuck_leases(facts)),
+            schedules: facts.schedules(),
             blamed: Blamed::find(facts, &ranked),
             needs_longer_look: health.needs_longer_look(facts, verdicts, headline.level),
             ranked,

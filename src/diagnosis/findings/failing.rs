@@ -12,7 +12,8 @@ use crate::text::counted;
 finding! {
     name: "failing",
     title: "jobs fail",
-    fires_when: "60 % of the last jobs of a type or of the queue failed, or far more fail than before",
+    fires_when: "60 % of the last jobs of a type or of the queue failed, far more fail than before, \
+        a type's last three jobs died, or a fifth of its jobs of the last hour",
     gauge: Gauge::None,
     level: Level::Warn,
     lasts: Lasts::ConfirmedFact,

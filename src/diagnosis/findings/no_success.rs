@@ -1,12 +1,15 @@
-//! A type that the user expects regularly hasn't succeeded in time. Its producer or scheduler may have died.
+//! A type that the user expects hasn't succeeded in time, or a recurring job has missed its schedule. Its producer or scheduler may have died.
 
-use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
+use crate::diagnosis::state::jobs::schedules::Timing;
+use crate::model::{Recurring, RunResult};
 use crate::text::{age, counted};
 
 finding! {
     name: "no-success",
     title: "an expected job is missing",
-    fires_when: "no job of a queue or type has succeeded within its `expect_every`",
+    fires_when: "no job of a queue or type has succeeded within its `expect_every`, or a schedule that the library states \
+        has missed its time",
     gauge: Gauge::None,
     level: Level::Warn,
     lasts: Lasts::Value,
@@ -21,9 +24,44 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
-    if !facts.expects_successes() {
-        return Judged::not_applicable("expect_every isn't set");
+    let by_limits = facts.expects_successes().then(|| judge_expectations(facts));
+    if let Some(judged) = by_limits.clone().filter(|judged| judged.verdict == Verdict::Bad) {
+        return judged;
     }
+    let otherwise = match facts.sample.activity.recurring.is_current() {
+        true => Judged::good("no"),
+        false => Judged::not_applicable("expect_every isn't set"),
+    };
+    judge_schedules(facts).or(by_limits).unwrap_or(otherwise)
+}
+
+/// The one that has been due for longest comes first.
+fn missed(facts: Facts<'_>) -> Vec<Recurring> {
+    let all = facts.schedules().into_iter().filter(|of| of.timing == Timing::Missed);
+    let mut missed: Vec<Recurring> = all.map(|of| of.job).collect();
+    missed.sort_by_key(|job| job.next_run);
+    missed
+}
+
+fn judge_schedules(facts: Facts<'_>) -> Option<Judged> {
+    let missed = missed(facts);
+    let job = missed.first()?;
+    let late = age((facts.sample.taken_at - job.next_run?).as_seconds_f64().floor());
+    let mut detail = match job.result {
+        Some(RunResult::Running) => format!("{} was due {late} ago, and that run hasn't ended", job.name),
+        _ => format!("{} was due {late} ago, and hasn't run", job.name),
+    };
+    if let Some(schedule) = &job.schedule {
+        detail += &format!(" · its schedule is {schedule}");
+    }
+    if missed.len() > 1 {
+        detail += &format!(" · and {}", counted(missed.len() as u64 - 1, "other recurring job"));
+    }
+    let culprit = Culprit::Type(job.job_type.as_ref().unwrap_or(&job.name).clone());
+    Some(Judged::bad(late).blaming([culprit]).because(detail))
+}
+
+fn judge_expectations(facts: Facts<'_>) -> Judged {
     let silences = facts.silences();
     let mut proven = silences.iter().filter_map(|of| Some((of, of.seconds?)));
     let Some((first, seconds)) = proven.next() else {
@@ -47,6 +85,9 @@ fn judge(facts: Facts<'_>) -> Judged {
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
-    let first = clues.facts.silences().into_iter().find(|of| of.seconds.is_some())?;
+    let Some(first) = clues.facts.silences().into_iter().find(|of| of.seconds.is_some()) else {
+        let job = missed(clues.facts).into_iter().next()?;
+        return Some(Since { at: job.next_run?, or_earlier: job.last_run.is_none() });
+    };
     Some(Since { or_earlier: !first.is_exact, ..clues.ago(first.seconds? - first.limit_s)? })
 }

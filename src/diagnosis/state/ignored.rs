@@ -91,6 +91,13 @@ fn keep_failures(sample: &mut Sample, counts: &dyn Fn(&str) -> bool) {
     if let Some(last) = activity.last_jobs.current_mut() {
         last.types.retain(|name, _| counts(name));
     }
+    if let Some(past) = activity.past.current_mut() {
+        std::sync::Arc::make_mut(past).types.retain(|of| counts(&of.job_type));
+    }
+    if let Some(all) = activity.recurring.current_mut() {
+        *all =
+            all.iter().filter(|job| counts(job.job_type.as_ref().unwrap_or(&job.name))).cloned().collect();
+    }
     if let Some(repeats) = activity.repeats.current_mut() {
         repeats.worst.retain(|job| counts(&job.job_type));
     }

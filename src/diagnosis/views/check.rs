@@ -375,6 +375,9 @@ fn describe_healthy(s: &Sample, tracker: &Watch) -> String {
             text += &format!(" ({jobs} due)");
         }
     }
+    for remark in &tracker.assessment(s).health.remarks {
+        text += &format!(", {remark}");
+    }
     if let Some(doubt) = tracker.assessment(s).health.too_early() {
         text += &format!(" ({doubt})");
     }

@@ -43,8 +43,7 @@ impl Problem {
                 format!("ignore = {names:?}")
             }
         };
-        let path: Vec<String> = ["limits", queue].into_iter().chain(job_type).map(key).collect();
-        Some(Quieting { lines: [format!("[{}]", path.join(".")), setting], has_table: table.is_some() })
+        Some(Quieting { lines: [limits_table(queue, job_type), setting], has_table: table.is_some() })
     }
 
     /// A setting that may fit the problem, or one of its consequences.
@@ -86,6 +85,12 @@ impl Problem {
         }
         None
     }
+}
+
+/// `[limits.jobs.mail]`.
+pub(super) fn limits_table(queue: &str, job_type: Option<&str>) -> String {
+    let path: Vec<String> = ["limits", queue].into_iter().chain(job_type).map(key).collect();
+    format!("[{}]", path.join("."))
 }
 
 /// Twice the time so far, rounded up.

@@ -112,6 +112,9 @@ impl History {
             sum.retrying_again +=
                 u64::from(end.attempts >= 2 && sum.last_success_s.is_none_or(|s| ago_s < s));
         }
+        let is_since_failure = |job: &&JobEnd| sum.last_failure_s.is_none_or(|seconds| job.ago_s < seconds);
+        sum.successes_in_a_row =
+            jobs.iter().filter(|job| !job.has_failed()).filter(is_since_failure).map(|job| job.jobs).sum();
         sum.error.clone_from(&of.error);
         self.add_streak(&mut sum, jobs.iter());
         sum

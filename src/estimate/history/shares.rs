@@ -120,11 +120,6 @@ impl History {
         }
         false
     }
-
-    /// Whether a success is known of a type that `is_wanted`.
-    pub(crate) fn has_success(&self, is_wanted: impl Fn(&str) -> bool) -> bool {
-        self.ends.types.iter().any(|of| is_wanted(&of.job_type) && super::oldest_success(of).is_some())
-    }
 }
 
 fn with_share(jobs: &[JobEnd]) -> Vec<JobEnd> {

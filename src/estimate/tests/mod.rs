@@ -4,6 +4,7 @@ mod days;
 mod generated;
 mod model;
 mod reads;
+mod weeks;
 mod world;
 
 use crate::diagnosis::Diagnosis;

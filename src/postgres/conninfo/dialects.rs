@@ -64,9 +64,8 @@ const OF_NPGSQL: &str = "\
     entityadmindatabase useperfcounters includeerrordetails";
 
 /// Parameters about TLS and authentication, with the one value that asks for nothing, if they have one.
-const ABOUT_SECURITY: [(&str, &str); 14] = [
+const ABOUT_SECURITY: [(&str, &str); 13] = [
     ("sslpasswordcallback", ""),
-    ("krbsrvname", "postgres"),
     ("sslaccept", "acceptinvalidcerts"),
     ("trustservercertificate", "true"),
     ("integratedsecurity", "false"),

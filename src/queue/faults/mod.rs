@@ -35,6 +35,22 @@ pub(crate) async fn drop_database(session: &Session, name: &str) -> Result<(), E
     session.batch(&format!("drop database {} with (force)", quote_ident(name)), CREATE_WITHIN).await
 }
 
+/// Adds jobs that have succeeded, `gap_s` apart. The last has just ended.
+pub(crate) async fn add_earlier_runs(
+    session: &Session,
+    job_type: &str,
+    runs: u64,
+    gap_s: u64,
+) -> Result<(), Error> {
+    let sql = format!(
+        "insert into pgwake.jobs (job_type, status, attempts, created_at, run_at, started_at, finished_at)
+         select $1, 'done', 1, at, at, at, at + interval '0.3 s'
+         from generate_series({runs} - 1, 0, -1) turn,
+              lateral (select now() - interval '0.3 s' - turn * interval '{gap_s} s') times(at)"
+    );
+    session.query(&sql, &[(&job_type, Type::TEXT)]).await.map(drop)
+}
+
 pub async fn terminate_listeners(session: &Session) -> Result<usize, Error> {
     let pids = listeners(session).await?;
     for pid in &pids {

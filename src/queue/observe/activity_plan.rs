@@ -146,7 +146,7 @@ impl Queue {
     }
 }
 
-fn sorts(plan: &Value) -> bool {
+pub(super) fn sorts(plan: &Value) -> bool {
     let mut found = false;
     walk(plan, &mut |node| found |= node["Node Type"].as_str().is_some_and(|kind| kind.ends_with("Sort")));
     found

@@ -80,6 +80,8 @@ pub(crate) struct End {
     pub due: Option<f64>,
     pub started: Option<f64>,
     pub attempts: i64,
+    /// Whether the record says that this failure wasn't the job's last attempt.
+    pub is_retried: bool,
     /// For a job that's retried: the first of its failures that an earlier read had.
     pub first_failed: Option<f64>,
     /// It stands for this many more ends of about the same time.
@@ -222,7 +224,7 @@ fn of_type(row: &Row, now: f64) -> Result<Option<EndsOfType>, Error> {
     for (place, word) in outcomes.into_iter().enumerate() {
         let (outcome, list) = match word {
             "succeeded" => (Outcome::Succeeded, &mut of.logged),
-            "failed" => (Outcome::Failed, &mut of.logged),
+            "failed" | "retried" => (Outcome::Failed, &mut of.logged),
             "dead" => (Outcome::Failed, &mut of.failed),
             "waits" => (Outcome::WaitsForRetry, &mut of.retried),
             _ => (Outcome::RunsAgain, &mut of.retried),
@@ -234,6 +236,7 @@ fn of_type(row: &Row, now: f64) -> Result<Option<EndsOfType>, Error> {
             due: before(now, dues[place]),
             started: before(now, starts[place]),
             attempts: attempts[place].unwrap_or(0),
+            is_retried: word == "retried",
             first_failed: None,
             others: 0,
         });

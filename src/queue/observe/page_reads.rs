@@ -30,8 +30,11 @@ pub(crate) struct Extent {
 
 impl Queue {
     pub(crate) async fn extent(&self, session: &Session, scan: &Scan) -> Result<Extent, Error> {
-        let params: [Param<'_>; 2] =
-            [(&self.profile().schema, Type::TEXT), (&scan.tables, Type::TEXT_ARRAY)];
+        self.extent_of(session, &scan.tables).await
+    }
+
+    pub(super) async fn extent_of(&self, session: &Session, tables: &[String]) -> Result<Extent, Error> {
+        let params: [Param<'_>; 2] = [(&self.profile().schema, Type::TEXT), (&tables, Type::TEXT_ARRAY)];
         let row = session.query_one(EXTENT, &params).await?;
         if row.try_get::<_, Option<bool>>("has_pages")? != Some(true) {
             return Err(Error::NotApplicable("the table isn't stored in pages of this server".to_owned()));

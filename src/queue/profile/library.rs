@@ -11,7 +11,9 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::sections::{BlockedSql, HistorySql, JobLogSql, LookupSql, PollSql, SessionsSql, WorkersSql};
+use super::sections::{
+    BlockedSql, HistorySql, JobLogSql, LookupSql, PollSql, RecurringSql, SessionsSql, WorkersSql,
+};
 use super::{ActionSql, Partner, UndoSql};
 use crate::model::{Counting, Fencing, JobState, Rescue, Trouble};
 use crate::text::{clean, quote_literal};
@@ -93,6 +95,9 @@ pub struct Library {
     /// Alternatives: the first one that fits the schema is used.
     #[serde(default)]
     pub(in crate::queue) job_log: Vec<JobLogSql>,
+    /// Alternatives, as for `job_log`.
+    #[serde(default)]
+    pub(in crate::queue) recurring: Vec<RecurringSql>,
     pub(in crate::queue) workers: Option<WorkersSql>,
     /// Whether a running worker always has a session, so that missing sessions are evidence.
     #[serde(default)]
@@ -397,6 +402,7 @@ impl Library {
         job.updated_at = None;
         job.heartbeat_at = None;
         self.history.clear();
+        self.recurring.clear();
         // Both judge workers by their heartbeats.
         self.workers = None;
         self.blocked.clear();

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 #[serde(deny_unknown_fields)]
 pub(in crate::queue) struct HistorySql {
     pub only_if: Option<String>,
-    /// Selects the newest `$1` entries: job, queue, type, outcome (`succeeded`, `failed`, or null for another kind of
-    /// entry), end, due time, start, attempts and error.
+    /// Selects the newest `$1` entries: job, queue, type, outcome (`succeeded`, `failed`, `retried`, or null for another
+    /// kind of entry), end, due time, start, attempts and error.
     pub select: String,
     /// Whether a setting can make the library delete finished jobs, so that no success on record proves nothing.
     #[serde(default)]
@@ -22,6 +22,18 @@ pub(in crate::queue) struct HistorySql {
     /// Whether it has only the last success of each recurring job, and the failures since.
     #[serde(default)]
     pub only_last_runs: bool,
+}
+
+/// What the library stores about its recurring jobs.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::queue) struct RecurringSql {
+    pub only_if: Option<String>,
+    /// Whether the library has a row for each schedule. If not, `select` finds them among the newest `$1` jobs.
+    #[serde(default)]
+    pub is_stored: bool,
+    /// Selects the columns name, queue, type, schedule, zone, last_run, has_failed, next_run, is_running and known_since.
+    pub select: String,
 }
 
 /// The attempts of one job.

@@ -84,12 +84,16 @@ impl Budget {
         Self { work: work.max(FEW_ROWS), share: self.share / sharers.slow.max(1) as f64, ..self }
     }
 
-    pub(super) fn is_lasting(&self) -> bool {
+    pub(in crate::sampler) fn audience(&self) -> Audience {
+        self.audience
+    }
+
+    pub(in crate::sampler) fn is_lasting(&self) -> bool {
         matches!(self.audience, Audience::Dashboard | Audience::Exporter)
     }
 
     /// The time from one run of a statement to the next, if it gets this part of the budget.
-    pub(super) fn rest(&self, took: Duration, part: f64) -> Duration {
+    pub(in crate::sampler) fn rest(&self, took: Duration, part: f64) -> Duration {
         Duration::try_from_secs_f64(took.as_secs_f64() / (self.share * part)).unwrap_or(Duration::MAX)
     }
 

@@ -2,8 +2,9 @@
 
 use super::page::Page;
 use super::{events, workers};
-use crate::diagnosis::Culprit;
-use crate::model::{Backlog, Cause, Holder, JobRow, JobState, Percentiles, Quality};
+use crate::diagnosis::views::remembered::{ended_jobs, time_ago};
+use crate::diagnosis::{Culprit, Schedule, Timing};
+use crate::model::{Backlog, Cause, EndedJobs, Holder, JobRow, JobState, Percentiles, Quality};
 use crate::text::{age, ago, count, counted, fit_apart, millis, pad_left};
 use crate::tui::screens::jobs::state_cell;
 use crate::tui::state::lists::{COUNTED, TypeLine, holder_title};
@@ -30,6 +31,21 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
     page.fields([("waited", spread(&line.times.wait)), ("ran", spread(&line.times.run))]);
     if let Some(at) = ui.app.sample().and_then(|s| s.activity.successes.by_type.get(name)) {
         page.fields([("succeeded", ago((ui.app.server_now(ui.now) - *at).as_seconds_f64().max(0.0)))]);
+    }
+    if let Some(record) = &line.record {
+        let now = ui.app.server_now(ui.now);
+        let ended = |span: EndedJobs| {
+            format!("{} done, {} died", ended_jobs(span.successes, span), ended_jobs(span.deaths, span))
+        };
+        page.fields([
+            ("died", record.last_death.map(|at| time_ago(Some(at), now)).unwrap_or_default()),
+            ("last hour", ended(record.last_hour)),
+            ("last day", ended(record.last_day)),
+            (
+                "usual run",
+                record.usual_run_s.map(|seconds| millis(Some(seconds * 1e3))).unwrap_or_default(),
+            ),
+        ]);
     }
     let attempts = ui.app.sample().and_then(|s| s.activity.attempts.current());
     if let Some((all, of)) = attempts.and_then(|all| Some((all, all.of_type(name)?))) {
@@ -70,6 +86,36 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         page.text(error, Role::Text);
     }
     "Job type".to_owned()
+}
+
+pub(super) fn schedule(page: &mut Page<'_>, of: &Schedule) -> String {
+    let (app, job) = (page.ui.app, &of.job);
+    let now = app.server_now(page.ui.now);
+    let when = |at, relative: String| format!("{}, {relative}", app.short_clock(at, now));
+    page.fields([
+        ("name", job.name.clone()),
+        ("type", job.job_type.clone().unwrap_or_default()),
+        ("schedule", of.rule()),
+        (
+            "last run",
+            job.last_run
+                .map_or_else(|| "none on record".to_owned(), |at| when(at, time_ago(Some(at), now))),
+        ),
+        ("result", of.result().to_owned()),
+        ("next run", job.next_run.map_or_else(|| "unknown".to_owned(), |at| when(at, of.next(now)))),
+    ]);
+    let name = job.job_type.as_ref().unwrap_or(&job.name);
+    page.problems(|culprit| matches!(culprit, Culprit::Type(blamed) if blamed == name));
+    if of.timing != Timing::Missed
+        && (!job.is_stated || of.is_overdue())
+        && let Some(lines) = app.sample().and_then(|sample| of.expectation(&sample.queue))
+    {
+        page.heading("To get a warning when it's missing, configure");
+        for line in lines {
+            page.text(&line, Role::Text);
+        }
+    }
+    "Recurring job".to_owned()
 }
 
 /// The number of this type's jobs in one state, or why it's unknown.

@@ -79,6 +79,7 @@ fn describe(mut page: Page<'_>) -> (String, Rows) {
     let app = page.ui.app;
     let title = match app.list() {
         List::Types => app.selected_type().map(|line| jobs::job_type(&mut page, line)),
+        List::Recurring => app.selected_schedule().map(|of| jobs::schedule(&mut page, of)),
         List::Causes => app.selected_cause().map(|cause| jobs::cause(&mut page, cause)),
         List::Jobs => app.selected_job().map(|job| jobs::job(&mut page, job)),
         List::Leases => app.selected_lease().map(|lease| workers::lease(&mut page, lease)),

@@ -4,12 +4,13 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
 use crate::diagnosis::series::Curve;
+use crate::diagnosis::views::remembered::{UNKNOWN, ended_jobs, reach, time_ago};
 use crate::model::{Backlog, JobState, Quality, TableFacts, kind_within};
 use crate::text::{age, ago, bytes_count, count, counted, millis, percent, rate, width};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::Screen;
 use crate::tui::state::lists::{COUNTED, List, TypeLine};
-use crate::tui::state::table::{Column, Row};
+use crate::tui::state::table::{Column, DAY, LAST_SUCCESS, Row};
 use crate::tui::widgets::grid::{self, Grid, filter_title};
 use crate::tui::widgets::reading::{empty_list, format_cap, row_role, with_quality};
 use crate::tui::{Role, Ui};
@@ -53,11 +54,17 @@ fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<TypeLine>> {
     let mut columns: Vec<_> = TypeLine::COLUMNS.iter().map(|it| Column { ..*it }).collect();
     let longest = ui.app.table(List::Types).widest.first().copied().unwrap_or(0);
     columns[0].cells = columns[0].cells.max(longest.min(usize::from(room / 3)));
-    // The Overview has the trend, so a narrow Jobs screen has the other counts.
-    if ui.app.screen() == Screen::Jobs
-        && let Some(trend) = columns.last_mut()
-    {
-        trend.rank = 4;
+    // The Overview has the present, so a narrow Jobs screen has what the table remembers.
+    if ui.app.screen() == Screen::Jobs {
+        for column in &mut columns {
+            column.rank = match column.head {
+                LAST_SUCCESS | "run p50" => 1,
+                head if DAY.contains(&head) => 3,
+                "done/s" | "fail/s" | "wait p95" | "run p95" => 4,
+                "last 5 min" => 6,
+                _ => column.rank,
+            };
+        }
     }
     columns
 }
@@ -138,7 +145,10 @@ fn types_title(ui: Ui<'_>) -> Vec<Piece> {
         pieces.push(ui.piece(text, Role::Accent));
     }
     pieces.extend(ages(ui, b));
-    if !is_brief && let Some(done) = b.done.value().filter(|done| done.seen > 0) {
+    let past = ui.app.sample().and_then(|sample| reach(&sample.activity.past, sample.taken_at));
+    if let Some(text) = past.filter(|_| !is_brief) {
+        pieces.push(ui.piece(format!(" · {text}"), Role::Dim));
+    } else if !is_brief && let Some(done) = b.done.value().filter(|done| done.seen > 0) {
         let text = format!(" · times of the last {} done", counted(done.seen, "job"));
         pieces.push(ui.piece(text, Role::Dim));
     }
@@ -228,6 +238,7 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Pi
         }
         Some(s) => (format!("{mark}{}", age(s)), role),
     };
+    let day = line.record.as_ref().map(|record| record.last_day).unwrap_or_default();
     vec![
         grid::text_cell(
             ui,
@@ -248,10 +259,22 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Pi
         jobs(JobState::Cancelled, line.cancelled, w[11]),
         time(line.times.wait.p50, w[12]),
         time(line.times.wait.p95, w[13]),
-        time(line.times.run.p50, w[14]),
+        time(line.run_ms(), w[14]),
         time(line.times.run.p95, w[15]),
-        trend_cell(ui, &line.job_type, w[16]),
+        known_cell(ui, &time_ago(line.last_success, ui.app.server_now(ui.now)), w[16], role),
+        known_cell(ui, &ended_jobs(day.successes, day), w[17], role),
+        known_cell(
+            ui,
+            &ended_jobs(day.deaths, day),
+            w[18],
+            if day.deaths == Some(0) { Role::Dim } else { Role::Warn },
+        ),
+        trend_cell(ui, &line.job_type, w[19]),
     ]
+}
+
+fn known_cell(ui: Ui<'_>, text: &str, cells: usize, role: Role) -> Vec<Piece> {
+    grid::right_cell(ui, text, cells, if text == UNKNOWN { Role::Unknown } else { role })
 }
 
 /// They need no attention, so they don't have the colour of failed jobs.

@@ -23,11 +23,19 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if let Some(view) = ui.app.jobs_view() {
         return draw_jobs(ui, buf, area, view);
     }
-    // each panel gets the rows it needs; if both don't fit, the causes get at most half
-    let causes = (ui.app.causes().len() as u16 + 3).min(area.height / 2).max(4);
-    let types = (ui.app.types().len() as u16 + 4).clamp(5, area.height.saturating_sub(causes).max(5));
-    let [types, causes] = Layout::vertical([Constraint::Length(types), Constraint::Min(0)]).areas(area);
+    // Each panel gets the rows that it needs. If they don't fit, none takes more than its share from the types.
+    let schedules = ui.app.table(List::Recurring).total.min(usize::from(u16::MAX / 2)) as u16;
+    let share = if schedules > 0 { area.height / 3 } else { area.height / 2 };
+    let recurring = if schedules > 0 { (schedules + 3).min(share).max(4) } else { 0 };
+    let causes = (ui.app.causes().len() as u16 + 3).min(share).max(4);
+    let types =
+        (ui.app.types().len() as u16 + 4).clamp(5, area.height.saturating_sub(causes + recurring).max(5));
+    let heights = [Constraint::Length(types), Constraint::Length(recurring), Constraint::Min(0)];
+    let [types, recurring, causes] = Layout::vertical(heights).areas(area);
     draw_types(ui, buf, types);
+    if schedules > 0 {
+        super::recurring::draw(ui, buf, recurring);
+    }
     draw_causes(ui, buf, causes);
 }
 

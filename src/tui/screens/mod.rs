@@ -6,6 +6,7 @@ pub(super) mod jobs;
 pub(super) mod leases;
 pub(super) mod overview;
 pub(super) mod queues;
+mod recurring;
 pub(super) mod sessions;
 pub(super) mod wakeups;
 pub(super) mod workers;

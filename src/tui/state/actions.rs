@@ -38,7 +38,7 @@ pub(super) fn copy_selected(app: &mut App, now: Now) -> Option<Intent> {
         List::Jobs | List::Leases => "the job's id",
         List::Workers => "the worker's name",
         List::Sessions if key.is_some_and(|key| key.token.is_empty()) => "the pid",
-        List::Sessions | List::Queues | List::Tiles => "the name",
+        List::Sessions | List::Queues | List::Tiles | List::Recurring => "the name",
         List::Events => "the event",
         List::Problems => "the problem",
     };

@@ -38,7 +38,7 @@ impl App {
                 }
             }),
             List::Problems => self.problem_for(action).is_some(),
-            List::Sessions | List::Events | List::Queues | List::Tiles => false,
+            List::Sessions | List::Events | List::Queues | List::Tiles | List::Recurring => false,
         }
     }
 }

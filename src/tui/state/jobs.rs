@@ -30,8 +30,8 @@ impl JobsView {
 }
 
 pub(super) fn open_type(app: &mut App, now: Now) -> Option<Intent> {
-    let key = app.table(List::Types).selection.key()?.id.clone();
-    let title = app.types.iter().find(|t| t.key == key).map(|t| t.job_type.clone()).unwrap_or_default();
+    let line = app.selected_type()?;
+    let (key, title) = (line.key.clone(), line.job_type.clone());
     open_jobs(app, JobQuery::of_type(key), title, now)
 }
 
@@ -117,6 +117,7 @@ pub(super) fn follow_counts(app: &mut App, name: &str, stale_after: Duration, no
     queue.seen_types.note(type_lines(&backlog), now.mono);
     if app.queue().is_none_or(|shown| shown.name == name) {
         arrange(app, List::Types);
+        arrange(app, List::Recurring);
         arrange(app, List::Causes);
     }
     let open = app.jobs.as_ref().filter(|view| view.queue == name && app.frozen.is_none())?;

@@ -136,6 +136,7 @@ pub struct App {
     notice: Option<(String, Duration)>,
     /// Cursor, filter and sort order of each [`List`].
     lists: [Table; List::ALL.len()],
+    schedules: Vec<crate::diagnosis::Schedule>,
     marks: listing::marks::Marks,
     types: Vec<TypeLine>,
     workers: Vec<WorkerLine>,
@@ -297,7 +298,10 @@ impl App {
                 matches!(self.screen, Screen::Overview | Screen::Leases | Screen::Workers)
                     || self.list() == List::Jobs
             }
-            Scope::Types => matches!(self.list(), List::Types | List::Causes | List::Jobs | List::Leases),
+            Scope::Types => matches!(
+                self.list(),
+                List::Types | List::Recurring | List::Causes | List::Jobs | List::Leases
+            ),
             Scope::Jobs => self.list() == List::Jobs,
             Scope::Sets | Scope::Running | Scope::Failed => {
                 self.offers(Scope::Leases) || self.screen == Screen::Jobs

@@ -40,7 +40,8 @@ pub(super) fn sort_by(app: &mut App, list: List, column: usize) {
 pub(super) fn next_list(app: &mut App) {
     let next = match (app.list(), app.screen) {
         (List::Types, Screen::Overview) => List::Workers,
-        (List::Workers, Screen::Overview) | (List::Types, _) => List::Causes,
+        (List::Types, _) if !app.schedules.is_empty() => List::Recurring,
+        (List::Workers, Screen::Overview) | (List::Types | List::Recurring, _) => List::Causes,
         (List::Causes, Screen::Overview) => List::Tiles,
         (List::Tiles, _) => List::Problems,
         (List::Causes | List::Problems, _) => List::Types,
@@ -70,6 +71,8 @@ pub(super) fn show_screen(app: &mut App, screen: Screen) {
     let list = app.list();
     app.table_mut(list).selection.release();
     arrange(app, list);
+    // The Overview has fewer types than the Jobs screen.
+    arrange(app, List::Types);
 }
 
 pub(super) fn switch_screen(app: &mut App, by: usize) {
@@ -78,6 +81,7 @@ pub(super) fn switch_screen(app: &mut App, by: usize) {
     }
     let at = Screen::ALL.iter().position(|s| *s == app.screen).unwrap_or(0);
     app.screen = Screen::ALL[(at + by) % Screen::ALL.len()];
+    arrange(app, List::Types);
 }
 
 pub(super) fn page_height(app: &App) -> isize {
@@ -137,7 +141,8 @@ pub(super) fn open_selected(app: &mut App, now: Now) -> Option<Intent> {
     match app.list() {
         List::Queues => return open_row(app),
         List::Problems => app.dialog = Some(Dialog::Details { top: 0 }),
-        List::Types => return open_type(app, now),
+        List::Recurring if app.selected_type().is_none() => app.dialog = Some(Dialog::Details { top: 0 }),
+        List::Types | List::Recurring => return open_type(app, now),
         List::Causes => return open_cause(app, now),
         List::Jobs | List::Leases => return open_selected_job(app, false, now),
         List::Workers => {
@@ -227,12 +232,14 @@ pub(super) fn go_back(app: &mut App, now: Now) -> Option<Intent> {
         app.board.is_open = app.is_fleet();
         app.came_from_board = false;
     } else if (app.screen == Screen::Jobs
-        && (app.jobs.take().is_some() || std::mem::take(&mut app.focus) == List::Causes))
+        && (app.jobs.take().is_some()
+            || matches!(std::mem::take(&mut app.focus), List::Causes | List::Recurring)))
         || (app.screen == Screen::Leases && app.only_holder.take().is_some())
     {
         arrange_lists(app);
     } else if app.screen != Screen::Overview {
         app.screen = Screen::Overview;
+        arrange(app, List::Types);
     } else if list != List::Problems && !app.problem_lines.is_empty() {
         focus_on(app, List::Problems);
     } else if app.is_in_fleet() {

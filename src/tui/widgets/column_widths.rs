@@ -10,17 +10,19 @@ pub(super) const CURSOR: u16 = 2;
 fn column_widths<R>(
     columns: &[Column<R>],
     (room, gap): (usize, usize),
+    sorted_by: Option<usize>,
     is_wanted: impl Fn(&Column<R>) -> bool,
 ) -> Vec<usize> {
+    let rank = |i: usize| if sorted_by == Some(i) { 0 } else { columns[i].rank };
     let mut out = vec![0; columns.len()];
     let mut by_rank: Vec<usize> = (0..columns.len()).filter(|i| is_wanted(&columns[*i])).collect();
-    by_rank.sort_by_key(|i| (columns[*i].rank, *i));
+    by_rank.sort_by_key(|i| (rank(*i), *i));
     // 2 cells for the cursor; the last column needs no gap
     let room = (room + gap).saturating_sub(2);
     let mut used = 0;
     for i in by_rank {
         let need = columns[i].cells + gap;
-        if columns[i].rank == 0 || used + need <= room {
+        if rank(i) == 0 || used + need <= room {
             out[i] = columns[i].cells;
             used += need;
         }
@@ -75,7 +77,7 @@ const BEFORE_GAPS: u8 = 2;
 pub(super) fn lay_out<R>(columns: &[Column<R>], table: &Table, room: usize) -> Layout {
     let with_gap = |gap: u16| {
         let room = (room, usize::from(gap));
-        let mut widths = column_widths(columns, room, |column| table.shows_column(column.head));
+        let mut widths = column_widths(columns, room, table.sort, |column| table.shows_column(column.head));
         widen_cut_columns(columns, &table.widest, &mut widths, room);
         Layout { widths, gap }
     };
@@ -99,10 +101,11 @@ mod tests {
 
     #[test]
     fn columns_hide_by_rank_and_text_takes_the_rest() {
-        assert_eq!(column_widths(&COLUMNS, (12, 1), |_| true), [10, 0, 0]);
-        assert_eq!(column_widths(&COLUMNS, (18, 1), |_| true), [10, 5, 0]);
-        assert_eq!(column_widths(&COLUMNS, (26, 1), |_| true), [11, 5, 6]);
-        assert_eq!(column_widths(&COLUMNS, (99, 1), |_| true), [20, 5, 6]);
-        assert_eq!(column_widths(&COLUMNS, (0, 1), |_| true), [8, 0, 0]);
+        assert_eq!(column_widths(&COLUMNS, (12, 1), None, |_| true), [10, 0, 0]);
+        assert_eq!(column_widths(&COLUMNS, (18, 1), None, |_| true), [10, 5, 0]);
+        assert_eq!(column_widths(&COLUMNS, (26, 1), None, |_| true), [11, 5, 6]);
+        assert_eq!(column_widths(&COLUMNS, (99, 1), None, |_| true), [20, 5, 6]);
+        assert_eq!(column_widths(&COLUMNS, (18, 1), Some(2), |_| true), [9, 0, 6]);
+        assert_eq!(column_widths(&COLUMNS, (0, 1), None, |_| true), [8, 0, 0]);
     }
 }

@@ -200,15 +200,6 @@ impl<R: Row> Grid<'_, R> {
             }
             x = x.saturating_add(*w as u16 + gap).min(inner.right());
         }
-        // name the sort column here if it is hidden at this width
-        let hidden = by.filter(|at| widths.get(*at).is_none_or(|w| *w == 0));
-        if let (Some(at), Some(first)) = (hidden, widths.first()) {
-            let head = R::COLUMNS[at].head;
-            let text = format!(" (by {head}{})", if reverse { "↓" } else { "↑" });
-            let before = self.columns.first().map_or(0, |c| width(c.head)) as u16;
-            let room = (*first as u16).saturating_sub(before);
-            paint::draw_text(buf, inner.x + 2 + before, inner.y, room, &text, ui.style(Role::Accent));
-        }
     }
 }
 

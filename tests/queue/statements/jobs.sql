@@ -16,7 +16,7 @@ with due as materialized (
            (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
            (t."status" = 'running') as expired,
            (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-           (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
+           (t."status" = 'running') and (coalesce(coalesce(t."attempts", 0) >= t."max_attempts", false)) as exhausted,
            coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
            t."locked_until" as lease_end
     from "pgwake"."jobs" t
@@ -34,7 +34,7 @@ with due as materialized (
              (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
              (t."status" = 'running') as expired,
              (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-             (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
+             (t."status" = 'running') and (coalesce(coalesce(t."attempts", 0) >= t."max_attempts", false)) as exhausted,
              coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
              t."locked_until" as lease_end
       from "pgwake"."jobs" t
@@ -187,7 +187,7 @@ with due as materialized (
          (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
          (t."status" = 'running') as expired,
          (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-         (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
+         (t."status" = 'running') and (coalesce(coalesce(t."attempts", 0) >= t."max_attempts", false)) as exhausted,
          false as suspect,
          t."locked_until" as lease_end
   from "pgwake"."jobs" t
@@ -247,7 +247,7 @@ with due as materialized (
              (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
              (t."status" = 'running') as expired,
              (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-             (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
+             (t."status" = 'running') and (coalesce(coalesce(t."attempts", 0) >= t."max_attempts", false)) as exhausted,
              coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
              t."locked_until" as lease_end
       from "pgwake"."jobs" t
@@ -268,7 +268,7 @@ with due as materialized (
              (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) as due,
              (t."status" = 'running') as expired,
              (case when t."created_at" < '10000-01-01' then t."run_at" > t."created_at" + interval '1 second' else false end) as timed,
-             (t."status" = 'running') and (coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5)) as exhausted,
+             (t."status" = 'running') and (coalesce(coalesce(t."attempts", 0) >= t."max_attempts", false)) as exhausted,
              coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
              t."locked_until" as lease_end
       from "pgwake"."jobs" t
@@ -628,7 +628,8 @@ from held f
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."jobs"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
-      and g.tgname <> 'pgwake_plain_sql'))) is not null;
+      and g.tgname <> 'pgwake_plain_sql'))) is not null
+union all select (-f.place)::text, false from held f where f.place::text not in (select place from did);
 
 -- done
 with held as materialized (
@@ -644,7 +645,8 @@ from held f
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."jobs"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
-      and g.tgname <> 'pgwake_plain_sql'))) is not null;
+      and g.tgname <> 'pgwake_plain_sql'))) is not null
+union all select (-f.place)::text, false from held f where f.place::text not in (select place from did);
 
 -- done_at_once
 with did as (
@@ -948,7 +950,7 @@ with held as materialized (
   from unnest($1::text[], $2::text[], $3::text[], $4::float8[]) with ordinality as f(job, token, error, delay, place) join "pgwake"."jobs" t on t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'running'
   for no key update of t skip locked
 ), did as (
-  update "pgwake"."jobs" t set "status" = case when coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5) then 'failed'::text else 'ready'::text end, "finished_at" = case when coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5) then now() else t."finished_at" end, "locked_by" = null, "locked_until" = null, "lease_token" = null, "last_error" = f.error, "run_at" = case when coalesce(t."attempts", 0) >= coalesce(t."max_attempts", 5) then t."run_at" else (now() + make_interval(secs => f.delay)) end
+  update "pgwake"."jobs" t set "status" = case when coalesce(coalesce(t."attempts", 0) >= t."max_attempts", false) then 'failed'::text else 'ready'::text end, "finished_at" = case when coalesce(coalesce(t."attempts", 0) >= t."max_attempts", false) then now() else t."finished_at" end, "locked_by" = null, "locked_until" = null, "lease_token" = null, "last_error" = f.error, "run_at" = case when coalesce(coalesce(t."attempts", 0) >= t."max_attempts", false) then t."run_at" else (now() + make_interval(secs => f.delay)) end
 from held f
   where t.ctid = f.at and t."id" = f.id
   returning f.place::text as place, (t."status" = 'failed') as gave_up
@@ -956,7 +958,8 @@ from held f
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."jobs"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
-      and g.tgname <> 'pgwake_plain_sql'))) is not null;
+      and g.tgname <> 'pgwake_plain_sql'))) is not null
+union all select (-f.place)::text, false from held f where f.place::text not in (select place from did);
 
 -- find_to_change
 select * from (
@@ -1009,7 +1012,8 @@ from held f
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."jobs"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
-      and g.tgname <> 'pgwake_plain_sql'))) is not null;
+      and g.tgname <> 'pgwake_plain_sql'))) is not null
+union all select (-f.place)::text, false from held f where f.place::text not in (select place from did);
 
 -- give_up
 with pgwake_found as materialized (
@@ -1329,20 +1333,26 @@ from (
      from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now())
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (t."run_at")::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by (t."run_at") limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
+       and coalesce($14::text, 'ready') = 'ready' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (not $16::bool or (null) is not null) order by (t."run_at") limit $1)
 union all
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now())
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (t."run_at")::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by (t."run_at") limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (not $16::bool or (null) is not null) order by (t."run_at") limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1375,10 +1385,13 @@ from (
      from "pgwake"."jobs" t where (t."status" = 'running')
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (t."run_at")::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by t."locked_until", t."id" limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
+       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true)
+       and (not $16::bool or (null) is not null) order by t."locked_until", t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1411,10 +1424,13 @@ from (
      from "pgwake"."jobs" t where (t."status" = 'failed') and (starts_with(t."last_error"::text, 'given up by '))
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (t."run_at")::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by t."id" limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $13)
+       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
+       and (not $16::bool or (null) is not null) order by t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1450,7 +1466,10 @@ from (
        and ($5::float8 is null or (t."locked_until")::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by t."locked_until", t."id" limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
+       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true)
+       and (not $16::bool or (null) is not null) order by t."locked_until", t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1483,10 +1502,13 @@ from (
      from "pgwake"."jobs" t where (t."status" = 'failed') and (starts_with(t."last_error"::text, 'given up by ')) is not true
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (t."run_at")::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by t."id" limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $13)
+       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
+       and (not $16::bool or (null) is not null) order by t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1519,10 +1541,13 @@ from (
      from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now())
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (t."run_at")::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by (t."run_at") limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (not $16::bool or (null) is not null) order by (t."run_at") limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1706,7 +1731,8 @@ with held as materialized (
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."jobs"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
-      and g.tgname <> 'pgwake_plain_sql'))) is not null;
+      and g.tgname <> 'pgwake_plain_sql'))) is not null
+union all select (-f.place)::text, false from held f where f.place::text not in (select place from did);
 
 -- remove_at_once
 with did as (
@@ -1734,7 +1760,8 @@ from held f
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."jobs"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
-      and g.tgname <> 'pgwake_plain_sql'))) is not null;
+      and g.tgname <> 'pgwake_plain_sql'))) is not null
+union all select (-f.place)::text, false from held f where f.place::text not in (select place from did);
 
 -- repeats
 select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, (select case when e is null or octet_length(e) <= 2000 then e

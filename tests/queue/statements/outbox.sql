@@ -645,7 +645,8 @@ from held f
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
-      and g.tgname <> 'pgwake_plain_sql'))) is not null;
+      and g.tgname <> 'pgwake_plain_sql'))) is not null
+union all select (-f.place)::text, false from held f where f.place::text not in (select place from did);
 
 -- done
 with held as materialized (
@@ -661,7 +662,8 @@ from held f
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
-      and g.tgname <> 'pgwake_plain_sql'))) is not null;
+      and g.tgname <> 'pgwake_plain_sql'))) is not null
+union all select (-f.place)::text, false from held f where f.place::text not in (select place from did);
 
 -- done_at_once
 with did as (
@@ -965,7 +967,7 @@ with held as materialized (
   from unnest($1::text[], $2::text[], $3::text[], $4::float8[]) with ordinality as f(job, token, error, delay, place) join "pgwake"."outbox" t on t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'PROCESSING'
   for no key update of t skip locked
 ), did as (
-  update "pgwake"."outbox" t set "status" = case when coalesce(t."attempts", 0)::numeric + 1 >= coalesce(t."max_attempts", 5) then 'FAILED'::text else 'PENDING'::text end, "locked_by" = null, "locked_until" = null, "lease_token" = null, "last_error" = f.error, "next_attempt_at" = case when coalesce(t."attempts", 0)::numeric + 1 >= coalesce(t."max_attempts", 5) then t."next_attempt_at" else (now() + make_interval(secs => f.delay)) end, "attempts" = t."attempts" + ((t."attempts" >= t."max_attempts") is not true)::int
+  update "pgwake"."outbox" t set "status" = case when coalesce(coalesce(t."attempts", 0)::numeric + 1 >= t."max_attempts", false) then 'FAILED'::text else 'PENDING'::text end, "locked_by" = null, "locked_until" = null, "lease_token" = null, "last_error" = f.error, "next_attempt_at" = case when coalesce(coalesce(t."attempts", 0)::numeric + 1 >= t."max_attempts", false) then t."next_attempt_at" else (now() + make_interval(secs => f.delay)) end, "attempts" = t."attempts" + ((t."attempts" >= t."max_attempts") is not true)::int
 from held f
   where t.ctid = f.at and t."id" = f.id
   returning f.place::text as place, (t."status" = 'FAILED') as gave_up
@@ -973,7 +975,8 @@ from held f
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
-      and g.tgname <> 'pgwake_plain_sql'))) is not null;
+      and g.tgname <> 'pgwake_plain_sql'))) is not null
+union all select (-f.place)::text, false from held f where f.place::text not in (select place from did);
 
 -- find_to_change
 select * from (
@@ -1026,7 +1029,8 @@ from held f
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
-      and g.tgname <> 'pgwake_plain_sql'))) is not null;
+      and g.tgname <> 'pgwake_plain_sql'))) is not null
+union all select (-f.place)::text, false from held f where f.place::text not in (select place from did);
 
 -- give_up
 with pgwake_found as materialized (
@@ -1353,20 +1357,26 @@ from (
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now())
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
+       and coalesce($14::text, 'ready') = 'ready' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (not $16::bool or (null) is not null) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
 union all
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now())
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (not $16::bool or (null) is not null) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1399,10 +1409,13 @@ from (
      from "pgwake"."outbox" t where (t."status" = 'PROCESSING')
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by t."locked_until", t."id" limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
+       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
+       and (not $16::bool or (null) is not null) order by t."locked_until", t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1435,10 +1448,13 @@ from (
      from "pgwake"."outbox" t where (t."status" = 'FAILED') and (starts_with(t."last_error"::text, 'given up by '))
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by t."id" limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $13)
+       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
+       and (not $16::bool or (null) is not null) order by t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1474,7 +1490,10 @@ from (
        and ($5::float8 is null or (t."locked_until")::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by t."locked_until", t."id" limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
+       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
+       and (not $16::bool or (null) is not null) order by t."locked_until", t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1507,10 +1526,13 @@ from (
      from "pgwake"."outbox" t where (t."status" = 'FAILED') and (starts_with(t."last_error"::text, 'given up by ')) is not true
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by t."id" limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $13)
+       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
+       and (not $16::bool or (null) is not null) order by t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1543,10 +1565,13 @@ from (
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now())
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (coalesce(t."next_attempt_at", t."created_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (not $16::bool or (null) is not null) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1751,7 +1776,8 @@ with held as materialized (
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
-      and g.tgname <> 'pgwake_plain_sql'))) is not null;
+      and g.tgname <> 'pgwake_plain_sql'))) is not null
+union all select (-f.place)::text, false from held f where f.place::text not in (select place from did);
 
 -- remove_at_once
 with did as (
@@ -1779,7 +1805,8 @@ from held f
 select * from did where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
-      and g.tgname <> 'pgwake_plain_sql'))) is not null;
+      and g.tgname <> 'pgwake_plain_sql'))) is not null
+union all select (-f.place)::text, false from held f where f.place::text not in (select place from did);
 
 -- repeats
 select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, (select case when e is null or octet_length(e) <= 2000 then e

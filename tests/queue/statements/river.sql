@@ -965,40 +965,52 @@ from (
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now())
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null) order by (t.scheduled_at) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
+       and coalesce($14::text, 'ready') = 'ready' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'scheduled')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null) order by (t.scheduled_at) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'retryable')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null) order by (t.scheduled_at) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now())
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null) order by (t.scheduled_at) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1031,10 +1043,13 @@ from (
      from "public"."river_job" t where (t.state = 'pending')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
+       and coalesce($14::text, 'blocked') = 'blocked' and (not $15::bool or false)
+       and (not $16::bool or (null) is not null) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1067,10 +1082,13 @@ from (
      from "public"."river_job" t where (t.state = 'running')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
+       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true)
+       and (not $16::bool or (null) is not null) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1106,7 +1124,10 @@ from (
        and ($5::float8 is null or (t.attempted_at + '3600 seconds'::interval)::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
+       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true)
+       and (not $16::bool or (null) is not null) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1139,10 +1160,13 @@ from (
      from "public"."river_job" t where (t.state = 'discarded')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) < $13)
+       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
+       and (not $16::bool or (null) is not null) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1175,10 +1199,13 @@ from (
      from "public"."river_job" t where (t.state = 'cancelled')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end < $13)
+       and coalesce($14::text, 'cancelled') = 'cancelled' and (not $15::bool or false)
+       and (not $16::bool or (null) is not null) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1211,30 +1238,39 @@ from (
      from "public"."river_job" t where (t.state = 'scheduled')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null) order by (t.scheduled_at) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'retryable')
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null) order by (t.scheduled_at) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now())
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.scheduled_at)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null) order by (t.scheduled_at) limit $1)
+       and ($11::text is null)
+       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;

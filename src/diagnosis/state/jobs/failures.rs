@@ -4,9 +4,11 @@ use std::cmp::Reverse;
 
 use crate::diagnosis::harm::{Weight, WorkState};
 use crate::diagnosis::state::facts::Facts;
-use crate::model::constants::{FAILING_SHARE, FEW_FAILED, PROBABLE_SHARE, STOPPED_AFTER_S};
+use crate::model::constants::{
+    DEATHS_IN_A_ROW, FAILING_SHARE, FEW_FAILED, PROBABLE_SHARE, STOPPED_AFTER_S,
+};
 use crate::model::{Attempts, FailedJobs, JobShare, LastJobs, Outcomes, Quality, Surge, Trouble};
-use crate::text::{age, count};
+use crate::text::{age, ago, count};
 
 #[derive(Clone, Debug)]
 pub(in crate::diagnosis) struct Failures<'a> {
@@ -89,6 +91,12 @@ impl<'a> Facts<'a> {
 
     fn describe_failures(&self, work: &WorkState) -> Option<Failures<'a>> {
         let weight = work.weight_of_failures()?;
+        let of_last_minutes =
+            WorkState { deaths_in_a_row: None, death_share_of_hour: None, ..work.clone() };
+        if of_last_minutes.weight_of_failures().is_none_or(|own| own < weight) {
+            return self.describe_deaths(work, weight);
+        }
+        let work = &of_last_minutes;
         let last = self.sample.activity.last_jobs.current()?;
         let (job_type, of) = match &work.job_type {
             Some(name) => last.types.get_key_value(name).map(|(name, of)| (Some(name.as_str()), of))?,
@@ -100,7 +108,38 @@ impl<'a> Facts<'a> {
             _ => describe_share(job_type, weight, of, last),
         };
         found.since_s += self.read_ago_s();
+        // The record of the type may reach further back than the last ends.
+        let record = job_type.and_then(|name| self.record_of(name)).filter(|_| found.or_earlier);
+        let deaths = record.and_then(|it| self.deaths_in_a_row(it).or(self.steady_deaths(it)));
+        if let Some(deaths) = deaths.filter(|deaths| self.ago_s(deaths.since) > found.since_s) {
+            (found.since_s, found.or_earlier) = (self.ago_s(deaths.since), deaths.or_earlier);
+        }
         Some(found)
+    }
+
+    fn describe_deaths(&self, work: &WorkState, weight: Weight) -> Option<Failures<'a>> {
+        let record = self.record_of(work.job_type.as_deref()?)?;
+        let job_type = Some(record.job_type.as_str());
+        let in_a_row = self.deaths_in_a_row(record).filter(|deaths| deaths.jobs >= DEATHS_IN_A_ROW);
+        let deaths = in_a_row.or(self.steady_deaths(record))?;
+        let (jobs, kind) = (count(deaths.jobs), kind(job_type));
+        let evidence = match (in_a_row, record.last_success) {
+            (Some(_), Some(at)) => {
+                format!("the last {jobs} {kind}jobs died, last success {}", ago(self.ago_s(at)))
+            }
+            (Some(_), None) => format!("the last {jobs} {kind}jobs died"),
+            (None, _) => {
+                format!("{jobs} of the last {} {kind}jobs died", count(deaths.jobs + deaths.successes))
+            }
+        };
+        Some(Failures {
+            job_type,
+            weight,
+            evidence,
+            since_s: self.ago_s(deaths.since),
+            or_earlier: deaths.or_earlier,
+            does_none_succeed: in_a_row.is_some(),
+        })
     }
 
     fn surges(&self) -> impl Iterator<Item = Surge> {

@@ -22,9 +22,12 @@ impl<'a> Facts<'a> {
 
     /// Whether the row of a recurring job has its last success, however old.
     fn has_last_run_of(&self, own: &Limits) -> bool {
-        let attempts = self.sample.activity.attempts.current().filter(|attempts| attempts.only_last_runs);
-        let mut types = attempts.into_iter().flat_map(|attempts| &attempts.types);
-        types.any(|of| own.covers(Some(&of.job_type)) && of.outcomes.last_success_s.is_some())
+        let by_type = &self.sample.activity.successes.by_type;
+        let all = self.sample.activity.recurring.current().into_iter().flat_map(|all| all.iter());
+        let mut types =
+            all.filter(|job| job.is_stored && job.result.is_some()).filter_map(|job| job.job_type.as_ref());
+        self.sample.activity.past.is_unread()
+            && types.any(|name| own.covers(Some(name)) && by_type.contains_key(name))
     }
 
     /// The expectations that no known success meets.

@@ -80,12 +80,22 @@ impl<'a> Facts<'a> {
         if let Some(last) = self.sample.activity.last_jobs.current() {
             names.extend(last.types.keys().map(String::as_str));
         }
+        for record in self.type_records() {
+            if self.deaths_in_a_row(record).is_some() || self.death_share(record).is_some() {
+                names.insert(&record.job_type);
+            }
+        }
         let mut records = Vec::new();
         for name in names {
             let ready = self.ready_types().find(|of| of.job_type == name && of.edge.is_some());
             let oldest_due_s = ready.map(|of| self.wait_of(of));
             let last_success = self.sample.activity.successes.by_type.get(name);
+            let record = self.record_of(name);
             records.push(WorkState {
+                deaths_in_a_row: record
+                    .and_then(|record| self.deaths_in_a_row(record))
+                    .map(|deaths| deaths.jobs),
+                death_share_of_hour: record.and_then(|record| self.death_share(record)),
                 oldest_due_s,
                 owed_for_s: oldest_due_s,
                 wait_limit_s: self.wait_limit(Some(name)),

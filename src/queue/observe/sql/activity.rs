@@ -34,6 +34,7 @@ pub(in crate::queue) struct ActivityStatements {
     pub workers: String,
     pub open_jobs: String,
     pub id_gaps: String,
+    pub recurring: String,
 }
 
 #[derive(Clone, Debug)]
@@ -59,6 +60,7 @@ impl ActivityStatements {
             ("became_due", &self.became_due),
             ("awaits_poll", &self.awaits_poll),
             ("library_workers", &self.workers),
+            ("recurring", &self.recurring),
         ];
         all.extend(others.map(|(name, sql)| (name.to_owned(), sql.as_str())));
         all.retain(|(_, sql)| !sql.is_empty());
@@ -88,6 +90,7 @@ impl LibraryBuilder<'_> {
             awaits_poll: lists.awaits_poll(missing),
             workers: self.workers(),
             open_jobs: lists.open_jobs(missing),
+            recurring: self.recurring(),
             id_gaps: self.id_gaps().unwrap_or_default(),
         }
     }

@@ -26,6 +26,8 @@ pub(crate) struct Record {
     pub is_whole: bool,
     /// Whether it has the failed attempts of jobs that wait for a retry.
     pub has_retries: bool,
+    /// Whether it tells those from the last attempt of a job.
+    pub tells_deaths: bool,
     /// Whether starts or due times stand in for the ends of successes. They give an order, but date no success.
     pub lacks_end_times: bool,
     /// Whether the jobs that failed for good can be listed.
@@ -69,6 +71,7 @@ impl LibraryBuilder<'_> {
                     prunes_successes_first: history.prunes_successes_first,
                     is_whole: true,
                     has_retries: *has_retries,
+                    tells_deaths: !has_retries || select.contains("'retried'"),
                     ..of_lists
                 },
             });
@@ -76,6 +79,7 @@ impl LibraryBuilder<'_> {
         let of_rows = Record {
             has_successes: self.has_state_in_table(JobState::Done) && self.dates_successes(),
             lacks_end_times: self.l.job.finished_at.is_none(),
+            tells_deaths: true,
             ..of_lists
         };
         let by_key = self.newest_by_key(missing).filter(|_| of_rows.has_successes || self.dates_failures());
@@ -98,7 +102,7 @@ impl LibraryBuilder<'_> {
         all
     }
 
-    fn dates_successes(&self) -> bool {
+    pub(in crate::queue) fn dates_successes(&self) -> bool {
         self.l.job.finished_at.is_some() || self.l.unknown_times.due.is_none()
     }
 
@@ -119,7 +123,7 @@ impl LibraryBuilder<'_> {
     }
 
     /// Turns the rows of a `history.select` into those of `logged`.
-    fn logged(&self, select: &str) -> String {
+    pub(super) fn logged(&self, select: &str) -> String {
         let job = &self.l.job;
         let (kind, queue) = match (&job.queue, &job.kind) {
             (Some(queue), Some(kind)) if queue != kind => {
@@ -134,7 +138,7 @@ impl LibraryBuilder<'_> {
         };
         format!(
             "(select h.job::text, {kind}, {queue}, {outcome},\n          {at},\n          {due},\n          {started},\n          \
-             h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end\n   \
+             h.attempts::int8, case when h.outcome::text in ('failed', 'retried') then h.error::text end\n   \
              from ({select}) h(job, queue, kind, outcome, at, due, started, attempts, error))",
             at = self.ago("h.at"),
             due = self.ago("h.due"),
@@ -142,11 +146,11 @@ impl LibraryBuilder<'_> {
         )
     }
 
-    pub(super) fn has_state_in_table(&self, state: JobState) -> bool {
+    pub(in crate::queue) fn has_state_in_table(&self, state: JobState) -> bool {
         self.l.sources(state).iter().any(|source| source.from.is_none())
     }
 
-    pub(super) fn is_in_state(&self, state: JobState) -> String {
+    pub(in crate::queue) fn is_in_state(&self, state: JobState) -> String {
         let sources = self.l.sources(state).iter().filter(|source| source.from.is_none());
         let conditions: Vec<String> = sources.map(|source| format!("({})", source.condition)).collect();
         if conditions.is_empty() { "false".to_owned() } else { format!("({})", conditions.join(" or ")) }

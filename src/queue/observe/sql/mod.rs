@@ -10,6 +10,7 @@ mod library;
 mod list_parts;
 mod other_states;
 mod pages;
+mod past;
 mod plain_figures;
 
 pub(in crate::queue) use activity::{ActivityStatements, HeldBackSource};
@@ -19,6 +20,8 @@ pub(crate) use failing_jobs::LISTED_JOBS;
 pub(super) use groups::{GroupsOf, GroupsSql};
 pub(in crate::queue) use other_states::OtherStatesSource;
 pub(in crate::queue) use pages::{EXTENT, places_param};
+pub(in crate::queue) use past::MOST_SUMS;
+pub(crate) use past::{MOST_BUCKETS, ZONE_AGES};
 
 /// Three expressions over `kind` that are equal for types with the same limits. The parameter `names` has the names that
 /// limits are set for: `queue/type`, a queue, or a type. See [`crate::model::Limits::covers`].

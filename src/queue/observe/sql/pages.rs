@@ -47,7 +47,7 @@ impl LibraryBuilder<'_> {
     }
 
     /// Whether the id is a column of whole numbers.
-    pub(super) fn has_whole_ids(&self) -> bool {
+    pub(in crate::queue) fn has_whole_ids(&self) -> bool {
         let column = self.l.job.id.strip_prefix("t.").map(|column| column.trim_matches('"'));
         self.types.integers.iter().any(|name| Some(name.as_str()) == column)
     }

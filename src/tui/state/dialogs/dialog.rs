@@ -91,7 +91,7 @@ pub struct Choice {
 }
 
 /// Keys of the choices in a menu, in order.
-pub const MENU_KEYS: &str = "1234567890abcdefghi";
+pub const MENU_KEYS: &str = "1234567890abcdefghij";
 
 impl Dialog {
     pub(in crate::tui::state) fn of_faults(faults: &[Fault]) -> Self {

@@ -193,8 +193,12 @@ impl Checklist {
         if facts.sample.taken_at < done {
             return false;
         }
-        let problems = &queue.assess(facts, now.mono).ranked;
+        let assessment = queue.assess(facts, now.mono);
+        let problems = &assessment.ranked;
+        let is_any_overdue = assessment.schedules.iter().any(|schedule| schedule.is_overdue());
         match sign {
+            Sign::ScheduleOverdue => is_any_overdue,
+            Sign::SchedulesOnTime => !assessment.schedules.is_empty() && !is_any_overdue,
             Sign::Finding(name) => problems
                 .iter()
                 .any(|(finding, judged)| finding.name == name && judged.verdict == Verdict::Bad),

@@ -32,7 +32,7 @@ pub(super) fn lacks_heartbeats(sample: &Sample) -> bool {
 pub(super) fn of_types(app: &App) -> Heads {
     let Some((queue, sample)) = app.queue().zip(app.sample()) else { return Heads::new() };
     let unrecorded = sample.ways.unrecorded;
-    let has_times = app.types.iter().any(|line| line.times.wait.p50.or(line.times.run.p50).is_some());
+    let has_times = app.types.iter().any(|line| line.times.wait.p50.or(line.run_ms()).is_some());
     heads(&[
         (sample.ways.lacks_due_times && sample.pauses.value().is_none_or(Vec::is_empty), &["oldest"]),
         (is_unrecorded(&sample.counts.running), &["running"]),

@@ -11,8 +11,8 @@ pub use super::worker_list::WorkerLine;
 pub(crate) use super::worker_list::holder_title;
 use super::worker_list::worker_lines;
 use super::{empty_columns, marks};
-use crate::diagnosis::Facts;
 use crate::diagnosis::leases::counts::LeaseCounts;
+use crate::diagnosis::{Facts, Schedule};
 use crate::model::{Backlog, Cause, Holder, JobRow, Lease, Now, Pause, Reading};
 use crate::tui::state::log::events;
 use crate::tui::state::{App, JobsView, Screen};
@@ -30,13 +30,14 @@ pub enum List {
     Queues,
     Tiles,
     Problems,
+    Recurring,
 }
 
 /// Width of the lease expiry column: the bar plus the time left.
 pub const EXPIRY: usize = 16;
 
 impl List {
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Types,
         Self::Causes,
         Self::Jobs,
@@ -47,6 +48,7 @@ impl List {
         Self::Queues,
         Self::Tiles,
         Self::Problems,
+        Self::Recurring,
     ];
 }
 
@@ -63,7 +65,13 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
         List::Types => {
             app.types = shown_types(app);
             app.lists[at].hidden = empty_columns::of_types(app);
-            app.lists[at].arrange(app.types.iter(), all);
+            let is_overview = app.screen == Screen::Overview;
+            app.lists[at].arrange(app.types.iter(), |line| !(is_overview && line.is_only_remembered));
+        }
+        List::Recurring => {
+            let assessment = queue.and_then(|q| q.assessment(&app.setup, q.sample.as_ref()?.1));
+            app.schedules = assessment.map(|it| it.schedules.clone()).unwrap_or_default();
+            app.lists[at].arrange(app.schedules.iter(), all);
         }
         List::Causes => {
             let found = queue.and_then(|q| q.backlog.as_ref()).and_then(|(b, _)| b.causes.value());
@@ -160,6 +168,7 @@ impl App {
             },
             List::Causes => &self.selected_cause().filter(|cause| cause.types == 1)?.job_type,
             List::Leases => &self.selected_lease()?.job_type,
+            List::Recurring => self.selected_schedule()?.job.job_type.as_ref()?,
             _ => return with_key(&self.table(List::Types).selection.key()?.id),
         };
         self.types.iter().find(|line| line.job_type == *name)
@@ -178,6 +187,14 @@ impl App {
     pub fn causes(&self) -> Vec<&Cause> {
         let all = self.backlog().and_then(|b| b.causes.value()).map_or(&[][..], |c| &c.causes);
         self.table(List::Causes).order.iter().filter_map(|i| all.get(*i)).collect()
+    }
+
+    pub(crate) fn schedules(&self) -> Vec<&Schedule> {
+        self.table(List::Recurring).order.iter().filter_map(|i| self.schedules.get(*i)).collect()
+    }
+
+    pub(crate) fn selected_schedule(&self) -> Option<&Schedule> {
+        self.selected(List::Recurring, &self.schedules)
     }
 
     pub fn jobs_view(&self) -> Option<&JobsView> {
@@ -260,9 +277,11 @@ impl App {
         match self.screen {
             _ if self.board.is_open => List::Queues,
             Screen::Overview if !self.has_left_problems && !self.problem_lines.is_empty() => List::Problems,
+            Screen::Overview if self.focus == List::Recurring => List::Types,
             Screen::Overview => self.focus,
             Screen::Jobs if self.jobs.is_some() => List::Jobs,
             Screen::Jobs if self.focus == List::Causes => List::Causes,
+            Screen::Jobs if self.focus == List::Recurring && !self.schedules.is_empty() => List::Recurring,
             Screen::Jobs => List::Types,
             Screen::Leases => List::Leases,
             Screen::Workers | Screen::WakeUps => List::Workers,

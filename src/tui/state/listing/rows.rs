@@ -5,8 +5,8 @@ use chrono::{DateTime, Utc};
 use super::lists::{EXPIRY, TypeLine, WorkerLine};
 use super::selection::RowKey;
 use super::sessions::{Held, SessionLine};
-use super::table::{Column, QUEUE, Row, TREND, Value, fixed, growing};
-use crate::diagnosis::Problem;
+use super::table::{Column, DAY, LAST_SUCCESS, QUEUE, Row, TREND, Value, fixed, growing};
+use crate::diagnosis::{Problem, Schedule};
 use crate::model::{Cause, JobRow, JobState, Lease};
 use crate::tui::state::log::events;
 
@@ -40,8 +40,11 @@ impl Row for TypeLine {
         fixed("cancelled", 9, true, 3).by(|t| number(t.cancelled? as f64)),
         fixed("wait p50", 8, true, 5).by(|t| number(t.times.wait.p50?)),
         fixed("wait p95", 8, true, 3).by(|t| number(t.times.wait.p95?)),
-        fixed("run p50", 8, true, 5).by(|t| number(t.times.run.p50?)),
+        fixed("run p50", 7, true, 5).by(|t| number(t.run_ms()?)),
         fixed("run p95", 8, true, 3).by(|t| number(t.times.run.p95?)),
+        fixed(LAST_SUCCESS, 9, true, 6).by(|t| time(t.last_success?)),
+        fixed(DAY[0], 8, true, 6).by(|t| number(t.record.as_ref()?.last_day.successes? as f64)),
+        fixed(DAY[1], 8, true, 6).by(|t| number(t.record.as_ref()?.last_day.deaths? as f64)),
         // Any text that is cut comes before a longer trend.
         growing(TREND, 10, 60, 2).fitting(|_| ""),
     ];
@@ -52,6 +55,20 @@ impl Row for TypeLine {
 
     fn cells(&self) -> Vec<&str> {
         vec![&self.job_type]
+    }
+}
+
+impl Row for Schedule {
+    const COLUMNS: &'static [Column<Self>] = &[
+        growing("name", 14, 40, 0).fitting(|of: &Self| &of.job.name).by(|of| text(&of.job.name)),
+        growing("schedule", 14, 32, 1),
+        fixed("last run", 8, true, 0).by(|of| time(of.job.last_run?)),
+        fixed("result", 9, false, 1).by(|of| text(of.job.result?.word())),
+        fixed("next run", 13, true, 0).by(|of| time(of.job.next_run?)),
+    ];
+
+    fn cells(&self) -> Vec<&str> {
+        vec![&self.job.name, self.job.job_type.as_deref().unwrap_or("")]
     }
 }
 

@@ -34,8 +34,11 @@ fn compare_texts(a: &str, b: &str) -> Ordering {
 pub const QUEUE: &str = "queue";
 pub(super) const LABEL: &str = "label";
 pub(super) const TREND: &str = "last 5 min";
+pub(crate) const LAST_SUCCESS: &str = "last done";
+pub(crate) const DAY: [&str; 2] = ["done 24h", "died 24h"];
 /// Headers of the columns that are shown only while a row has a value for them.
-const ON_DEMAND: [&str; 5] = [QUEUE, LABEL, "blocked", "cancelled", "given up"];
+const ON_DEMAND: [&str; 8] =
+    [QUEUE, LABEL, "blocked", "cancelled", "given up", LAST_SUCCESS, DAY[0], DAY[1]];
 
 /// A column of a list with rows of type `R`.
 pub struct Column<R: 'static> {

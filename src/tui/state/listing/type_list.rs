@@ -2,9 +2,14 @@
 
 use std::collections::HashMap;
 
+use chrono::{DateTime, TimeDelta, Utc};
+
 use super::type_trends::TypeRates;
-use crate::model::{Backlog, JobState, JobTimes};
+use crate::model::{Backlog, JobState, JobTimes, TypeRecord};
 use crate::tui::state::App;
+
+/// The Overview has a type for this long after its last job.
+const MATTERS_FOR: TimeDelta = TimeDelta::minutes(10);
 
 /// Job states in the order of `TypeLine::jobs`.
 pub const COUNTED: [JobState; 4] =
@@ -26,6 +31,10 @@ pub struct TypeLine {
     pub oldest: Option<f64>,
     pub times: JobTimes,
     pub(crate) rates: Option<TypeRates>,
+    pub(crate) record: Option<TypeRecord>,
+    pub(crate) last_success: Option<DateTime<Utc>>,
+    /// Whether it has no open or failed job, and none has ended lately.
+    pub(crate) is_only_remembered: bool,
 }
 
 /// One line per type, sorted by name.
@@ -69,8 +78,24 @@ pub(super) fn shown_types(app: &App) -> Vec<TypeLine> {
     let mut lines = type_lines(backlog);
     lines.extend(queue.seen_types.missing_from(&lines));
     if let Some(sample) = app.sample() {
+        for record in sample.activity.past.value().into_iter().flat_map(|past| &past.types) {
+            let at = lines.iter().position(|line| line.key == record.key).unwrap_or_else(|| {
+                let TypeRecord { key, job_type, named_queue, .. } = record.clone();
+                lines.push(TypeLine { key, job_type, named_queue, ..TypeLine::default() });
+                lines.len() - 1
+            });
+            lines[at].record = Some(record.clone());
+        }
         for line in &mut lines {
             line.rates = TypeRates::of_type(sample, &line.job_type);
+            let seen = sample.activity.successes.by_type.get(&line.job_type).copied();
+            line.last_success = line.record.as_ref().and_then(|record| record.last_success).or(seen);
+            let has_jobs =
+                line.jobs.iter().chain([&line.blocked]).any(|jobs| jobs.is_some_and(|jobs| jobs > 0));
+            let is_over = line.last_success.is_some_and(|at| sample.taken_at - at > MATTERS_FOR);
+            let is_marked =
+                app.type_mark(&line.job_type).is_some() || app.pause_of(&line.job_type).is_some();
+            line.is_only_remembered = line.record.is_some() && is_over && !has_jobs && !is_marked;
         }
     }
     lines.sort_by_cached_key(|line| {
@@ -79,6 +104,13 @@ pub(super) fn shown_types(app: &App) -> Vec<TypeLine> {
         (!is_failing, app.type_mark(name).is_none(), app.pause_of(name).is_none(), name.clone())
     });
     lines
+}
+
+impl TypeLine {
+    /// The median of the newest runs, or the mean of the last ones on record.
+    pub(crate) fn run_ms(&self) -> Option<f64> {
+        self.times.run.p50.or(self.record.as_ref().and_then(|record| Some(record.run_s? * 1e3)))
+    }
 }
 
 impl App {

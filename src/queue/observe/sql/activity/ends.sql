@@ -6,7 +6,7 @@ with logged as materialized (
   {logged}
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), ends as materialized (
-  select * from logged where outcome in ('succeeded', 'failed')
+  select * from logged where outcome in ('succeeded', 'failed', 'retried')
   union all
   select {number}, s.* from (
   {listed}
@@ -24,7 +24,7 @@ with logged as materialized (
          row_number() over by_urgency as place,
          row_number() over by_urgency <= $2
            or row_number() over (partition by {limits} order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
-  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
+  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed', 'retried')) n(is_new)
   group by kind
   window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
 ), types as (

@@ -1,14 +1,17 @@
-//! Remembers when each type last succeeded, and since when no success can have been missed.
+//! When did each type last succeed, and since when can no success have been missed?
+//!
+//! 1. The records of the types and the history of ends have the successes that the table keeps.
+//! 2. Where it keeps none, a run that was seen to end counts if a job has left the table, and none of its type has failed.
 
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::model::constants::JUST_NOW_S;
-use crate::model::{Attempts, Sample, Successes};
+use crate::model::{Attempts, Past, Sample, Successes};
 
 #[derive(Default)]
-pub(super) struct SuccessWatch {
+pub(super) struct LastSuccesses {
     known: Successes,
     /// The end of the time that begins at `known_since`.
     known_until: Option<DateTime<Utc>>,
@@ -18,7 +21,17 @@ fn before(at: DateTime<Utc>, seconds: f64) -> DateTime<Utc> {
     at - TimeDelta::milliseconds((seconds.clamp(0.0, 1e9) * 1e3) as i64)
 }
 
-impl SuccessWatch {
+impl LastSuccesses {
+    /// `since`: from when the past has every success.
+    pub(super) fn add_past(&mut self, sample: &Sample, past: &Past, since: Option<DateTime<Utc>>) {
+        for record in &past.types {
+            self.note(sample, &record.job_type, record.last_success);
+        }
+        if let Some(since) = since {
+            self.cover(since, sample.activity.attempts.at().unwrap_or(sample.taken_at));
+        }
+    }
+
     /// `vanished` is the number of jobs that left the table without a failure in this pass, if that's known.
     pub(super) fn update(
         &mut self,

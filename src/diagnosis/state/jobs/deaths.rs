@@ -1,0 +1,84 @@
+//! What the record of each type adds to the last minutes: jobs that keep dying, and runs that have got slower.
+
+use chrono::{DateTime, Utc};
+
+use crate::diagnosis::state::facts::Facts;
+use crate::model::constants::{FAILURES_ARE_OLD_S, LAST_JOBS, SLOWER, STOPPED_AFTER_S};
+use crate::model::{Deaths, Quality, TypeRecord};
+use crate::text::age;
+
+impl<'a> Facts<'a> {
+    pub(in crate::diagnosis) fn type_records(&self) -> &'a [TypeRecord] {
+        self.sample.activity.past.current().map_or(&[], |past| &past.types)
+    }
+
+    pub(in crate::diagnosis) fn record_of(&self, job_type: &str) -> Option<&'a TypeRecord> {
+        self.sample.activity.past.current()?.of_type(job_type)
+    }
+
+    /// The deaths since a type's last success, unless the type may no longer be in use, or the next job may still succeed.
+    pub(in crate::diagnosis) fn deaths_in_a_row(&self, record: &TypeRecord) -> Option<Deaths> {
+        let deaths = record.deaths_in_a_row?;
+        let is_in_use = self.ago_s(record.last_death?)
+            <= record.gap_s.map_or(0.0, |gap_s| gap_s * 2.0).max(FAILURES_ARE_OLD_S);
+        let last_success = self.sample.activity.successes.by_type.get(&record.job_type);
+        let has_succeeded = last_success.is_some_and(|at| Some(*at) > record.last_death);
+        (is_in_use && !has_succeeded && self.ago_s(deaths.since) > STOPPED_AFTER_S).then_some(deaths)
+    }
+
+    /// The deaths of the last hour, if they came over minutes and haven't stopped. One bad batch is no steady loss.
+    pub(in crate::diagnosis) fn steady_deaths(&self, record: &TypeRecord) -> Option<Deaths> {
+        let deaths = record.recent_deaths?;
+        let is_spread = (record.last_death? - deaths.since).as_seconds_f64() >= STOPPED_AFTER_S * 2.0;
+        let successes_since = self.outcomes(Some(&record.job_type)).map_or(0, |of| of.successes_in_a_row);
+        // At the lowest share that warns, so many successes in a row are hardly chance.
+        (is_spread && successes_since < LAST_JOBS * 2).then_some(deaths)
+    }
+
+    pub(in crate::diagnosis) fn death_share(&self, record: &TypeRecord) -> Option<f64> {
+        let deaths = self.steady_deaths(record).filter(|deaths| deaths.jobs >= LAST_JOBS)?;
+        Some(deaths.jobs as f64 / (deaths.jobs + deaths.successes) as f64)
+    }
+
+    /// `3 died in the last hour`.
+    pub(in crate::diagnosis) fn about_deaths(&self) -> Option<String> {
+        let records = self.type_records();
+        let jobs: u64 = records.iter().filter_map(|of| of.last_hour.deaths).sum();
+        let is_bound = records.iter().any(|of| of.last_hour.deaths.is_none())
+            || self.sample.activity.past.current().is_some_and(|past| past.is_cut || past.is_reading);
+        let has_undated = records.iter().any(|of| of.undated_deaths > 0);
+        match jobs {
+            0 => has_undated.then(|| "can't see when jobs died".to_owned()),
+            _ => Some(format!("{} died in the last hour", Quality::of_list(is_bound).count(jobs))),
+        }
+    }
+
+    /// `runs take 17.0s, usually 0.3s`, for the type that has slowed down most.
+    pub(in crate::diagnosis) fn about_slower_runs(&self) -> Option<String> {
+        let mut slowest: Option<(f64, &TypeRecord)> = None;
+        for record in self.type_records() {
+            let (Some(run_s), Some(usual_s)) = (record.run_s, record.usual_run_s) else { continue };
+            let runs_now =
+                record.last_success.is_some_and(|at| self.ago_s(at) <= STOPPED_AFTER_S.max(run_s * 2.0));
+            let added_s = (run_s - usual_s) * record.last_hour.successes.unwrap_or(0) as f64;
+            if runs_now
+                && run_s >= usual_s.max(0.05) * SLOWER
+                && slowest.is_none_or(|(most_s, _)| added_s > most_s)
+            {
+                slowest = Some((added_s, record));
+            }
+        }
+        let (_, record) = slowest?;
+        let is_only_type = self.type_records().len() == 1;
+        let name = if is_only_type { String::new() } else { format!("{} ", record.job_type) };
+        Some(format!(
+            "{name}runs take {}, usually {}",
+            age(record.run_s?),
+            age(record.usual_run_s?.max(0.1))
+        ))
+    }
+
+    pub(in crate::diagnosis::state) fn ago_s(&self, at: DateTime<Utc>) -> f64 {
+        (self.sample.taken_at - at).as_seconds_f64()
+    }
+}

@@ -1,0 +1,219 @@
+//! What do the sums of one type say?
+//!
+//! 1. Deaths count only from when a success would show, because libraries prune successes first.
+//! 2. The usual run time is the median over all sums, and the present one the mean of the last five runs or more.
+//! 3. The usual gap is the median time between the jobs of two sums. A type comes like clockwork if three in four gaps are that long.
+//!
+//! Example: a job ran each hour. Ten succeeded, and the last three have died. So it comes like clockwork, with a gap of
+//! 3,600 s, and has three deaths in a row. If the table's oldest success were 90 minutes old, only two would count.
+
+use std::collections::BTreeMap;
+
+use crate::estimate::times::from_epoch_s;
+use crate::model::constants::{LOSS_SHARE, RECORDED_RUNS};
+use crate::model::{Deaths, EndedJobs, TypeRecord};
+use crate::queue::{EndSums, MOST_BUCKETS, Times};
+
+const HOUR_S: f64 = 3600.0;
+const DAY_S: f64 = 86_400.0;
+/// Sums of a minute are kept apart for this long.
+const MINUTES_FOR_S: f64 = 3900.0;
+/// The usual gap is taken from this many of the newest, and known from [`FEWEST_GAPS`].
+const NEWEST_GAPS: usize = 30;
+const FEWEST_GAPS: usize = 4;
+/// A gap is as long as another within this share of it, or within a scheduler's delay.
+const SAME_GAP: f64 = 0.1;
+const DELAY_S: f64 = 1.5;
+const MOST_GAPS: f64 = 0.75;
+/// Jobs that come more often than this are traffic.
+const SHORTEST_GAP_S: f64 = 9.5;
+/// A share of deaths is known once successes show for this long.
+const SHORTEST_SHARE_S: f64 = 600.0;
+
+/// What holds for all types. Times are seconds since 1970.
+pub(super) struct Knowledge {
+    pub now: f64,
+    /// `None` if any time may have ends that weren't read.
+    pub read_since: Option<f64>,
+    pub missed_until: f64,
+    pub oldest_success: Option<f64>,
+    pub has_all_successes: bool,
+}
+
+pub(super) struct TypeEnds {
+    job_type: String,
+    named_queue: Option<String>,
+    /// By their start.
+    sums: BTreeMap<i64, EndSums>,
+    pub undated_deaths: u64,
+}
+
+pub(super) struct Rhythm {
+    pub gap_s: f64,
+    pub is_clockwork: bool,
+}
+
+impl TypeEnds {
+    pub(super) fn new(job_type: &str, named_queue: Option<String>) -> Self {
+        Self { job_type: job_type.to_owned(), named_queue, sums: BTreeMap::new(), undated_deaths: 0 }
+    }
+
+    pub(super) fn add(&mut self, start: i64, sums: &EndSums) {
+        self.sums.entry(start).or_default().add(sums);
+    }
+
+    /// Joins old minutes into hours, and forgets the oldest hours.
+    pub(super) fn compact(&mut self, now: f64) {
+        let old = self.sums.range(..(now - MINUTES_FOR_S) as i64).map(|(start, _)| *start);
+        let minutes: Vec<i64> = old.filter(|start| start % 3600 != 0).collect();
+        for start in minutes {
+            if let Some(sums) = self.sums.remove(&start) {
+                self.add(start - start.rem_euclid(3600), &sums);
+            }
+        }
+        while self.sums.len() > MOST_BUCKETS {
+            self.sums.pop_first();
+        }
+    }
+
+    pub(super) fn last_success(&self) -> Option<f64> {
+        self.sums.values().rfind(|sums| sums.successes.jobs > 0).map(|sums| sums.successes.last)
+    }
+
+    fn total(&self, of: fn(&EndSums) -> Times) -> Times {
+        let mut total = Times::default();
+        self.sums.values().for_each(|sums| total.add(of(sums)));
+        total
+    }
+
+    fn after(&self, at: f64, of: fn(&EndSums) -> Times) -> u64 {
+        self.sums.values().map(|sums| of(sums).after(at)).sum()
+    }
+
+    pub(super) fn record(&self, key: &str, known: &Knowledge) -> TypeRecord {
+        let last = |times: Times| if times.jobs > 0 { from_epoch_s(times.last) } else { None };
+        let successes = self.total(|sums| sums.successes);
+        // Without proof that all are kept, a type's successes show only from its own oldest.
+        let oldest_success = match known.has_all_successes {
+            true => known.oldest_success,
+            false => (successes.jobs > 0).then_some(successes.first),
+        };
+        let shown_since = oldest_success.zip(known.read_since).map(|(kept, read)| kept.max(read));
+        let rhythm = self.rhythm();
+        TypeRecord {
+            job_type: self.job_type.clone(),
+            key: key.to_owned(),
+            named_queue: self.named_queue.clone(),
+            last_success: last(successes),
+            last_death: last(self.total(|sums| sums.deaths)),
+            last_added: last(self.total(|sums| sums.added)),
+            deaths_in_a_row: shown_since
+                .and_then(|since| self.deaths_in_a_row(since.max(known.missed_until))),
+            recent_deaths: shown_since.and_then(|since| self.recent_deaths(since, known.now)),
+            last_hour: self.ended(HOUR_S, oldest_success, known),
+            last_day: self.ended(DAY_S, oldest_success, known),
+            undated_deaths: self.undated_deaths,
+            run_s: self.present_run_s(),
+            usual_run_s: self.usual_run_s(),
+            gap_s: rhythm.as_ref().map(|rhythm| rhythm.gap_s),
+            is_clockwork: rhythm.is_some_and(|rhythm| rhythm.is_clockwork),
+        }
+    }
+
+    fn ended(&self, seconds: f64, oldest_success: Option<f64>, known: &Knowledge) -> EndedJobs {
+        let from = known.now - seconds;
+        let is_read = known.read_since.is_some_and(|since| since.max(known.missed_until) <= from);
+        let may_be_pruned = known.oldest_success.is_some_and(|oldest| oldest > from);
+        EndedJobs {
+            successes: oldest_success.map(|_| self.after(from, |sums| sums.successes)),
+            deaths: (self.undated_deaths == 0).then(|| self.after(from, |sums| sums.deaths)),
+            is_bound: !is_read || may_be_pruned,
+        }
+    }
+
+    fn deaths_in_a_row(&self, shown_since: f64) -> Option<Deaths> {
+        let last_success = self.last_success().filter(|at| *at >= shown_since);
+        let from = last_success.unwrap_or(shown_since);
+        let first = self.sums.values().find(|sums| sums.deaths.after(from) > 0)?;
+        Some(Deaths {
+            jobs: self.after(from, |sums| sums.deaths),
+            successes: 0,
+            since: from_epoch_s(first.deaths.first.max(from))?,
+            or_earlier: last_success.is_none(),
+        })
+    }
+
+    fn recent_deaths(&self, shown_since: f64, now: f64) -> Option<Deaths> {
+        let from = shown_since.max(now - HOUR_S);
+        let jobs = self.after(from, |sums| sums.deaths);
+        if jobs == 0 || now - from < SHORTEST_SHARE_S {
+            return None;
+        }
+        // Going back, the loss began where the deaths are furthest ahead of half the share that warns.
+        let (mut lead, mut best, mut since, mut or_earlier) = (0.0, 0.0, None, true);
+        for sums in self
+            .sums
+            .values()
+            .rev()
+            .take_while(|sums| sums.deaths.last.max(sums.successes.last) > shown_since)
+        {
+            lead += sums.deaths.jobs as f64 - sums.added.jobs as f64 * LOSS_SHARE / 2.0;
+            or_earlier = lead > best;
+            if or_earlier {
+                best = lead;
+                since = Some(sums.deaths.first);
+            }
+        }
+        Some(Deaths {
+            jobs,
+            successes: self.after(from, |sums| sums.successes),
+            since: from_epoch_s(since?)?,
+            or_earlier,
+        })
+    }
+
+    fn present_run_s(&self) -> Option<f64> {
+        let (mut runs, mut seconds) = (0, 0.0);
+        for sums in self.sums.values().rev() {
+            runs += sums.runs;
+            seconds += sums.run_s;
+            if runs >= RECORDED_RUNS {
+                break;
+            }
+        }
+        (runs > 0).then(|| seconds / runs as f64)
+    }
+
+    fn usual_run_s(&self) -> Option<f64> {
+        let mean_s = |sums: &EndSums| sums.run_s / sums.runs as f64;
+        let mut all: Vec<&EndSums> = self.sums.values().filter(|sums| sums.runs > 0).collect();
+        all.sort_by(|a, b| mean_s(a).total_cmp(&mean_s(b)));
+        let runs: u64 = all.iter().map(|sums| sums.runs).sum();
+        let mut passed = 0;
+        for sums in all {
+            passed += sums.runs;
+            if passed * 2 >= runs {
+                return Some(mean_s(sums));
+            }
+        }
+        None
+    }
+
+    fn rhythm(&self) -> Option<Rhythm> {
+        let added: Vec<Times> =
+            self.sums.values().rev().take(NEWEST_GAPS + 1).map(|sums| sums.added).collect();
+        let gaps = added.windows(2).map(|pair| (pair[0].first - pair[1].last).max(0.0));
+        rhythm(gaps.collect(), FEWEST_GAPS)
+    }
+}
+
+pub(super) fn rhythm(mut gaps_s: Vec<f64>, fewest: usize) -> Option<Rhythm> {
+    if gaps_s.len() < fewest {
+        return None;
+    }
+    gaps_s.sort_by(f64::total_cmp);
+    let gap_s = gaps_s[gaps_s.len() / 2];
+    let same = gaps_s.iter().filter(|other| (*other - gap_s).abs() <= (gap_s * SAME_GAP).max(DELAY_S));
+    let are_most_the_same = same.count() as f64 >= gaps_s.len() as f64 * MOST_GAPS;
+    Some(Rhythm { gap_s, is_clockwork: are_most_the_same && gap_s >= SHORTEST_GAP_S })
+}

@@ -1,0 +1,276 @@
+//! Reads what the table remembers: its finished jobs, summed up by type and time, and the library's schedules.
+
+use chrono::{DateTime, Utc};
+use tokio_postgres::Row;
+use tokio_postgres::types::Type;
+
+use super::activity::chosen;
+use super::activity_plan::ActivityPlan;
+use super::slices::{Slice, Slicer};
+use super::sql::MOST_SUMS;
+use crate::model::JobState;
+use crate::postgres::{Error, Param, Session, column, text_column};
+use crate::queue::{Queue, used_params};
+use crate::text::clean;
+
+/// Where the finished jobs are.
+#[derive(Clone, Debug)]
+pub(crate) enum PastSource {
+    Table(Slicer),
+    /// The library deletes them, and keeps a log. That can only be read from its newest entry.
+    Log {
+        statement: String,
+    },
+    /// Only the failed jobs are kept.
+    Deaths,
+}
+
+/// The jobs of one type that ended in one minute, or in one hour. Times are seconds since 1970.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct EndSums {
+    pub successes: Times,
+    pub deaths: Times,
+    /// When all of them were added.
+    pub added: Times,
+    /// The successes that have a start, and their seconds together.
+    pub runs: u64,
+    pub run_s: f64,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct Times {
+    pub jobs: u64,
+    /// Both are 0 without jobs.
+    pub first: f64,
+    pub last: f64,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct TypeSums {
+    pub key: String,
+    pub job_type: String,
+    pub named_queue: Option<String>,
+    /// Of the minute or the hour. `None` for the jobs without a time.
+    pub start: Option<i64>,
+    pub sums: EndSums,
+}
+
+/// What one statement has found.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PastPart {
+    pub sums: Vec<TypeSums>,
+    pub is_cut: bool,
+    pub ends: u64,
+    pub oldest_success: Option<f64>,
+    pub oldest_end: Option<f64>,
+}
+
+/// A row of a profile's `[[recurring]]`.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct StoredSchedule {
+    pub name: String,
+    pub queue: Option<String>,
+    pub job_type: Option<String>,
+    pub schedule: Option<String>,
+    pub zone: Option<String>,
+    /// Seconds east of UTC, at each of [`super::sql::ZONE_AGES`].
+    pub offsets: Vec<i32>,
+    pub last_run: Option<DateTime<Utc>>,
+    pub has_failed: Option<bool>,
+    pub next_run: Option<DateTime<Utc>>,
+    pub is_running: Option<bool>,
+    /// From when a run would show.
+    pub known_since: Option<DateTime<Utc>>,
+    pub is_stored: bool,
+}
+
+impl Queue {
+    /// `None` if the table keeps no finished job with a time.
+    pub(crate) async fn past_source(
+        &self,
+        session: &Session,
+        plan: &ActivityPlan,
+    ) -> Result<Option<PastSource>, Error> {
+        let builder = self.builder();
+        let history = chosen(&plan.history).ok().flatten();
+        if history.is_some_and(|source| source.record.only_last_runs) {
+            return Ok(None);
+        }
+        if builder.has_state_in_table(JobState::Done) && builder.dates_successes() {
+            return Ok(Some(PastSource::Table(self.slicer(session).await?)));
+        }
+        if let Some(select) = history.and_then(|source| builder.ends_in_log(source)) {
+            return Ok(Some(PastSource::Log { statement: builder.sums_of(&[select]) }));
+        }
+        let has_deaths = !builder.ends_beside(false, &self.inner.missing).is_empty();
+        Ok(has_deaths.then_some(PastSource::Deaths))
+    }
+
+    pub(crate) fn has_costly_ends(&self) -> bool {
+        self.builder().has_costly_ends()
+    }
+
+    /// Sums up the jobs of a slice that had ended by `until`.
+    pub(crate) async fn past_in_slice(
+        &self,
+        session: &Session,
+        slicer: &Slicer,
+        slice: &Slice,
+        until: DateTime<Utc>,
+    ) -> Result<PastPart, Error> {
+        let builder = self.builder();
+        let sql = builder.sums_of(&[builder.ends_in_table(&slicer.condition(3))]);
+        read_part(session, &sql, 0, until, Some(slice)).await
+    }
+
+    /// The same for up to `rows` jobs that no slice has.
+    pub(crate) async fn past_beside_slices(
+        &self,
+        session: &Session,
+        source: &PastSource,
+        rows: u64,
+        until: DateTime<Utc>,
+    ) -> Result<PastPart, Error> {
+        let builder = self.builder();
+        let selects = match source {
+            PastSource::Log { statement } => return read_part(session, statement, rows, until, None).await,
+            PastSource::Deaths => builder.ends_beside(false, &self.inner.missing),
+            // Slices by the time of the end lack the deaths that have another time, or none.
+            PastSource::Table(slicer) => {
+                let mut selects = builder.ends_beside(true, &self.inner.missing);
+                if let Some(outside) = slicer.outside()
+                    && !self.inner.missing.lacks_state(JobState::Failed)
+                {
+                    let is_failed = builder.is_in_state(JobState::Failed);
+                    let select = builder.ends_in_table(&format!("{outside} and {is_failed}"));
+                    selects.push(format!("(select * from {select} o limit $1)"));
+                }
+                selects
+            }
+        };
+        if selects.is_empty() {
+            return Ok(PastPart::default());
+        }
+        read_part(session, &builder.sums_of(&selects), rows, until, None).await
+    }
+
+    /// `None` if the library stores nothing about recurring jobs. It reads at most `job_rows` of the job table.
+    pub(crate) async fn schedules(
+        &self,
+        session: &Session,
+        job_rows: i64,
+    ) -> Result<Option<Vec<StoredSchedule>>, Error> {
+        let Some(recurring) = self.inner.library.recurring.first() else { return Ok(None) };
+        let sql = &self.inner.sql.activity.recurring;
+        session.doubt(sql);
+        let mut all = Vec::new();
+        for row in session.query(sql, &[(&job_rows, Type::INT8)]).await? {
+            let text = |name: &str| Ok::<_, Error>(text_column(&row, name)?.as_deref().map(clean));
+            all.push(StoredSchedule {
+                name: text("name")?.unwrap_or_default(),
+                queue: text("queue")?,
+                job_type: text("type")?,
+                schedule: text("schedule")?,
+                zone: text("zone")?,
+                offsets: column::<Option<Vec<i32>>>(&row, "offsets")?.unwrap_or_default(),
+                last_run: column(&row, "last_run")?,
+                has_failed: column(&row, "has_failed")?,
+                next_run: column(&row, "next_run")?,
+                is_running: column(&row, "is_running")?,
+                known_since: column(&row, "known_since")?,
+                is_stored: recurring.is_stored,
+            });
+        }
+        Ok(Some(all))
+    }
+}
+
+async fn read_part(
+    session: &Session,
+    sql: &str,
+    rows: u64,
+    until: DateTime<Utc>,
+    slice: Option<&Slice>,
+) -> Result<PastPart, Error> {
+    let limit = i64::try_from(rows).unwrap_or(i64::MAX);
+    let until = until.timestamp_micros() as f64 / 1e6;
+    let (low, high) = (slice.map(|slice| &slice.low), slice.map(|slice| &slice.high));
+    let params: [Param<'_>; 4] =
+        [(&limit, Type::INT8), (&until, Type::FLOAT8), (&low, Type::TEXT), (&high, Type::TEXT)];
+    let found =
+        session.query(sql, if slice.is_some() { used_params(sql, &params) } else { &params[..2] }).await?;
+    let Some(first) = found.first() else { return Ok(PastPart::default()) };
+    Ok(PastPart {
+        is_cut: found.len() >= MOST_SUMS,
+        ends: column::<i64>(first, "ends")?.unsigned_abs(),
+        oldest_success: column(first, "oldest_success")?,
+        oldest_end: column(first, "oldest_end")?,
+        sums: found.iter().map(type_sums).collect::<Result<_, _>>()?,
+    })
+}
+
+fn type_sums(row: &Row) -> Result<TypeSums, Error> {
+    let jobs = |name: &str| Ok::<_, Error>(column::<i64>(row, name)?.unsigned_abs());
+    let seconds =
+        |name: &str| Ok::<_, Error>(column::<Option<f64>>(row, name)?.filter(|it| it.is_finite()));
+    let times = |jobs: u64, first: &str, last: &str| {
+        Ok::<_, Error>(Times {
+            jobs,
+            first: seconds(first)?.unwrap_or(0.0),
+            last: seconds(last)?.unwrap_or(0.0),
+        })
+    };
+    let (successes, deaths) = (jobs("successes")?, jobs("deaths")?);
+    Ok(TypeSums {
+        key: column::<Option<String>>(row, "key")?.unwrap_or_default(),
+        job_type: clean(&text_column(row, "kind")?.unwrap_or_default()),
+        named_queue: text_column(row, "queue")?.as_deref().map(clean),
+        start: seconds("start")?.map(|start| start as i64),
+        sums: EndSums {
+            successes: times(successes, "first_success", "last_success")?,
+            deaths: times(deaths, "first_death", "last_death")?,
+            added: times(successes + deaths, "first_added", "last_added")?,
+            runs: jobs("runs")?,
+            run_s: seconds("run_s")?.unwrap_or(0.0),
+        },
+    })
+}
+
+impl Times {
+    pub(crate) fn one(at: f64) -> Self {
+        Self { jobs: 1, first: at, last: at }
+    }
+
+    pub(crate) fn add(&mut self, other: Self) {
+        if self.jobs == 0 {
+            *self = other;
+        } else if other.jobs > 0 {
+            *self = Self {
+                jobs: self.jobs + other.jobs,
+                first: self.first.min(other.first),
+                last: self.last.max(other.last),
+            };
+        }
+    }
+
+    /// Those after this time. If it lies among them, they're taken to be evenly spread.
+    pub(crate) fn after(self, at: f64) -> u64 {
+        if self.jobs == 0 || self.last <= at {
+            0
+        } else if self.first > at {
+            self.jobs
+        } else {
+            ((self.jobs - 1) as f64 * (self.last - at) / (self.last - self.first)).ceil() as u64
+        }
+    }
+}
+
+impl EndSums {
+    pub(crate) fn add(&mut self, other: &Self) {
+        self.successes.add(other.successes);
+        self.deaths.add(other.deaths);
+        self.added.add(other.added);
+        self.runs += other.runs;
+        self.run_s += other.run_s;
+    }
+}

@@ -1,0 +1,144 @@
+//! The statements that sum up finished jobs, and the one that lists the recurring jobs.
+
+use super::ends::HistorySource;
+use crate::model::{JobState, Recurring};
+use crate::queue::plans::MissingFigures;
+use crate::queue::profile::RecurringSql;
+use crate::queue::sql::{LibraryBuilder, NAME, fill};
+
+const PAST: &str = include_str!("activity/past.sql");
+/// The newest spans of time that a type keeps: the minutes of an hour, the hours of a day, and enough for a usual gap.
+pub(crate) const MOST_BUCKETS: usize = 150;
+/// Rows that one statement returns.
+pub(in crate::queue) const MOST_SUMS: usize = 10_000;
+/// The ages in days at which a schedule's zone is looked up, to notice a change to or from summer time.
+pub(crate) const ZONE_AGES: [i64; 6] = [0, 1, 2, 8, 32, 183];
+
+impl LibraryBuilder<'_> {
+    /// The finished jobs among those rows of the job table that meet `condition`.
+    pub(in crate::queue) fn ends_in_table(&self, condition: &str) -> String {
+        let done = self.is_in_state(JobState::Done);
+        let died = format!("{} and not {}", self.is_in_state(JobState::Failed), self.is_given_up());
+        let end = format!(
+            "case when {done} then {} else {} end",
+            self.success_time(),
+            self.ended(JobState::Failed)
+        );
+        let is_own = match (self.only_queue(), &self.l.job.queue) {
+            (Some(queue), Some(of)) => format!(" and ({of})::text = {queue}"),
+            _ => String::new(),
+        };
+        // As a CASE, the states can't draw the planner to their own index.
+        let outcome = format!("case when {done} then true when {died} then false end");
+        let rows = format!("{} t where {condition} and {outcome} is not null{is_own}", self.p.relation());
+        self.select_ends(&outcome, &end, &rows)
+    }
+
+    /// The finished jobs that no slice has: those in other tables, and all failed ones unless `has_slices`.
+    pub(in crate::queue) fn ends_beside(&self, has_slices: bool, missing: &MissingFigures) -> Vec<String> {
+        let mut selects = Vec::new();
+        if missing.lacks_state(JobState::Failed) {
+            return selects;
+        }
+        for source in self.l.sources(JobState::Failed).iter().filter(|it| it.from.is_some() || !has_slices)
+        {
+            let order = self.order_by(source, JobState::Failed, missing);
+            let rows = format!("{}{order} limit $1", self.rows(source));
+            let outcome = format!("case when not {} then false end", self.is_given_up());
+            selects.push(self.select_ends(&outcome, &self.ended(JobState::Failed), &rows));
+        }
+        selects
+    }
+
+    /// The newest $1 entries of a library's log.
+    pub(in crate::queue) fn ends_in_log(&self, source: &HistorySource) -> Option<String> {
+        let select = source.trial.as_ref().filter(|_| source.record.has_successes)?;
+        let death = if source.record.tells_deaths { "false" } else { "null" };
+        Some(format!(
+            "(select kind, queue, case outcome when 'succeeded' then true when 'failed' then {death} end, \
+             {now} - ago, {now} - started, {now} - due\n   from {} l(job, kind, queue, outcome, ago, due, started))",
+            self.logged(select),
+            now = "date_part('epoch', now())",
+        ))
+    }
+
+    pub(in crate::queue) fn sums_of(&self, selects: &[String]) -> String {
+        fill(
+            PAST,
+            &[
+                ("ends", &selects.join("\n  union all\n  ")),
+                ("kind", &self.types.excerpt("r.kind", NAME)),
+                ("queue", &self.types.excerpt("r.queue", NAME)),
+                ("buckets", &MOST_BUCKETS.to_string()),
+                ("rows", &MOST_SUMS.to_string()),
+            ],
+        )
+    }
+
+    /// Whether a finished job's type or times have to be worked out, or looked up in another table.
+    pub(in crate::queue) fn has_costly_ends(&self) -> bool {
+        let mut times = self.l.job.finished_at.iter().chain(&self.l.job.started_at);
+        self.has_costly_types() || times.any(|sql| sql.contains("select"))
+    }
+
+    /// Without its end, a success counts from its start, or else from its due time.
+    fn success_time(&self) -> String {
+        let job = &self.l.job;
+        match (&job.finished_at, &job.started_at) {
+            (Some(finished), _) => self.l.to_timestamptz(finished),
+            (None, Some(started)) => {
+                format!(
+                    "coalesce({}, {})",
+                    self.l.to_timestamptz(started),
+                    self.l.to_timestamptz(&job.run_at)
+                )
+            }
+            (None, None) => self.l.to_timestamptz(&job.run_at),
+        }
+    }
+
+    fn select_ends(&self, outcome: &str, end: &str, rows: &str) -> String {
+        let job = &self.l.job;
+        let seconds = |time: Option<&String>| match time {
+            Some(time) => format!("date_part('epoch', {})", self.l.to_timestamptz(time)),
+            None => "null::float8".to_owned(),
+        };
+        let queue = if job.queue.is_some() && job.kind.is_some() && job.queue != job.kind {
+            self.queue()
+        } else {
+            "null::text".to_owned()
+        };
+        // The sums use each column several times, and mustn't work it out again.
+        format!(
+            "(select {kind}, {queue}, {outcome}, date_part('epoch', {end}), {started}, {added}\n   from {rows} offset 0)",
+            kind = self.kind(),
+            started = seconds(job.started_at.as_ref().filter(|_| job.finished_at.is_some())),
+            added = seconds(job.created_at.as_ref().or(Some(&job.run_at))),
+        )
+    }
+
+    /// $1 limit of job rows, for a library whose schedules are only in its jobs.
+    pub(super) fn recurring(&self) -> String {
+        let Some(RecurringSql { select, .. }) = self.l.recurring.first() else { return String::new() };
+        let text =
+            |name: &str| format!("{} as {name}", self.types.excerpt(&format!("r.{name}::text"), NAME));
+        let time = |name: &str| {
+            format!("case when isfinite(r.{name}::timestamptz) then r.{name}::timestamptz end as {name}")
+        };
+        let is_own = self.only_queue().map_or_else(String::new, |queue| {
+            let column = if self.l.job.queue.is_some() { "queue" } else { "type" };
+            format!(" and coalesce(r.{column}::text, {queue}) = {queue}")
+        });
+        format!(
+            "select {texts},\n       {times},\n       r.has_failed::bool as has_failed, r.is_running::bool as is_running,\n       \
+             case when r.zone::text ~ '^[A-Za-z_]+(/[A-Za-z0-9_+-]+)*$' then array(\n         \
+               select date_part('epoch', (z.at at time zone r.zone::text) - (z.at at time zone 'UTC'))::int4\n         \
+               from unnest(array{ZONE_AGES:?}) d(days), lateral (select now() - d.days * interval '24 hours') z(at)\n         \
+               order by d.days) end as offsets\n\
+             from ({select}) r\nwhere $1::int8 > 0{is_own} order by r.name limit {most}",
+            texts = ["name", "queue", "type", "schedule", "zone"].map(text).join(", "),
+            times = ["last_run", "next_run", "known_since"].map(time).join(",\n       "),
+            most = Recurring::MOST,
+        )
+    }
+}

@@ -1,0 +1,274 @@
+//! Decides when the finished jobs are read, and how far back. The history of ends then keeps them up to date.
+//!
+//! A command that looks once reads them in its first pass. A lasting watch begins after its first sample, and reads a few slices
+//! at a time, with the pauses of its budget. A fleet, or a database with hundreds of queues, reads them only for `expect_every`.
+
+use std::time::{Duration, Instant};
+
+use chrono::{DateTime, Utc};
+
+use super::readings::{Audience, Budget};
+use crate::estimate::PastRead;
+use crate::model::{Reach, Sample, Trouble};
+use crate::postgres::{Error, Session};
+use crate::queue::{ActivityPlan, PastPart, PastSource, Queue, StoredSchedule};
+
+const SLICE_ROWS: u64 = 20_000;
+/// A slice that times out is tried with a quarter of its rows, down to this many.
+const FEWEST_ROWS: u64 = 300;
+/// The rows that a look reads, a lasting watch, and one of many.
+const ROWS_OF_LOOK: u64 = 200_000;
+const ROWS_OF_WATCH: u64 = 1_000_000;
+const ROWS_OF_MANY: u64 = 30_000;
+/// Of each of these, this part is read if types or times are costly.
+const COSTLY_PART: u64 = 10;
+/// No slice begins later than this in a look, or in one pass of a lasting watch.
+const LOOK_TAKES: Duration = Duration::from_millis(700);
+const PASS_TAKES: Duration = Duration::from_millis(80);
+/// The part of the budget that a lasting watch spends on it.
+const BUDGET_PART: f64 = 0.3;
+const RETRY_AFTER: Duration = Duration::from_secs(60);
+/// Where the history of ends misses old jobs that end now, everything is read again this often.
+const AGAIN_EVERY: Duration = Duration::from_secs(3600);
+const SCHEDULES_EVERY: Duration = Duration::from_secs(10);
+/// The job rows in which schedules are looked for at first, and from then on.
+const FIRST_JOBS: u64 = 30_000;
+const NEWEST_JOBS: i64 = 2_000;
+
+/// What a pass allows.
+#[derive(Clone, Copy)]
+pub(super) struct Allowance<'a> {
+    pub session: &'a Session,
+    pub budget: &'a Budget,
+    pub is_one_of_many: bool,
+    /// Whether `expect_every` needs an answer.
+    pub is_needed: bool,
+    /// Whether a type's deaths raise a warning, so that it matters if they're retried or deleted.
+    pub do_deaths_count: bool,
+}
+
+#[derive(Default)]
+pub(super) struct PastReader {
+    round: Option<Round>,
+    /// When the last round began.
+    began: Option<Instant>,
+    rests_until: Option<Instant>,
+    failed_jobs: Option<u64>,
+    have_deaths_gone: bool,
+    /// Whether the history of ends has every job that ends.
+    are_ends_whole: bool,
+    has_had_pass: bool,
+    schedules_due: Option<Instant>,
+    has_read_schedules: bool,
+}
+
+/// One way back through the finished jobs.
+struct Round {
+    source: PastSource,
+    until: DateTime<Utc>,
+    slice_rows: u64,
+    has_read_beside: bool,
+    reach: Reach,
+}
+
+pub(super) struct Found {
+    pub past: Option<Result<PastRead, Trouble>>,
+    pub schedules: Option<Result<Vec<StoredSchedule>, Trouble>>,
+}
+
+impl PastReader {
+    /// The statements may be others now.
+    pub(super) fn restart(&mut self) {
+        *self = Self { has_had_pass: self.has_had_pass, ..Self::default() };
+    }
+
+    pub(super) fn note_record(&mut self, is_whole: bool) {
+        self.are_ends_whole = is_whole;
+    }
+
+    pub(super) async fn read(
+        &mut self,
+        allowance: Allowance<'_>,
+        queue: &Queue,
+        plan: &ActivityPlan,
+        sample: &Sample,
+    ) -> Found {
+        let is_first_of_watch =
+            !std::mem::replace(&mut self.has_had_pass, true) && allowance.budget.is_lasting();
+        let is_brief = allowance.is_one_of_many || allowance.budget.audience() == Audience::Fleet;
+        if (is_first_of_watch || is_brief) && !allowance.is_needed {
+            return Found { past: None, schedules: None };
+        }
+        let most_rows = match is_brief {
+            true => ROWS_OF_MANY,
+            false if allowance.budget.is_lasting() => ROWS_OF_WATCH,
+            false => ROWS_OF_LOOK,
+        };
+        let began = Instant::now();
+        let schedules = self.read_schedules(allowance.session, queue, most_rows.min(FIRST_JOBS)).await;
+        if !self.is_due(allowance, sample) {
+            return Found { past: None, schedules };
+        }
+        let past = self.go_on(allowance, queue, plan, sample, most_rows, began).await;
+        let rest =
+            if past.is_ok() { allowance.budget.rest(began.elapsed(), BUDGET_PART) } else { RETRY_AFTER };
+        self.rests_until = Instant::now().checked_add(rest);
+        Found { past: past.map_err(|e| e.trouble()).transpose(), schedules }
+    }
+
+    fn is_due(&mut self, allowance: Allowance<'_>, sample: &Sample) -> bool {
+        let failed = sample.counts.failed.exact_value().copied();
+        let given_up = sample.counts.given_up.as_ref().and_then(|jobs| jobs.exact_value()).unwrap_or(&0);
+        let deaths = failed.map(|jobs| jobs.saturating_sub(*given_up));
+        if let (Some(was), Some(is)) = (std::mem::replace(&mut self.failed_jobs, deaths), deaths) {
+            self.have_deaths_gone |= is < was && allowance.do_deaths_count;
+        }
+        if self.rests_until.is_some_and(|until| Instant::now() < until) {
+            return false;
+        }
+        let Some(began) = self.began.filter(|_| self.round.is_none()) else { return true };
+        self.have_deaths_gone || (!self.are_ends_whole && began.elapsed() >= AGAIN_EVERY)
+    }
+
+    /// `None` if the table keeps no finished jobs.
+    async fn go_on(
+        &mut self,
+        allowance: Allowance<'_>,
+        queue: &Queue,
+        plan: &ActivityPlan,
+        sample: &Sample,
+        most_rows: u64,
+        began: Instant,
+    ) -> Result<Option<PastRead>, Error> {
+        let session = allowance.session;
+        let part = if queue.has_costly_ends() { COSTLY_PART } else { 1 };
+        if self.round.is_none() {
+            let source = Box::pin(queue.past_source(session, plan)).await?;
+            (self.began, self.have_deaths_gone) = (Some(began), false);
+            self.round = source.map(|source| Round {
+                source,
+                until: sample.taken_at,
+                slice_rows: SLICE_ROWS / part,
+                has_read_beside: false,
+                reach: Reach::Some,
+            });
+        }
+        let Some(round) = &mut self.round else { return Ok(None) };
+        let is_lasting = allowance.budget.is_lasting();
+        let deadline = began + if is_lasting && !allowance.is_needed { PASS_TAKES } else { LOOK_TAKES };
+        let mut parts = Vec::new();
+        let is_over = loop {
+            match round.step(session, queue, most_rows / part, &mut parts).await {
+                Ok(true) => break true,
+                Ok(false) if parts.len() > 1 && Instant::now() >= deadline => break !is_lasting,
+                Ok(false) => {}
+                Err(e) if parts.is_empty() || e.is_session_lost() => return Err(e),
+                // What was read still holds, and the next pass meets the error again.
+                Err(_) => break !is_lasting,
+            }
+        };
+        let read = PastRead {
+            until: round.until,
+            parts,
+            reach: round.reach,
+            is_over,
+            has_successes: !matches!(round.source, PastSource::Deaths),
+        };
+        if is_over {
+            self.round = None;
+        }
+        Ok(Some(read))
+    }
+
+    async fn read_schedules(
+        &mut self,
+        session: &Session,
+        queue: &Queue,
+        first_rows: u64,
+    ) -> Option<Result<Vec<StoredSchedule>, Trouble>> {
+        if self.schedules_due.is_some_and(|at| Instant::now() < at) {
+            return None;
+        }
+        let is_first = !std::mem::replace(&mut self.has_read_schedules, true);
+        let mut read =
+            queue.schedules(session, if is_first { first_rows as i64 } else { NEWEST_JOBS }).await;
+        if is_first && read.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut) {
+            read = queue.schedules(session, NEWEST_JOBS).await;
+        }
+        self.schedules_due =
+            Some(Instant::now() + if read.is_ok() { SCHEDULES_EVERY } else { RETRY_AFTER });
+        read.map_err(|e| e.trouble()).transpose()
+    }
+}
+
+impl Round {
+    /// Runs one statement. Returns whether the round is over.
+    async fn step(
+        &mut self,
+        session: &Session,
+        queue: &Queue,
+        most_rows: u64,
+        parts: &mut Vec<PastPart>,
+    ) -> Result<bool, Error> {
+        let stepped = match self.has_read_beside {
+            true => self.read_slice(session, queue, most_rows, parts).await,
+            false => self.read_beside(session, queue, parts).await,
+        };
+        match stepped {
+            Err(e) if e.trouble() == Trouble::TimedOut && self.slice_rows / 4 >= FEWEST_ROWS => {
+                self.slice_rows /= 4;
+                Ok(false)
+            }
+            other => other,
+        }
+    }
+
+    async fn read_beside(
+        &mut self,
+        session: &Session,
+        queue: &Queue,
+        parts: &mut Vec<PastPart>,
+    ) -> Result<bool, Error> {
+        // A log has several entries for each job, and can't be read in slices.
+        let is_log = matches!(self.source, PastSource::Log { .. });
+        let rows = if is_log { self.slice_rows * 3 } else { self.slice_rows };
+        let part = queue.past_beside_slices(session, &self.source, rows, self.until).await?;
+        self.has_read_beside = true;
+        let is_all = !matches!(self.source, PastSource::Table(_));
+        if is_all {
+            self.reach = match part.oldest_end {
+                Some(oldest) if is_log => since(oldest),
+                _ if part.ends < rows && !part.is_cut => Reach::All,
+                _ => Reach::Some,
+            };
+        }
+        parts.push(part);
+        Ok(is_all)
+    }
+
+    async fn read_slice(
+        &mut self,
+        session: &Session,
+        queue: &Queue,
+        most_rows: u64,
+        parts: &mut Vec<PastPart>,
+    ) -> Result<bool, Error> {
+        let PastSource::Table(slicer) = &mut self.source else { return Ok(true) };
+        let Some(slice) = queue.next_slice(session, slicer, self.slice_rows).await? else {
+            return Ok(true);
+        };
+        let part = queue.past_in_slice(session, slicer, &slice, self.until).await?;
+        slicer.pass(slice);
+        if slicer.is_done() {
+            self.reach = Reach::All;
+        } else if let Some(oldest) = part.oldest_end.filter(|_| slicer.goes_back_in_time()) {
+            self.reach = since(oldest);
+        }
+        parts.push(part);
+        Ok(slicer.is_done() || slicer.rows_read() >= most_rows)
+    }
+}
+
+fn since(seconds: f64) -> Reach {
+    DateTime::from_timestamp_micros((seconds * 1e6) as i64).map_or(Reach::Some, Reach::Since)
+}

@@ -1,0 +1,53 @@
+//! The list of recurring jobs.
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use crate::diagnosis::views::remembered::time_ago;
+use crate::diagnosis::{Level, Schedule, Timing};
+use crate::model::{Recurring, RunResult};
+use crate::tui::paint::{self, Piece};
+use crate::tui::state::lists::List;
+use crate::tui::state::table::Row;
+use crate::tui::widgets::grid::{self, Grid, filter_title};
+use crate::tui::{Role, Ui};
+
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+    let mut title = vec![ui.piece("Recurring jobs", Role::Title)];
+    title.extend(filter_title(ui, List::Recurring));
+    if ui.app.table(List::Recurring).total >= Recurring::MOST {
+        title.push(ui.piece(format!(" · list cut at {}", Recurring::MOST), Role::Accent));
+    }
+    if let Some(why) = ui.app.sample().and_then(|sample| sample.activity.recurring.trouble()) {
+        title.push(ui.piece(format!(" · can't see the schedules: {why}"), Role::Unknown));
+    }
+    let border = if ui.app.list() == List::Recurring { Role::Focus } else { Role::Border };
+    let inner = paint::draw_padded_panel(ui, buf, area, &title, border);
+    let grid = Grid {
+        list: List::Recurring,
+        columns: Schedule::COLUMNS,
+        rows: ui.app.schedules(),
+        empty: (String::new(), Role::Dim),
+    };
+    let mark = |of: &Schedule| (of.timing == Timing::Missed).then_some(Level::Warn);
+    grid.draw_marked(ui, buf, inner, mark, |of, widths| row(ui, of, widths));
+}
+
+fn row(ui: Ui<'_>, of: &Schedule, widths: &[usize]) -> Vec<Vec<Piece>> {
+    let now = ui.app.server_now(ui.now);
+    let name = if of.job.name.is_empty() { "(no type)" } else { &of.job.name };
+    let result = if of.job.result == Some(RunResult::Failed) { Role::Warn } else { Role::Dim };
+    let next = match of.timing {
+        Timing::Missed => Role::Warn,
+        Timing::Absent | Timing::Paused => Role::Accent,
+        Timing::OnTime => Role::Text,
+        Timing::Unknown => Role::Unknown,
+    };
+    vec![
+        grid::text_cell(ui, name, widths[0], Role::Text),
+        grid::text_cell(ui, &of.rule(), widths[1], Role::Dim),
+        grid::right_cell(ui, &time_ago(of.job.last_run, now), widths[2], Role::Text),
+        grid::text_cell(ui, of.result(), widths[3], result),
+        grid::right_cell(ui, &of.next(now), widths[4], next),
+    ]
+}

@@ -1,0 +1,68 @@
+//! What the table remembers of each type.
+
+use serde_json::Value;
+
+use super::table::Reach::Whole;
+use super::table::{Table, json};
+use crate::sets::{Set, in_two_sets};
+
+fn record(table: &Table, kind: &str) -> Value {
+    let all = json(&table.run(Whole, &["job", "--types", "--json"]));
+    let mut types = all[0]["types"].as_array().unwrap().iter();
+    types.find(|of| of["type"].as_str().unwrap().ends_with(kind)).unwrap_or_else(|| panic!("{all}")).clone()
+}
+
+/// Oban jobs that ran for a second, one for each number of minutes ago that the SQL selects.
+async fn add_ended(table: &Table, kind: &str, phase: &str, minutes: &str) {
+    let error = if phase == "discarded" { "'no certificate'" } else { "null" };
+    let sql = format!(
+        "select public.add_jobs(1, '{kind}', '{phase}', at, at, at + interval '1 s', {error})
+         from (select now() - m * interval '1 min' - interval '2 s' from {minutes} m order by m desc) times(at)"
+    );
+    table.sql(&sql).await;
+}
+
+async fn a_type_that_ran_once_is_found_behind_many_newer_jobs(set: Set) {
+    for name in
+        set.share(2, ["oban", "pg-boss", "good-job", "solid-queue", "procrastinate", "river", "jobs"])
+    {
+        let table = Table::of(name).await;
+        table.add("done", 1, "'report'").await;
+        table.add("failed", 2, "'report', 'no'").await;
+        table.add("done", if name == "oban" { 45_000 } else { 3_000 }, "'mail'").await;
+        table.sql("analyze").await;
+        let found = record(&table, "report");
+        assert!(found["last_success"].is_string() && found["last_death"].is_string(), "{name}: {found}");
+        assert_eq!(
+            (&found["last_day"]["successes"], &found["last_day"]["deaths"]),
+            (&1.into(), &2.into()),
+            "{name}"
+        );
+    }
+}
+in_two_sets!(a_type_that_ran_once_is_found_behind_many_newer_jobs);
+
+#[tokio::test]
+async fn a_rare_type_that_keeps_dying_warns_unless_its_successes_may_be_pruned() {
+    let table = Table::of("oban").await;
+    add_ended(&table, "report", "completed", "generate_series(300, 600, 60)").await;
+    add_ended(&table, "report", "discarded", "generate_series(60, 240, 60)").await;
+    add_ended(&table, "mail", "completed", "generate_series(0, 30, 0.02)").await;
+    let ran = table.run(Whole, &["check"]);
+    assert!(ran.code == 1 && ran.out.contains("the last 4 default/report jobs died"), "{ran:?}");
+    table.sql("delete from oban_jobs where completed_at < now() - interval '40 min'").await;
+    let ran = table.run(Whole, &["check"]);
+    assert_eq!(ran.code, 0, "{ran:?}");
+}
+
+#[tokio::test]
+async fn a_steady_loss_warns_and_a_healthy_line_names_a_few_deaths() {
+    let table = Table::of("oban").await;
+    add_ended(&table, "mail", "completed", "generate_series(0, 180, 0.5)").await;
+    add_ended(&table, "mail", "discarded", "generate_series(20, 40, 10)").await;
+    let ran = table.run(Whole, &["status"]);
+    assert!(ran.out.contains("HEALTHY") && ran.out.contains("3 died in the last hour"), "{ran:?}");
+    add_ended(&table, "mail", "discarded", "generate_series(0.25, 100, 1)").await;
+    let ran = table.run(Whole, &["check"]);
+    assert!(ran.code == 1 && ran.out.contains("jobs died"), "{ran:?}");
+}

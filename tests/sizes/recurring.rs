@@ -1,0 +1,129 @@
+//! The recurring jobs of each library that stores any. Each has a job that last ran three hours ago.
+
+use chrono::{DateTime, TimeDelta, Utc};
+use serde_json::Value;
+
+use super::table::Reach::Whole;
+use super::table::{Table, json};
+use crate::sets::{Set, in_two_sets};
+use crate::support::queue::ask;
+
+struct Library {
+    name: &'static str,
+    /// `{last}` is the time of the last run, a full hour.
+    sql: &'static str,
+    /// Whether the library stores when it's due, which is an hour later.
+    is_stated: bool,
+}
+
+const LIBRARIES: [Library; 8] = [
+    Library {
+        name: "pg-boss",
+        sql: "create table pgboss.schedule (name text, key text not null default '', cron text, timezone text, last_job_id uuid,
+                sent_on timestamptz, created_on timestamptz, updated_on timestamptz, primary key (name, key));
+              insert into pgboss.schedule values ('report', '', '0 * * * *', 'Europe/Berlin', null, {last}, '2020-01-01', now())",
+        is_stated: true,
+    },
+    Library {
+        name: "oban",
+        sql: r#"select public.add_jobs(1, 'report', 'completed', {last}, {last}, {last});
+                update oban_jobs set meta = '{"cron": true, "cron_expr": "0 * * * *"}'"#,
+        is_stated: true,
+    },
+    Library {
+        name: "pgqueuer",
+        sql: "create table pgqueuer_schedules (entrypoint text, expression text, status pgqueuer_status default 'queued',
+                last_run timestamptz, next_run timestamptz, created timestamptz, updated timestamptz, heartbeat timestamptz);
+              insert into pgqueuer_schedules
+              values ('report', '0 * * * *', 'queued', {last}, {last} + interval '1 h', '2020-01-01', {last}, {last})",
+        is_stated: true,
+    },
+    Library {
+        name: "db-scheduler",
+        sql: "insert into scheduled_tasks (task_name, task_instance, execution_time, picked, picked_by, last_heartbeat, last_success)
+              values ('report', 'recurring', {last} + interval '1 h', true, 'w1', now(), {last})",
+        is_stated: true,
+    },
+    Library {
+        name: "solid-queue",
+        sql: "create table solid_queue_recurring_tasks (key varchar, schedule varchar, class_name varchar, queue_name varchar,
+                updated_at timestamp);
+              create table solid_queue_recurring_executions (job_id bigint, task_key varchar, run_at timestamp);
+              select public.add_done(1, 'report');
+              update solid_queue_jobs set finished_at = {last}, created_at = {last}, scheduled_at = {last};
+              insert into solid_queue_recurring_tasks values ('report', '0 * * * * Asia/Tokyo', 'report', null, '2020-01-01');
+              insert into solid_queue_recurring_executions select id, 'report', {last} from solid_queue_jobs",
+        is_stated: true,
+    },
+    Library {
+        name: "graphile-worker",
+        sql: "create table graphile_worker._private_known_crontabs (identifier text, known_since timestamptz,
+                last_execution timestamptz);
+              insert into graphile_worker._private_known_crontabs values ('report', '2020-01-01', {last})",
+        is_stated: false,
+    },
+    Library {
+        name: "procrastinate",
+        sql: "create table procrastinate_periodic_defers (task_name varchar, periodic_id varchar, defer_timestamp bigint, job_id bigint);
+              insert into procrastinate_periodic_defers values ('report', '', extract(epoch from {last}), null)",
+        is_stated: false,
+    },
+    Library {
+        name: "good-job",
+        sql: "create unique index on good_jobs (cron_key, cron_at) where cron_key is not null;
+              create table good_job_settings (key text, value jsonb, updated_at timestamp);
+              select public.add_done(1, 'report');
+              update good_jobs set cron_key = 'report', cron_at = {last}, created_at = {last}, scheduled_at = {last}",
+        is_stated: false,
+    },
+];
+
+async fn with_schedule(library: &Library) -> (Table, DateTime<Utc>) {
+    let table = Table::of(library.name).await;
+    let hour = "select to_json(date_trunc('hour', now()) - interval '3 h') #>> '{}'";
+    let last = ask(&table.client, hour).await.unwrap();
+    table.sql(&library.sql.replace("{last}", &format!("'{last}'::timestamptz"))).await;
+    (table, last.parse().unwrap())
+}
+
+fn time(value: &Value) -> Option<DateTime<Utc>> {
+    value.as_str().map(|text| text.parse().unwrap())
+}
+
+async fn the_last_run_is_listed_and_a_stated_schedule_that_is_missed_warns(set: Set) {
+    for library in set.share(2, &LIBRARIES) {
+        let (table, last) = with_schedule(library).await;
+        let ran = table.run_all(&[(Whole, &["job", "--types", "--json"]), (Whole, &["check"])]);
+        let job = &json(&ran[0])[0]["recurring"][0];
+        let next = library.is_stated.then(|| last + TimeDelta::hours(1));
+        assert_eq!(
+            (time(&job["last_run"]), time(&job["next_run"])),
+            (Some(last), next),
+            "{}: {job}",
+            library.name
+        );
+        assert_eq!(ran[1].code, i32::from(library.is_stated), "{}: {:?}", library.name, ran[1]);
+        assert_eq!(ran[1].out.contains("report was due"), library.is_stated, "{:?}", ran[1]);
+    }
+}
+in_two_sets!(the_last_run_is_listed_and_a_stated_schedule_that_is_missed_warns);
+
+#[tokio::test]
+async fn without_the_right_to_read_schedules_the_verdict_says_so_and_the_doctor_has_the_grant() {
+    let (mut table, _) = with_schedule(&LIBRARIES[0]).await;
+    let role = format!("{}_watcher", table.db.name);
+    let grants = format!(
+        "create role {role} login; grant pg_monitor to {role}; grant usage on schema pgboss to {role};
+         grant select on all tables in schema pgboss to {role}; revoke select on pgboss.schedule from {role}"
+    );
+    table.sql(&grants).await;
+    table.connect_as(&role);
+    let ran = table.run_all(&[(Whole, &["check"]), (Whole, &["status"]), (Whole, &["doctor"])]);
+    assert_eq!(ran[0].code, 0, "{:?}", ran[0]);
+    assert!(ran[1].out.contains("can't see the schedules"), "{:?}", ran[1]);
+    assert!(
+        ran[2].out.lines().any(|line| line.contains("grant select") && line.contains("schedule")),
+        "{:?}",
+        ran[2]
+    );
+}
