@@ -29,7 +29,6 @@ from .harness import (
 )
 from .verdict import Shown
 
-WARM_UP = 15
 #: Seconds between the starts of two dashboards.
 STAGGER = 1
 HEALTHY = 2_000
@@ -84,7 +83,7 @@ LARAVEL = Table(
     r"""'default', format('{"uuid":"%s","displayName":"App\\Jobs\\Mail","job":"Illuminate\\Queue\\CallQueuedHandler@call","data":"%s"}',
                          gen_random_uuid(), repeat('x', 400)), 0, extract(epoch from due), extract(epoch from due)""",
 )
-NAMES = ["healthy", "flood", "hand-written", "oban", "delayed_job", "old-snapshot"]
+NAMES = ["healthy", "history", "flood", "hand-written", "oban", "delayed_job", "old-snapshot"]
 
 
 @dataclass(frozen=True)
@@ -106,6 +105,7 @@ def list_cases(jobs: int) -> list[Case]:
     sizes = sorted({small, jobs})
     return [
         Case("healthy", OBAN, HEALTHY, waiting_share=0),
+        Case("history", OBAN, jobs, waiting_share=0),
         *(Case("flood", table, small, waiting_share=1) for table in (HAND_WRITTEN, OBAN, LARAVEL)),
         *(Case("hand-written", HAND_WRITTEN, rows) for rows in sizes),
         *(Case("oban", OBAN, rows) for rows in sizes),
@@ -255,16 +255,16 @@ class Meter:
 
 def measure(cluster: Cluster, subjects: list[Subject], options: Namespace) -> dict[str, Row]:
     """Has all dashboards open at the same time. Returns a row for each database."""
-    seconds = options.seconds
+    seconds, warm_up = options.seconds, options.warm_up
     cluster.admin.sql("checkpoint")
     # The sessions that loaded the tables report their pages as they end.
     time.sleep(1)
-    report_progress(f"measuring for {WARM_UP} + {seconds} s")
+    report_progress(f"measuring for {warm_up} + {seconds} s")
     meter = Meter(cluster)
     readings: dict[str, list[Usage]] = {}
     dashboards: dict[str, list[Dashboard]] = {}
     # Dashboards that start at the same moment make each other's first samples slow, and then sample less often.
-    moments = [(n * STAGGER + at, n) for n in range(len(subjects)) for at in (0, WARM_UP, WARM_UP + seconds)]
+    moments = [(n * STAGGER + at, n) for n in range(len(subjects)) for at in (0, warm_up, warm_up + seconds)]
     began = time.monotonic()
     for at, n in sorted(moments):
         meter.run_for(began + at - time.monotonic())
@@ -296,8 +296,8 @@ def measure(cluster: Cluster, subjects: list[Subject], options: Namespace) -> di
             "% of a core": f"{100 * (after.cpu_seconds - warm.cpu_seconds) / elapsed:.2f}",
             "pages/s": f"{(after.pages - warm.pages) / elapsed:,.0f}",
             "of them read/s": f"{(after.misses - warm.misses) / elapsed:,.0f}",
-            f"first {WARM_UP} s: CPU ms": f"{1000 * warm.cpu_seconds:,.0f}",
-            f"first {WARM_UP} s: pages": f"{warm.pages - before.pages:,}",
+            f"first {warm_up} s: CPU ms": f"{1000 * warm.cpu_seconds:,.0f}",
+            f"first {warm_up} s: pages": f"{warm.pages - before.pages:,}",
             "sampled every": interval,
             "shown ready": Shown(verdict).ready or "—",
             "headline": headline(verdict) + (" (names the old snapshot)" if names_snapshot else ""),

@@ -9,7 +9,7 @@ from pathlib import Path
 from benches.incidents.install import build_pgwake
 from benches.incidents.processes import BrokenRun
 
-from . import busy, cost, drain, give_up
+from . import busy, cost, drain, finished, give_up
 
 
 def program_path(text: str) -> Path:
@@ -48,9 +48,11 @@ def parse_options() -> argparse.Namespace:
     add("--patience", type=positive, default=90, metavar="S", help="time to notice that workers stopped (default: 90)")
     add = add_command("cost", "Measure what an open dashboard costs the server.", cost.NAMES, 10_000_000, 60).add_argument
     add("--dashboards", type=positive, default=1, metavar="N", help="dashboards on each database (default: 1)")
+    add("--warm-up", type=positive, default=15, metavar="S", help="time before the measurement (default: 15)")
     add("--busy", action="store_true", help="keep all processors busy meanwhile")
     add("--own-indexes", action="store_true", help="don't measure again with the indexes that doctor advises")
     add_command("give-up", "Time giving up a flood.", [flood.library.name for flood in give_up.FLOODS], 50_000, 0)
+    add_command("finished", "Time a search, check and the first frame on finished jobs.", [], 1_000_000, 0)
     add_command("busy", "Compare the dashboard's processor time with pg_activity's.", [], 0, 60)
     return parser.parse_args()
 
@@ -61,8 +63,9 @@ def main() -> int:
         sys.exit("run.sh: this needs tmux, to open the dashboard")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     options.program = options.program or [build_pgwake()]
+    runs = {"drain": drain.run, "cost": cost.run, "give-up": give_up.run, "finished": finished.run, "busy": busy.run}
     try:
-        return {"drain": drain.run, "cost": cost.run, "give-up": give_up.run, "busy": busy.run}[options.benchmark](options)
+        return runs[options.benchmark](options)
     except BrokenRun as error:
         sys.exit(f"run.sh: {error}")
     except KeyboardInterrupt:

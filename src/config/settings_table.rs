@@ -144,7 +144,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     row!("sampling", "probe_timeout", "Cancel a query that takes longer, 10ms to 8s.",
         sampling.probe_timeout, |v| time(v, "10ms", "8s"), show_time),
     row!("sampling", "slow", "Interval between the expensive queries: why jobs failed, sizes of tables.", sampling.slow_interval, interval, show_time),
-    row!("sampling", "by_type", "For a list or a search, read at most this many jobs of each state, or 2000 payloads.",
+    row!("sampling", "by_type", "The selected type's latest jobs come from at least this many of the newest rows.",
         sampling.by_type, count, show),
     row!("sampling", "budget", "Share of the time that sampling may take. Above it, the interval gets longer.", sampling.budget, share, show),
     row!("sampling", "pages", "Pages a second to read of a large table, for figures that no index gives.",

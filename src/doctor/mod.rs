@@ -79,6 +79,9 @@ pub(crate) async fn run_checks_within(
         Ok(lines.into_iter().map(|line| Check::warn("library release", line)).collect::<Vec<_>>())
     };
     checks.run("library release", releases).await;
+    if queues.iter().any(|queue| queue.profile().schema != "pgwake") {
+        checks.run("claim success", settings::statement_counts(session)).await;
+    }
     checks.run("wake-ups", channel::test_wakeup(session, conninfo, &queues)).await;
     for queue in &queues {
         let from = checks.found.len();
@@ -237,11 +240,11 @@ impl Checks<'_> {
         }
         let mut printed = HashSet::new();
         for f in &mut self.found {
-            let mut is_new = false;
-            for sql in &f.sql {
-                is_new |= printed.insert(sql.clone());
-            }
-            if !f.sql.is_empty() && !is_new {
+            let had_fix = !f.sql.is_empty();
+            // A changed setting needs its own reload.
+            let is_reload = |sql: &String| sql.contains("pg_reload_conf");
+            f.sql.retain(|sql| is_reload(sql) || printed.insert(sql.clone()));
+            if had_fix && f.sql.iter().all(is_reload) {
                 f.sql.clear();
                 f.advice = Some("a statement above fixes this, too".to_owned());
             }

@@ -106,6 +106,20 @@ pub(super) async fn standbys(session: &Session) -> Result<Check, Error> {
         .sql("select pg_reload_conf();"))
 }
 
+/// A server without the extension is fine. It only leaves one figure unknown.
+pub(super) async fn statement_counts(session: &Session) -> Result<Check, Error> {
+    const CHECK: &str = "claim success";
+    let sql = "select exists (select from pg_extension where extname = 'pg_stat_statements')
+                      and current_setting('pg_stat_statements.max', true) is not null as is_there";
+    Ok(match crate::postgres::column(&session.query_one(sql, &[]).await?, "is_there")? {
+        true => Check::pass(CHECK, "estimated from pg_stat_statements"),
+        false => Check::pass(
+            CHECK,
+            format!("unknown; for an estimate, {}", crate::model::Clients::HOW_TO_ESTIMATE),
+        ),
+    })
+}
+
 /// The number of standbys that a commit waits for: `FIRST n (…)`, `ANY n (…)`, `n (…)`, or a list, which means 1.
 /// Manual: "synchronous_standby_names".
 fn needed_standbys(names: &str) -> i64 {

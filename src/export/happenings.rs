@@ -91,7 +91,8 @@ pub(crate) fn starts(sample: &Sample) -> Vec<Happening> {
 fn newest(sample: &Sample, mut all: Vec<(DateTime<Utc>, &str)>, is_bad: bool, did: &str) -> Vec<Happening> {
     all.retain(|(at, _)| sample.taken_at - *at < HOUR);
     all.sort_unstable_by(|a, b| b.cmp(a));
-    let named = all.iter().take(NAMED).map(|(at, name)| (*at, format!("worker {name} {did}")));
+    let named =
+        all.iter().take(NAMED).map(|(at, name)| (*at, format!("{} {did}", crate::text::worker_name(name))));
     let others =
         all.get(NAMED).map(|(at, _)| (*at, format!("more workers {did}").replace(" its ", " their ")));
     named.chain(others).map(|(at, text)| Happening { at, is_bad, text }).collect()

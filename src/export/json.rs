@@ -153,6 +153,7 @@ fn evidence(s: &Sample, b: Option<&Backlog>) -> Value {
         "recent_reconnects": s.clients.reconnects,
         "claims_per_second": reading(&s.clients.claims.map(|claims| claims.per_second)),
         "jobs_per_claim": reading(&s.clients.claims.map(|claims| claims.jobs_per_claim)),
+        "claim_success_estimate": reading(&s.clients.claim_success),
         "sessions": reading(&s.sessions.clone().bound_if(s.are_sessions_cut())),
         "longest_transaction_seconds": reading(&e.longest_transaction),
         "hidden_sessions": reading(&e.hidden),

@@ -119,7 +119,7 @@ pub fn event_text(event: &Event) -> Option<String> {
 
 fn worker_text(event: &WorkerEvent) -> Option<String> {
     Some(match event {
-        WorkerEvent::Started { name } => format!("worker {name} started"),
+        WorkerEvent::Started { name } => format!("{} started", crate::text::worker_name(name)),
         WorkerEvent::Stopped { given_back, trouble } => {
             let back = match given_back {
                 0 => String::new(),

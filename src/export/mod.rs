@@ -4,6 +4,7 @@ pub mod doctor;
 pub(crate) mod fleet;
 pub(crate) mod happenings;
 pub mod http;
+pub(crate) mod job_list;
 mod json;
 mod log;
 pub mod metrics;

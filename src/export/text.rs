@@ -32,10 +32,11 @@ pub(super) fn figure<T>(r: &Reading<T>, show: impl Fn(&T) -> String) -> String {
             None => "-".to_owned(),
         };
     };
-    let mark = r.quality().mark().replace('≥', ">=");
+    let shown = show(value);
+    let mark = r.quality().mark_of(&shown).replace('≥', ">=");
     match r.trouble() {
-        None => format!("{mark}{}", show(value)),
-        Some(why) => format!("{mark}{} (old: {why})", show(value)),
+        None => format!("{mark}{shown}"),
+        Some(why) => format!("{mark}{shown} (old: {why})"),
     }
 }
 
@@ -130,8 +131,11 @@ fn list_clients(out: &mut String, s: &Sample) {
     if claims.is_current() {
         let per_second = figure(claims, |c| format!("{:.1}", c.per_second));
         let jobs = claims.current().and_then(|c| c.jobs_per_claim);
-        let jobs = jobs.map_or_else(|| "no claims".to_owned(), |jobs| format!("~{jobs:.1}"));
-        let _ = writeln!(out, "  claims per second {}  jobs per claim {jobs}", fit(&per_second, 18));
+        let jobs = jobs.map_or_else(|| "-".to_owned(), |jobs| format!("~{jobs:.1}"));
+        let success = s.clients.claim_success.current().copied().flatten();
+        let success = success.map_or_else(String::new, |share| format!("  ~{:.0}% succeed", share * 100.0));
+        let _ =
+            writeln!(out, "  claims per second {}  jobs per claim {jobs}{success}", fit(&per_second, 18));
     } else if s.workers.value().is_none() && !claims.is_unread() {
         let _ = writeln!(out, "  claims per second {}", figure(claims, |_| String::new()));
     }

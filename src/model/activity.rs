@@ -288,6 +288,9 @@ pub struct Obstacle {
     pub held_s: Option<f64>,
     /// Whether the tables prove that no live job will free it.
     pub is_stuck: bool,
+    /// Whether that job hasn't started, and is only ahead in the line.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_waiting: bool,
 }
 
 /// Ready jobs that the library's claim passes over, for the same reason.

@@ -34,6 +34,10 @@ impl JobState {
         [Self::Ready, Self::Running, Self::Scheduled, Self::Blocked, Self::Failed, Self::Cancelled];
     /// The states whose jobs have an error, or may have one and be retried.
     pub(crate) const WITH_FAILURES: [Self; 4] = [Self::Failed, Self::Ready, Self::Scheduled, Self::Running];
+
+    pub(crate) fn is_finished(self) -> bool {
+        matches!(self, Self::Failed | Self::Done | Self::Cancelled)
+    }
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -310,55 +314,12 @@ pub struct JobRow {
     pub error: Option<String>,
     #[serde(default, skip_serializing_if = "Counting::is_default")]
     pub counting: Counting,
-}
-
-/// Filter for a job list. An empty filter matches all jobs.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct JobQuery {
-    /// Hash of the job type (`TypeCount::key`).
-    pub key: Option<String>,
-    pub state: Option<JobState>,
-    /// The normalized error, as in [`Cause`].
-    pub cause: Option<String>,
-    /// An id, a substring of the type or error, or a payload's `field=value`. Left out of recordings, as payloads are.
-    #[serde(skip)]
-    pub text: Option<String>,
-}
-
-impl JobQuery {
-    pub fn of_type(key: impl Into<String>) -> Self {
-        Self { key: Some(key.into()), ..Self::default() }
-    }
-
-    /// A query from the search field. The name of a state finds the jobs in that state.
-    pub fn search(text: &str) -> Self {
-        match JobState::from_word(text) {
-            Some(state) => Self { state: Some(state), ..Self::default() },
-            None => Self { text: Some(text.to_owned()), ..Self::default() },
-        }
-    }
-
-    /// The payload field and value to search for, if the text has the form `field=value`.
-    pub fn field(&self) -> Option<(&str, &str)> {
-        let (field, value) = self.text.as_ref()?.split_once('=')?;
-        Some((field.trim(), value.trim()))
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct JobList {
-    pub queue: String,
-    #[serde(flatten)]
-    pub query: JobQuery,
-    pub taken_at: DateTime<Utc>,
-    /// Running jobs, then ready, scheduled, failed, done, cancelled and blocked ones.
-    pub jobs: Reading<Vec<JobRow>>,
-    /// The search covered at most this many jobs of each state, starting from the first.
-    #[serde(default)]
-    pub searched: u64,
-    /// At most this many jobs of each state are listed.
-    pub limit: u64,
+    /// When it ended. For a job that waits for a retry, that's when it last failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ended: Option<DateTime<Utc>>,
+    /// How long the last run of a finished job took.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ran_s: Option<f64>,
 }
 
 /// The payload of a job. It's only read if someone asks for it.

@@ -43,7 +43,7 @@ impl LostConnections {
 #[serde(default)]
 pub struct ClaimRates {
     pub per_second: f64,
-    /// `None` without claims.
+    /// `None` without claims, and for claims inside a function.
     pub jobs_per_claim: Option<f64>,
 }
 
@@ -76,6 +76,9 @@ pub struct Clients {
     pub seen_reconnects: Reading<u64>,
     /// Read only for queues whose workers don't report.
     pub claims: Reading<ClaimRates>,
+    /// An estimate from those claims, which no finding reads. `None` without claims.
+    #[serde(skip_serializing_if = "Reading::is_unread")]
+    pub claim_success: Reading<Option<f64>>,
     /// Read only while jobs wait, or few connections are left.
     pub limits: Reading<Vec<ConnectionLimit>>,
     /// The notification queue was empty in the sample before, so its entries may still be on their way.
@@ -93,6 +96,8 @@ pub struct Clients {
 impl Clients {
     /// Why a table of plain columns has no list of workers.
     pub(crate) const NO_REPORTS: &str = "its workers don't report to pgwake";
+    pub(crate) const HOW_TO_ESTIMATE: &str = "add pg_stat_statements to shared_preload_libraries, restart the server, \
+        run `create extension pg_stat_statements` in this database, and grant pg_read_all_stats to this role";
     pub(crate) const REPORTS_HIDDEN: &str = "no privilege to read pgwake.workers";
 
     pub(crate) fn is_unread(&self) -> bool {

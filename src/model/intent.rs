@@ -38,6 +38,8 @@ pub enum Intent {
         queue: String,
         query: JobQuery,
     },
+    /// Stop the search for the last list of jobs.
+    StopSearch,
     Job {
         queue: String,
         id: String,

@@ -1,8 +1,9 @@
 //! The one way to name a set of jobs. Problems, lists and actions all use it.
 
+use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{JobAction, JobState, Moment, TypeCount};
+use super::{JobAction, JobQuery, JobState, Moment, TypeCount};
 
 /// The jobs that meet all of these conditions. Without any, that's all jobs.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -50,6 +51,18 @@ pub struct JobMatch {
     /// Only jobs that [`super::JobQuery::search`] finds for this text. Left out of recordings, as payloads are.
     #[serde(skip)]
     pub search: Option<String>,
+    /// Left out of recordings, too.
+    #[serde(skip)]
+    pub columns: Vec<ColumnValue>,
+}
+
+/// A column of the job's row has this value, as PostgreSQL prints it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ColumnValue {
+    pub name: String,
+    pub value: String,
+    /// Whether a field of the payload with this name will do, too.
+    pub or_in_payload: bool,
 }
 
 impl JobMatch {
@@ -64,6 +77,32 @@ impl JobMatch {
     #[must_use]
     pub(crate) fn of_type(self, of: &TypeCount) -> Self {
         Self { job_type: Some(of.key.clone()), type_title: of.job_type.clone(), ..self }
+    }
+
+    /// The jobs of a list. `has_column`: the table has a column with the name in the query's `name=value`.
+    pub(crate) fn of_query(query: &JobQuery, has_column: bool) -> Self {
+        let mut only = Self {
+            job_type: query.key.clone(),
+            state: query.state,
+            cause: query.cause.clone(),
+            ended_since: query.ended_since.map(Moment::At),
+            ended_before: query.ended_before.map(Moment::At),
+            ..Self::default()
+        };
+        match query.field().filter(|_| has_column) {
+            Some((name, value)) => {
+                let (name, value) = (name.to_owned(), value.to_owned());
+                only.columns.push(ColumnValue { name, value, or_in_payload: true });
+            }
+            None => only.search.clone_from(&query.text),
+        }
+        only
+    }
+
+    /// Replaces times such as `15m` by the moments that they mean now.
+    pub(crate) fn fix_times(&mut self, now: DateTime<Utc>) {
+        fix_range(&mut self.added_since, &mut self.added_before, now);
+        fix_range(&mut self.ended_since, &mut self.ended_before, now);
     }
 
     /// The part of a problem's jobs that a key offers. `None` if the action isn't for such jobs.
@@ -90,4 +129,18 @@ impl JobMatch {
     pub(crate) fn goes_by_time_added(&self) -> bool {
         self.added_since.is_some() || self.added_before.is_some()
     }
+}
+
+fn fix_range(since: &mut Option<Moment>, before: &mut Option<Moment>, now: DateTime<Utc>) {
+    let start = since.map(|since| since.at(now));
+    let mut end = before.map(|before| before.at(now));
+    // A time of day lies in the past, unless it ends a range that's still going on.
+    if let (Some(Moment::Clock(_)), Some(start), Some(end)) = (*before, start, &mut end)
+        && *end < start
+        && *end + TimeDelta::days(1) < now + TimeDelta::hours(1)
+    {
+        *end += TimeDelta::days(1);
+    }
+    *since = start.map(Moment::At);
+    *before = end.map(Moment::At);
 }

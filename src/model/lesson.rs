@@ -45,6 +45,20 @@ impl Lesson {
         !matches!(self, Self::StartRace | Self::PooledConnection)
     }
 
+    /// What the class should guess.
+    pub(crate) fn question(self) -> &'static str {
+        match self {
+            Self::AtCommit => "When does a worker hear a NOTIFY?",
+            Self::Folding => "How many of 1,000 equal wake-ups in one transaction arrive?",
+            Self::Broadcast => "Three workers listen. Who gets the job?",
+            Self::NobodyListens => "Is a wake-up kept for a worker that's away?",
+            Self::ListenerInTransaction => "What does a listener hear inside a transaction?",
+            Self::WakeUpsLost => "What if no wake-up arrives at all?",
+            Self::StartRace => "A worker scans, and then listens. What can it miss?",
+            Self::PooledConnection => "What does a worker hear if it listens through a pool?",
+        }
+    }
+
     /// The conclusion of the lesson.
     pub fn title(self) -> &'static str {
         match self {

@@ -15,6 +15,9 @@ pub struct LessonScript {
     pub listen: String,
     pub claim: String,
     pub finish: String,
+    /// Makes psql print the wake-ups that it has got. Empty in a recording whose steps don't begin with LISTEN.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub hear: String,
 }
 
 #[doc(hidden)]
@@ -61,7 +64,8 @@ impl LessonScript {
                 let action = self.actions.iter().find(|action| action.at == at);
                 action.map(|action| action.sql.clone()).unwrap_or_default()
             }
-            Step::Heard(_) => format!("/* before the COMMIT */ {}", self.listen),
+            Step::Heard(_) if self.hear.is_empty() => format!("/* before the COMMIT */ {}", self.listen),
+            Step::Heard(_) => self.hear.clone(),
             Step::Looked(ScanReason::Startup | ScanReason::Reconnect) => {
                 format!("{} {}", self.listen, self.claim)
             }

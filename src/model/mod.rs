@@ -18,6 +18,7 @@ mod failure_times;
 mod fault;
 mod fleet;
 mod intent;
+mod job_list;
 mod job_match;
 mod known_worker;
 mod last_hour;
@@ -68,7 +69,8 @@ pub use fleet::*;
 #[doc(hidden)]
 pub use intent::*;
 #[doc(hidden)]
-pub use job_match::JobMatch;
+pub use job_list::{JobList, JobQuery, SearchProgress, Sums};
+pub use job_match::{ColumnValue, JobMatch};
 pub(crate) use known_worker::{KnownWorker, WorkerRecord};
 #[doc(hidden)]
 pub use last_hour::*;

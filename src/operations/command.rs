@@ -32,6 +32,25 @@ pub(crate) fn parse_moment(text: &str) -> Result<Moment, String> {
     }
 }
 
+/// The start and the end, from `FIRST`, `FIRST..LAST` or `..LAST`.
+pub(crate) fn parse_time_range(text: &str) -> Result<[Option<Moment>; 2], String> {
+    let (first, last) = text.split_once("..").unwrap_or((text, ""));
+    let parse = |text: &str| (!text.trim().is_empty()).then(|| parse_moment(text)).transpose();
+    let (since, before) = (parse(first)?, parse(last)?);
+    // A preview names times to the second, so a range includes its last second. One from a minute to itself is that minute.
+    let included = match last.matches(':').count() {
+        2.. if !last.contains('.') => TimeDelta::seconds(1),
+        1 if since == before => TimeDelta::minutes(1),
+        _ => TimeDelta::zero(),
+    };
+    let before = before.map(|moment| match moment {
+        Moment::Clock(time) => Moment::Clock(time + included),
+        Moment::At(at) => Moment::At(at + included),
+        Moment::SecondsAgo(_) => moment,
+    });
+    Ok([since, before])
+}
+
 /// The command, without the options that choose the queue. `last_added` keeps it from taking newer jobs later.
 pub(super) fn of(
     action: JobAction,
@@ -56,7 +75,8 @@ fn has_options_for(only: &JobMatch) -> bool {
     let has_many_workers = only.workers.as_ref().is_some_and(|all| all.len() != 1);
     // A job with an error has failed.
     let needs_failure = only.has_failed && only.cause.is_none();
-    only.ids.is_none() && !has_many_workers && !needs_failure && !only.is_unclaimable
+    let has_plain_columns = only.columns.iter().all(|column| !column.or_in_payload);
+    only.ids.is_none() && has_plain_columns && !has_many_workers && !needs_failure && !only.is_unclaimable
 }
 
 fn filter_words(action: JobAction, only: &JobMatch, last_added: Option<DateTime<Utc>>) -> Vec<String> {
@@ -78,8 +98,9 @@ fn filter_words(action: JobAction, only: &JobMatch, last_added: Option<DateTime<
         ("--ended-since", only.ended_since.map(time)),
         ("--ended-before", only.ended_before.map(time)),
     ];
+    let columns = only.columns.iter().map(|it| ("--column", Some(format!("{}={}", it.name, it.value))));
     let mut words = Vec::new();
-    for (name, value) in options {
+    for (name, value) in options.into_iter().chain(columns) {
         match value {
             Some(value) if value.starts_with('-') => words.push(format!("{name}={value}")),
             Some(value) => words.extend([name.to_owned(), value]),

@@ -1,12 +1,12 @@
 //! Release, retry, give up and run now: the steps that every set of jobs goes through.
 
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, Utc};
 
 use super::batches::{Batches, JobsChanged, NAMED, Tally, Writer};
 use super::{
     Operator, careful_retry, caveats, command, listed, matching, one_job, operator_name, release, undo,
 };
-use crate::model::{Ended, JobAction, JobMatch, JobState, Moment, Operation, Preview, ShownJob, Which};
+use crate::model::{Ended, JobAction, JobMatch, JobState, Operation, Preview, ShownJob, Which};
 use crate::postgres::{Error, Session};
 use crate::queue::profile::ActionCase;
 use crate::queue::{self, Audit, Change, LeaseDoubt, Queue, QueueError, WriteReview};
@@ -172,32 +172,10 @@ fn split_effect(effect: &str) -> (&str, &str) {
 fn with_fixed_times(queue: &Queue, which: &Which, now: DateTime<Utc>) -> Result<Which, Error> {
     let mut which = which.clone();
     if let Which::All(only) | Which::Listed(only) = &mut which {
-        if only.goes_by_time_added() && !queue.knows_time_added() {
-            let why = "this table doesn't say when a job was added; choose jobs by type or id, or with --older-than";
-            return Err(Error::NotApplicable(why.to_owned()));
-        }
-        if only.goes_by_time_ended() && !queue.knows_time_ended() {
-            let why = "this table doesn't say when a job ended; choose jobs by type, cause or id";
-            return Err(Error::NotApplicable(why.to_owned()));
-        }
-        fix_range(&mut only.added_since, &mut only.added_before, now);
-        fix_range(&mut only.ended_since, &mut only.ended_before, now);
+        queue.ensure_times_for(only)?;
+        only.fix_times(now);
     }
     Ok(which)
-}
-
-fn fix_range(since: &mut Option<Moment>, before: &mut Option<Moment>, now: DateTime<Utc>) {
-    let start = since.map(|since| since.at(now));
-    let mut end = before.map(|before| before.at(now));
-    // A time of day lies in the past, unless it ends a range that's still going on.
-    if let (Some(Moment::Clock(_)), Some(start), Some(end)) = (*before, start, &mut end)
-        && *end < start
-        && *end + TimeDelta::days(1) < now + TimeDelta::hours(1)
-    {
-        *end += TimeDelta::days(1);
-    }
-    *since = start.map(Moment::At);
-    *before = end.map(Moment::At);
 }
 
 /// Leaves out the leases that are live in another time zone that may apply.

@@ -132,7 +132,10 @@ fn describe_match(only: &JobMatch, now: DateTime<Utc>) -> String {
     if let Some(seconds) = only.older_than_s {
         text += &format!(" older than {}", age(seconds));
     }
-    if only.search.is_some() {
+    for column in only.columns.iter().filter(|column| !column.or_in_payload) {
+        text += &format!(" whose {} is {}", clean(&column.name), clean(&column.value));
+    }
+    if only.search.is_some() || only.columns.iter().any(|column| column.or_in_payload) {
         text += " found by the search";
     }
     let clock = |moment: Moment| examples::clock(moment.at(now), now);

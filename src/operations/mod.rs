@@ -39,7 +39,7 @@ pub(crate) use audit::LocalAudit;
 use audit::{ChangedJobs, Line};
 pub use audit::{audit_path, operator_name, write_audit};
 use batches::JobsChanged;
-pub(crate) use command::parse_moment;
+pub(crate) use command::{parse_moment, parse_time_range};
 pub(crate) use failed_preview::failed_preview;
 pub(crate) use ids::{ensure_few_enough, parse_ids, plain_id};
 pub(crate) use one_job::add_live;

@@ -320,10 +320,13 @@ pub(super) fn connect_hint(loss: &ErrorDetails, conninfo: &Conninfo) -> String {
     format!("; {hint}")
 }
 
+/// A server that has stopped removes its socket.
+pub(crate) const NO_SOCKET: &str = "no server has a socket there";
+
 /// Words in messages of the driver and the operating system, with advice. The last match wins.
 const HINTS: &[(&[&str], &str)] = &[
     (
-        &["onnection refused", "No such file"],
+        &["onnection refused", NO_SOCKET],
         "check that the server is running there, or set the host with -h and the port with -p",
     ),
     (&["lookup", "name or service"], "check the host name"),

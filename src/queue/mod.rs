@@ -45,7 +45,8 @@ pub(crate) use observe::{
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};
 pub(crate) use observe::{
-    EndSums, MOST_BUCKETS, PastPart, PastSource, ReportedReconnect, StoredSchedule, Times, ZONE_AGES,
+    EndSums, MOST_BUCKETS, PastPart, PastSource, ReportedReconnect, Search, SearchLimits, StoredSchedule,
+    Times, ZONE_AGES,
 };
 #[cfg(test)]
 pub(crate) use observe::{Errors, IdGap, Kind, OpenJob, Record, TypeSums};
@@ -62,7 +63,7 @@ pub use work::Job;
 #[doc(hidden)]
 pub use work::{
     Claim, ClaimRequest, Failure, Finished, Giveback, JobFilter, Load, LostClaim, NewJob, NextDue, Pruned,
-    ServerClock, Tally, ask_for_watchers, compare_ids, delete_worker, has_workers, mark_scratch, read_load,
+    ServerClock, Tally, ask_for_watchers, delete_worker, has_workers, mark_scratch, read_load,
     upsert_worker, write_steps,
 };
 pub(crate) use work::{
@@ -86,6 +87,12 @@ fn used_params<'a, 'b>(sql: &str, params: &'a [Param<'b>]) -> &'a [Param<'b>] {
     };
     let used = (1..=params.len()).rev().find(is_used).unwrap_or(0);
     &params[..used]
+}
+
+/// Sorts numeric ids by value, and before all other ids. Those are sorted by length and then as text.
+pub fn compare_ids(a: &str, b: &str) -> std::cmp::Ordering {
+    let key = |id: &str| (id.parse::<i64>().map_err(drop), id.len());
+    key(a).cmp(&key(b)).then_with(|| a.cmp(b))
 }
 
 /// Formats an id for lists. If cleaning changed the id, it's marked as inexact, because it could now equal another

@@ -11,6 +11,7 @@ use tokio::join;
 use super::ends::EndsReader;
 use super::fast::Histories;
 use super::first_jobs::FirstJobsReader;
+use super::own_releases::OwnReleases;
 use super::past::{Allowance, PastReader};
 use super::readings::{Audience, Budget};
 use super::{server_figures, standby};
@@ -61,6 +62,7 @@ pub(super) struct Context<'a> {
     pub sampling: &'a Sampling,
     pub limits: &'a [Limits],
     pub histories: &'a Histories,
+    pub releases: &'a OwnReleases,
     pub is_standby: bool,
     /// With hundreds of queues, those in which nothing waits or runs are left out.
     pub is_one_of_many: bool,
@@ -250,7 +252,14 @@ impl Watch {
         let may_be_overdue = may_have(&counts.scheduled) || queue.has_recurring_jobs();
         let (other_states, ends, held_back, repeats, overdue, leader, poll, became_due, sessions) = join!(
             queue.other_states(session, &plan),
-            Box::pin(self.ends_reader.read(session, queue, &plan, sample, context.limits)),
+            Box::pin(self.ends_reader.read(
+                session,
+                queue,
+                &plan,
+                sample,
+                context.limits,
+                context.releases
+            )),
             only_if(has_ready || has_blocked, queue.held_back(session, &plan)),
             only_if(has_jobs, queue.repeats(session)),
             only_if(may_be_overdue, queue.overdue(session, &plan)),

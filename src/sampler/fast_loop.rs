@@ -102,6 +102,10 @@ impl Sampler {
         self.slots.clone()
     }
 
+    pub(crate) fn own_releases(&self) -> super::OwnReleases {
+        self.passes.releases.clone()
+    }
+
     /// For a worker in the same process.
     pub(crate) fn local_reports(&self) -> queue::LocalReports {
         self.passes.rewinds.clients.local.clone()

@@ -5,6 +5,7 @@ use super::activity::{ActivityWatch, Context};
 use super::ask_server::SharedFigures;
 use super::fast::{Batch, Histories, Pass, Rewinds, note_dead_holders, run_pass};
 use super::known::Known;
+use super::own_releases::OwnReleases;
 use super::readings::{Audience, Surveys};
 use super::setup::Setup;
 use crate::postgres::{Error, Session};
@@ -16,6 +17,7 @@ pub(super) struct Passes {
     pub surveys: Surveys,
     pub activity: ActivityWatch,
     pub rewinds: Rewinds,
+    pub releases: OwnReleases,
     /// The number of the current pass.
     pub number: u64,
 }
@@ -97,6 +99,7 @@ impl Passes {
             sampling,
             limits,
             histories: &self.histories,
+            releases: &self.releases,
             is_standby,
             is_one_of_many,
             is_unseen: extent.is_unseen,

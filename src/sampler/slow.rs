@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use chrono::Utc;
 use futures_util::future::join_all;
 use tokio::join;
 use tokio::sync::{mpsc, watch};
@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::answers::reading;
 use super::attention::Attention;
+use super::listing::Listing;
 use super::looking_back::LookingBack;
 use super::opened::{Opened, open};
 use super::readings::{Audience, Budget, Context, Readings, Surveys};
@@ -23,11 +24,11 @@ use super::setup::Setup;
 use super::{server_figures, standby, vacuum_blockers};
 use crate::config::Sampling;
 use crate::model::{
-    Backlog, ErrorDetails, Event, FEW_QUEUES, Intent, JobDetail, JobList, JobQuery, JobRow, JobState,
+    Backlog, ErrorDetails, Event, FEW_QUEUES, Intent, JobDetail, JobMatch, JobQuery, JobRow, JobState,
     Reading, Sink, Trouble, VacuumBlocker,
 };
 use crate::postgres::{Error, Session, Slots, sqlstate};
-use crate::queue::{BATCH, Queue, QueueError};
+use crate::queue::{BATCH, Queue, QueueError, SearchLimits};
 
 const DEADLINE: Duration = Duration::from_secs(5);
 const DEADLINE_PER_QUEUE: Duration = Duration::from_millis(200);
@@ -35,9 +36,8 @@ const DEADLINE_PER_QUEUE: Duration = Duration::from_millis(200);
 const READING_STATEMENTS: u32 = 12;
 /// Opening a session takes many round trips, and there may be a thousand queues.
 const OPEN_DEADLINE: Duration = Duration::from_secs(60);
-const MAX_LISTED: i64 = 200;
-/// Payloads and errors are large, so a search by payload or by cause reads fewer jobs.
-const MAX_PAYLOADS: i64 = 2_000;
+/// The latest job of a type is looked for in this many rows.
+const ROWS_FOR_LATEST: u64 = 2_000_000;
 const MAX_INCONSISTENT: i64 = 100;
 /// Without a fast pass, the timings of this many done jobs are read.
 const MAX_DONE: i64 = 1_000;
@@ -63,6 +63,8 @@ pub struct SlowSampler {
     surveys: Surveys,
     /// By queue. `None` beside a fast pass, which has its own.
     readings: Option<HashMap<String, Readings>>,
+    /// The search that's under way. A new one replaces it.
+    listing: Option<Box<Listing>>,
 }
 
 impl SlowSampler {
@@ -77,6 +79,7 @@ impl SlowSampler {
             is_lasting: false,
             surveys: Surveys::default(),
             readings: Some(HashMap::new()),
+            listing: None,
         }
     }
 
@@ -118,6 +121,14 @@ impl SlowSampler {
                         self.readings.iter_mut().flat_map(HashMap::values_mut).for_each(Readings::end_rests);
                         (next, full_at) = (Instant::now(), Instant::now());
                     }
+                    Some(Intent::Jobs { queue, query }) => {
+                        self.listing = None;
+                        match Box::pin(self.begin_list(&queue, &query)).await {
+                            Ok(listing) => self.listing = Some(Box::new(listing)),
+                            Err(e) => sink.emit(Event::Jobs(Box::new(Listing::failed(&queue, &query, &e)))),
+                        }
+                    }
+                    Some(Intent::StopSearch) => self.listing = None,
                     Some(intent) => {
                         if let Some(event) = self.answer(&intent).await {
                             sink.emit(event);
@@ -148,6 +159,14 @@ impl SlowSampler {
                     if let (Some(looking_back), Some(open)) = (&mut self.looking_back, &self.open) {
                         Box::pin(looking_back.read(open, &self.surveys, shown_queue.as_deref(), sink.as_ref())).await;
                     }
+                }
+                () = std::future::ready(()), if self.listing.is_some() => {
+                    let Some(mut listing) = self.listing.take() else { continue };
+                    Box::pin(self.go_on(&mut listing)).await;
+                    if let Some(list) = listing.news() {
+                        sink.emit(Event::Jobs(Box::new(list)));
+                    }
+                    self.listing = Some(listing).filter(|listing| !listing.search.is_over());
                 }
             }
         }
@@ -220,17 +239,14 @@ impl SlowSampler {
     pub async fn answer(&mut self, intent: &Intent) -> Option<Event> {
         match intent {
             Intent::Jobs { queue, query } => {
-                let among = self.setup.sampling.by_type;
-                let is_costly = query.field().is_some() || query.cause.is_some();
-                let among = if is_costly { among.min(MAX_PAYLOADS) } else { among };
-                let (jobs, taken_at) = match self.jobs(queue, query, among).await {
-                    Ok((jobs, at)) => (Reading::exact(jobs, at), at),
-                    // A failed query returns no server time, so use the local clock.
-                    Err(e) => (Reading::unknown(e.trouble()), Utc::now()),
+                let mut listing = match Box::pin(self.begin_list(queue, query)).await {
+                    Ok(listing) => listing,
+                    Err(e) => return Some(Event::Jobs(Box::new(Listing::failed(queue, query, &e)))),
                 };
-                let (limit, searched) = (MAX_LISTED.unsigned_abs(), among.unsigned_abs());
-                let (queue, query) = (queue.clone(), query.clone());
-                Some(Event::Jobs(Box::new(JobList { queue, query, taken_at, jobs, searched, limit })))
+                while !listing.search.is_over() {
+                    Box::pin(self.go_on(&mut listing)).await;
+                }
+                Some(Event::Jobs(Box::new(listing.list())))
             }
             Intent::Job { queue, id, payload } => {
                 let detail = self.job(queue, id, *payload).await.unwrap_or_else(|e| JobDetail {
@@ -246,40 +262,29 @@ impl SlowSampler {
         }
     }
 
-    async fn jobs(
-        &mut self,
-        queue: &str,
-        query: &JobQuery,
-        among: i64,
-    ) -> Result<(Vec<JobRow>, DateTime<Utc>), Error> {
-        let (surveys, sampling, has_fast_pass) =
-            (self.surveys.clone(), self.setup.sampling, self.readings.is_none());
-        let (session, queue) = self.find_queue(queue).await?;
-        if !has_fast_pass && queue.needs_places() {
-            let budget = Budget::new(Audience::Look, &sampling);
-            let context =
-                Context { reads_errors: false, ..context_alone(session, &sampling, &surveys, &budget) };
-            let now = server_figures::clock(session).await?.now;
-            Box::pin(Readings::default().read_alone(context, queue, now)).await;
-        }
-        let queue = surveys.queue(queue);
-        let run = async {
-            let (clock, jobs) =
-                join!(server_figures::clock(session), queue.jobs(session, query, among, MAX_LISTED));
-            let (now, mut jobs) = (clock?.now, jobs?);
-            if let Some(id) = query.text.as_ref().filter(|_| query.field().is_none()) {
-                // An error means that this text can't be an id in this table.
-                let found = queue.job(session, id, false).await.ok().flatten();
-                jobs.retain(|job| job.id != *id);
-                jobs.splice(0..0, found.map(|job| job.row));
-            }
-            Ok((jobs, now))
-        };
-        let done = with_deadline(sampling.probe_timeout, run).await;
-        self.drop_if_lost(done)
+    async fn begin_list(&mut self, name: &str, query: &JobQuery) -> Result<Listing, Error> {
+        let Sampling { probe_timeout, by_type, .. } = self.setup.sampling;
+        let (session, queue) = self.find_queue(name).await?;
+        let begun = with_deadline(
+            probe_timeout * READING_STATEMENTS,
+            Listing::begin(session, queue, query, by_type.unsigned_abs()),
+        )
+        .await;
+        self.drop_if_lost(begun)
     }
 
-    /// Finds a job by its id, or the first one of a type.
+    async fn go_on(&mut self, listing: &mut Listing) {
+        match self.open.as_ref().filter(|open| open.session.ended().borrow().is_none()) {
+            Some(open) => listing.search.step(&open.session).await,
+            None => {
+                if let Err(e) = self.find_queue(&listing.queue).await {
+                    listing.search.give_up(e);
+                }
+            }
+        }
+    }
+
+    /// Finds a job by its id. Of a type, it finds the first job that waits or runs, or else the latest.
     pub async fn find_job(
         &mut self,
         name: &str,
@@ -291,8 +296,42 @@ impl SlowSampler {
         let (session, queue) = self.find_queue(name).await?;
         let found = timeout(deadline, queue.find_id(session, wanted)).await;
         let found = found.unwrap_or(Err(Error::Deadline(deadline)));
-        let Some(id) = self.drop_if_lost(found)? else { return Ok(None) };
-        self.job(name, &id, payload).await.map(Some)
+        let mut detail = None;
+        if let Some(id) = self.drop_if_lost(found)? {
+            detail = Some(self.job(name, &id, payload).await?);
+        }
+        let state = detail.as_ref().and_then(|it| it.found.value()?.as_ref()?.row.state);
+        let is_answer =
+            detail.as_ref().is_some_and(|it| it.id == wanted || !state.is_some_and(JobState::is_finished));
+        if is_answer || wanted.parse::<u64>().is_ok() {
+            return Ok(detail);
+        }
+        match Box::pin(self.latest_of_type(name, wanted)).await {
+            Ok(Some(id)) => self.job(name, &id, payload).await.map(Some),
+            Err(e) if detail.is_none() => Err(e),
+            _ => Ok(detail),
+        }
+    }
+
+    /// Fails if there's none among the rows that it could read.
+    async fn latest_of_type(&mut self, name: &str, job_type: &str) -> Result<Option<String>, Error> {
+        let (session, queue) = self.find_queue(name).await?;
+        let only = JobMatch { job_type: Some(job_type.to_owned()), ..JobMatch::default() };
+        let limits = SearchLimits { rows: ROWS_FOR_LATEST, ..SearchLimits::whole_table(1) };
+        let mut search = queue.search(session, &only, limits).await?;
+        search.finish(session).await;
+        let (jobs, progress) = (search.jobs(), search.progress());
+        let mut jobs: Vec<&JobRow> = jobs.iter().collect();
+        JobRow::sort_by_recency(&mut jobs);
+        match (jobs.first(), progress.unread) {
+            (Some(job), _) => Ok(Some(job.id.clone())),
+            (None, Some(why)) => Err(Error::Skipped(why.to_string())),
+            (None, None) if progress.share.is_some() => Err(Error::Skipped(format!(
+                "there's none in {} rows; pgwake job --list --type reads them all",
+                crate::text::count(ROWS_FOR_LATEST)
+            ))),
+            (None, None) => Ok(None),
+        }
     }
 
     async fn job(&mut self, name: &str, id: &str, payload: bool) -> Result<JobDetail, Error> {

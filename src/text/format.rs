@@ -53,6 +53,11 @@ pub(crate) fn job_name(id: &str, job_type: &str) -> String {
     if job_type.is_empty() { format!("job {id}") } else { format!("job {id} of type {job_type}") }
 }
 
+/// `worker w1`, but not `worker worker 3`.
+pub(crate) fn worker_name(name: &str) -> String {
+    if name.starts_with("worker") { name.to_owned() } else { format!("worker {name}") }
+}
+
 /// `1,204`, `1.2M` from a million, `12G` from ten billion.
 pub fn count(n: u64) -> String {
     if n >= 10_000_000_000 {

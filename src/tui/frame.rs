@@ -1,5 +1,6 @@
 //! The status line at the top of every screen.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chrono::TimeDelta;
@@ -8,11 +9,10 @@ use ratatui::layout::Rect;
 use ratatui::style::Modifier;
 
 use super::paint::{self, Piece, level_symbol, pieces_width, shorten_middle};
-use super::state::{Playing, QueueState};
+use super::state::Playing;
 use super::widgets::reading::whole_seconds;
 use super::{Role, Ui};
 use crate::config::keys::Action;
-use crate::diagnosis::is_server_wide;
 use crate::model::{Embedded, LinkState, ListenState, Role as ServerRole, Server};
 use crate::text::{age, ago, counted, width};
 
@@ -169,17 +169,29 @@ fn version_and_role(ui: Ui<'_>, server: &Server) -> Vec<Piece> {
     vec![ui.piece(format!("PG {} ", server.version), Role::Dim), ui.piece(format!("{name}{behind}"), role)]
 }
 
-/// Firing alerts of all queues, with the key that lists them; otherwise the pending ones.
+/// The problems for which alerts fire, with the key that lists the alerts; otherwise the pending ones.
 fn alerts(ui: Ui<'_>) -> Option<Vec<Piece>> {
     let queues = &ui.app.world().queues;
-    let of_queue = |(at, queue): (usize, &QueueState)| {
-        queue.alerts.firing().into_iter().filter(move |alert| at == 0 || !is_server_wide(alert))
-    };
-    let firing: Vec<_> = queues.iter().enumerate().flat_map(of_queue).collect();
-    let key = ui.app.keys().key_text(Action::Alerts);
-    let key = if key.is_empty() { key } else { format!(" {key}") };
-    if let Some(level) = firing.iter().map(|a| a.level).max() {
-        let text = format!("{} {}", level_symbol(level), counted(firing.len() as u64, "alert"));
+    // The same cause in several queues is one problem, and so is a cause with its consequences.
+    let mut causes = BTreeSet::new();
+    let mut worst = None;
+    for queue in queues {
+        let firing = queue.alerts.firing();
+        if firing.is_empty() {
+            continue;
+        }
+        let rows = ui.app.problems_of(queue, ui.now);
+        for alert in firing {
+            let row = rows.iter().find(|row| row.with_consequences().any(|it| it.finding == alert));
+            // An alert without a row of its own is about to end, and belongs to the worst problem.
+            causes.insert(row.or(rows.first()).map_or(alert.name, |row| row.finding.name));
+            worst = worst.max(Some(alert.level));
+        }
+    }
+    if let Some(level) = worst {
+        let key = ui.app.keys().key_text(Action::Alerts);
+        let key = if key.is_empty() { key } else { format!(" {key}") };
+        let text = format!("{} {}", level_symbol(level), counted(causes.len() as u64, "problem"));
         return Some(vec![ui.piece(text, Role::for_level(level)), ui.piece(key, Role::Key)]);
     }
     let pending: usize = queues.iter().map(|q| q.alerts.pending()).sum();
@@ -261,7 +273,7 @@ fn sample_age(ui: Ui<'_>) -> Option<Piece> {
     let (age, cost) = (ui.app.sample_age(ui.now)?.as_secs_f64(), &ui.app.sample()?.cost);
     Some(if ui.app.is_stale(ui.now) {
         ui.piece(format!("▲ {} old", whole_seconds(age)), Role::Warn)
-    } else if cost.effective_ms * 2 > cost.interval_ms * 3 {
+    } else if cost.effective_ms >= cost.interval_ms * 2 {
         let seconds = cost.effective_ms as f64 / 1e3;
         let every = if seconds < 1.0 { crate::text::age(seconds) } else { whole_seconds(seconds) };
         ui.piece(format!("▲ sampled every {every}"), Role::Warn)

@@ -12,7 +12,7 @@ use crate::config::keys::{Action, Binding, Key};
 use crate::model::{JobAction, Play, Sample};
 use crate::text::width;
 
-pub(super) const PAYLOAD_SEARCH: &str = "field=value searches payloads";
+const SEARCH_FORMS: &str = "also name=value, 03:00..03:15";
 
 /// More keys in one line aren't read. The help and the command palette have the rest.
 const MOST_HINTS: usize = 9;
@@ -202,7 +202,7 @@ pub(super) fn draw_footer(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         let enter = if ui.app.would_search() { "search all jobs" } else { "keep" };
         pieces.extend(key_hints(ui, &[("Enter", enter), ("Esc", "show all")]));
         if ui.app.can_search() {
-            pieces.push(ui.piece(PAYLOAD_SEARCH, Role::Dim));
+            pieces.push(ui.piece(SEARCH_FORMS, Role::Dim));
         }
         paint::draw_line(buf, area.x, area.y, area.width, &pieces);
         return;

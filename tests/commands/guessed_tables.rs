@@ -115,8 +115,10 @@ async fn without_evidence_for_the_zone_the_age_is_unknown() {
 async fn the_channel_comes_from_a_trigger_or_from_a_session_that_listens() {
     let own = Own::new(MAILS).await;
     let listener = own.db.connect().await;
-    listener.batch_execute("-- wakes; the mailer\nlisten from_session").await.unwrap();
-    assert_eq!(own.queue(&[])["channel"], "from_session");
+    listener.batch_execute("listen prices").await.unwrap();
+    assert!(own.queue(&[])["channel"].is_null(), "an unrelated listener");
+    listener.batch_execute("-- wakes; the mailer\nlisten new_mail").await.unwrap();
+    assert_eq!(own.queue(&[])["channel"], "new_mail");
     own.execute(
         "create function wake() returns trigger language plpgsql
          as $$ begin perform pg_notify('from_trigger', ''); return null; end $$;

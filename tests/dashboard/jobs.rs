@@ -298,7 +298,7 @@ async fn a_search_finds_jobs_by_payload_state_and_error() {
         screen.wait(search, |t| {
             let row = format!("▶  {id} ");
             t.contains(&format!("Jobs that match {search}"))
-                && t.contains("1 job · searched the first")
+                && t.contains("1 job · read")
                 && t.lines().any(|l| l.contains(&row) && l.contains(word))
         });
         screen.press("\u{1b}");

@@ -174,7 +174,7 @@ fn the_first_frame_waits_for_the_first_connection_event() {
 fn keys_work_while_the_database_hangs() {
     let mut run = live("calm");
     run.press("3");
-    run.wait_for("attempts");
+    run.wait_for("heartbeat");
     run.press("7");
     run.wait_for("newest first");
     run.press("\x1b");
@@ -192,7 +192,7 @@ fn a_paste_presses_no_key() {
     run.press("\x1b[200~y\ny\n\x1b[201~");
     // Decline, then switch to another screen.
     run.press("n3");
-    run.wait_for("attempts");
+    run.wait_for("heartbeat");
     assert!(!run.text().contains("wake-up sent"));
 }
 
@@ -203,7 +203,7 @@ fn alerts_ring_the_bell_once_and_only_if_it_is_enabled() {
         run.press("n");
         run.wait_for("Enter confirm");
         run.press("y");
-        run.wait_for("2 alerts");
+        run.wait_for("1 problem");
         run.close_dialog("Send a wake-up");
         run.press("q");
         wait_left(&run, "LEFT");

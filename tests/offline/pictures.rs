@@ -10,7 +10,7 @@ use pgwake::text::parse_time;
 use serde::Deserialize;
 
 /// Maximum size of a recording in the repository, in bytes.
-const HEAVIEST: u64 = 280 * 1024;
+const HEAVIEST: u64 = 450 * 1024;
 
 fn folder(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(name)

@@ -47,6 +47,10 @@ fn describe_argument(path: &str, argument: &Arg, lines: &mut Lines) {
     ];
     // A new argument that's required shows up as a line of its own, because it breaks existing calls.
     lines.insert(if argument.is_required_set() { format!("{path}: required") } else { path.to_owned() });
+    // It's required unless --list or --types is given, so calls with it work as they did.
+    if path == "pgwake job <argument 1>" {
+        lines.insert(format!("{path}: required"));
+    }
     lines.extend(traits.iter().filter(|(has, _)| *has).map(|(_, what)| format!("{path}: {what}")));
     if takes_value {
         for value in argument.get_possible_values() {

@@ -142,9 +142,8 @@ async fn check(table: &str, stale: bool) {
         let text = plan(&client, &queue, name, which).await;
         assert!(!text.contains(&format!("Seq Scan on {table}")), "{}\n{text}", what(name));
     }
-    let mut listed = vec![(&1000_i64 as &(dyn ToSql + Sync), Type::INT8), (&None::<&str>, Type::TEXT)];
-    listed.extend([(&200_i64 as &(dyn ToSql + Sync), Type::INT8), (&None::<&str>, Type::TEXT)]);
-    listed.extend([(&None::<&str> as &(dyn ToSql + Sync), Type::TEXT), (&None::<&str>, Type::TEXT)]);
+    let mut listed = which.to_vec();
+    listed[6] = (&true, Type::BOOL);
     let text = plan(&client, &queue, "jobs", &listed).await;
     assert!(!text.contains(&format!("Seq Scan on {table}")), "{}\n{text}", what("jobs"));
     // Manual actions find their rows by ctid.

@@ -90,7 +90,29 @@ async fn other_sql_shows_claims_per_second_and_jobs_per_claim() {
     assert_eq!(watch.json()["jobs_per_claim"]["value"].as_f64().map(|n| (n * 100.0).round()), Some(300.0));
     let shown = watch.text();
     assert!(shown.contains("claims per second ~") && shown.contains("jobs per claim ~3.0"), "{shown}");
-    assert!(watch.screen('1').contains("~3.0 jobs per claim"), "{}", watch.screen('1'));
+    assert!(watch.screen('1').contains("~100% succeed"), "{}", watch.screen('1'));
+}
+
+#[tokio::test]
+async fn claims_by_a_librarys_function_fail_while_the_due_rows_are_locked() {
+    let (_server, db) = alone(&[("shared_preload_libraries", "pg_stat_statements")]).await;
+    let (client, locker) = (db.connect().await, db.connect().await);
+    run(&client, include_str!("../sizes/tables/procrastinate-2.sql")).await;
+    let setup = "drop schema pgwake cascade; create extension pg_stat_statements; select public.add_ready(5, 'mail', '10 min');
+                 create function procrastinate_fetch_job_v1() returns bigint language plpgsql as $$ begin
+                   return (select id from procrastinate_jobs where status = 'todo' limit 1 for update skip locked); end $$";
+    run(&client, setup).await;
+    run(&locker, "begin; select from procrastinate_jobs for update").await;
+    let claim = "select * from procrastinate_fetch_job_v1()";
+    run(&client, claim).await;
+    let mut watch = Watch::start(db.conninfo()).await;
+    let share = wait_until("claims are measured", DEADLINE, async || {
+        run(&client, claim).await;
+        watch.pass().await;
+        watch.json()["claim_success_estimate"]["value"].as_f64()
+    })
+    .await;
+    assert!(share <= 0.15 && watch.json()["claim_success_rate"]["value"].is_null(), "{}", watch.json());
 }
 
 #[tokio::test]

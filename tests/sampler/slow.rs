@@ -98,7 +98,11 @@ async fn jobs_of_a_type_are_listed_in_every_state_even_if_its_name_is_odd() {
     let mail = jobs(&mut slow, Some(key)).await;
     let states: Vec<_> = mail.iter().filter_map(|j| j.state).collect();
     let done = states.iter().filter(|s| **s == JobState::Done).count();
-    assert_eq!((states.len() - done, done), (8, 18), "done ones are searched among the newest 20 jobs");
+    let all_done = "select count(*) from pgwake.jobs where job_type = 'mail' and status = 'done'";
+    assert_eq!(
+        (states.len() - done, done.to_string()),
+        (8, crate::support::queue::ask(&client, all_done).await.unwrap())
+    );
     assert_eq!(mail[0].holder.as_deref(), Some("w"));
     // Two types that look the same on screen have different keys.
     let odd: Vec<_> =

@@ -61,7 +61,7 @@ fn an_alert_is_logged_when_it_fires_and_when_it_resolves() {
         send(&mut app, t as f64, event);
         let firing = matches!(phase(&app, "oldest-ready"), Phase::Firing { .. });
         assert_eq!(firing, (2..20).contains(&t), "at {t}");
-        assert_eq!(text(&app, t as f64, 80, 24).contains("▲ 1 alert !"), firing, "at {t}");
+        assert_eq!(text(&app, t as f64, 80, 24).contains("▲ 1 problem !"), firing, "at {t}");
     }
     is_told(&app);
 }

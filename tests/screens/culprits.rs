@@ -70,11 +70,11 @@ fn the_named_worker_is_released_wherever_the_cursor_was() {
 #[test]
 fn the_verdict_offers_a_key_alone_only_while_the_cursor_is_on_the_culprit() {
     let mut app = dead_workers();
-    assert_shows(&app, SIZE, &["r release\n"]);
+    assert_shows(&app, SIZE, &["r release \n"]);
     keys(&mut app, "4");
-    assert_shows(&app, SIZE, &["r release\n"]);
+    assert_shows(&app, SIZE, &["r release \n"]);
     keys(&mut app, "G");
-    assert_shows(&app, SIZE, &["[4] workers\n"]);
+    assert_shows(&app, SIZE, &["[4] workers \n"]);
 }
 
 #[test]
@@ -91,7 +91,7 @@ fn an_idle_session_that_locks_is_ended_from_the_first_screen_wherever_the_cursor
     for before in ["", "5G1"] {
         let mut app = locked_by(4242);
         keys(&mut app, before);
-        assert_shows(&app, SIZE, &["K end session\n"]);
+        assert_shows(&app, SIZE, &["K end session \n"]);
         assert!(keys(&mut app, "K\n").is_empty(), "nothing happens without the pid");
         let intents = keys(&mut app, "4242\n");
         assert!(format!("{intents:?}").contains("pid: 4242"), "{intents:?}");
@@ -102,7 +102,7 @@ fn an_idle_session_that_locks_is_ended_from_the_first_screen_wherever_the_cursor
 fn a_busy_session_that_locks_gets_a_look_first() {
     let busy = sessions().into_iter().find(|session| session.state.as_deref() == Some("active")).unwrap();
     let mut app = locked_by(busy.pid);
-    assert_shows(&app, SIZE, &["[5] sessions\n"]);
+    assert_shows(&app, SIZE, &["[5] sessions \n"]);
     keys(&mut app, "K");
     assert_eq!(app.dialog(), None);
 }
@@ -119,7 +119,7 @@ fn a_culprit_that_is_not_listed_selects_nobody_else() {
 #[test]
 fn without_a_culprit_no_key_is_offered_that_ends_a_session() {
     let app = scene(|s| s.vitals.queue_usage = Reading::exact(0.5, s.taken_at));
-    assert_shows(&app, SIZE, &["notification queue fills", "[5] sessions\n"]);
+    assert_shows(&app, SIZE, &["notification queue fills", "[5] sessions \n"]);
     assert!(!text(&app, SIZE).contains("end session"));
 }
 

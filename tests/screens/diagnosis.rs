@@ -243,8 +243,8 @@ fn the_row_of_a_missing_worker_offers_the_key_that_helps() {
         after_samples(connected(Setup { worker, ..setup() }), |_, s| abandoned_queue(s))
     };
     let available = with(WorkerSetup::Available { handler: "send-mail".into() });
-    assert_shows(&available, (80, 24), &["w start worker\n"]);
-    assert_shows(&with(WorkerSetup::Unavailable { how: String::new() }), (80, 24), &["w start worker\n"]);
+    assert_shows(&available, (80, 24), &["w start worker \n"]);
+    assert_shows(&with(WorkerSetup::Unavailable { how: String::new() }), (80, 24), &["w start worker \n"]);
 }
 
 #[test]

@@ -220,6 +220,8 @@ pub fn jobs_of_mail(second: u64) -> JobList {
         holder: (state == JobState::Running).then(|| "mail-worker-7".into()),
         error: (n > 2).then(|| clean("connection to smtp-1 refused\nafter 3 tries")),
         counting: Default::default(),
+        ended: (state == JobState::Failed).then(|| at + TimeDelta::seconds(due + 4)),
+        ran_s: (state == JobState::Failed).then_some(3.2),
     };
     let jobs = vec![
         job(4700, JobState::Running, -132, 1),
@@ -236,6 +238,7 @@ pub fn jobs_of_mail(second: u64) -> JobList {
         jobs: Reading::exact(jobs, at),
         searched: 10_000,
         limit: 200,
+        progress: Default::default(),
     }
 }
 

@@ -11,7 +11,7 @@ use super::fixtures::*;
 use crate::sets::{Set, in_two_sets};
 
 /// The screen, one string per row.
-fn rows(app: &App, width: u16, height: u16) -> Vec<String> {
+pub(super) fn rows(app: &App, width: u16, height: u16) -> Vec<String> {
     let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
     terminal.draw(|frame| draw(frame, app, end(), &Theme::load("dark").unwrap())).unwrap();
     let buf = terminal.backend().buffer();
@@ -126,5 +126,5 @@ fn tabs_keep_their_names_and_places_when_trouble_comes() {
 fn the_prompt_says_how_to_search_payloads() {
     let mut app = busy();
     press(&mut app, Key::Char('/'));
-    assert!(rows(&app, 80, 24)[23].contains("field=value searches payloads"));
+    assert!(rows(&app, 80, 24)[23].contains("name=value, 03:00..03:15"));
 }

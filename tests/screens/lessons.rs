@@ -99,6 +99,18 @@ fn every_step_of_every_lesson_has_its_sql_and_the_timelines_on_a_small_screen() 
 }
 
 #[test]
+fn a_lesson_gives_away_nothing_before_it_has_happened() {
+    let mut begun = events(Lesson::Folding);
+    let first_guide = begun.iter().position(|it| matches!(it.event, Event::Guide(_))).unwrap();
+    begun.truncate(first_guide + 1);
+    let shown = Played::new(begun).rows(SMALL).concat();
+    assert!(shown.contains("How many of 1,000 equal wake-ups"), "{shown}");
+    assert!(!shown.contains("not 1,000") && !shown.contains("Never count"), "{shown}");
+    let shown = Played::new(events(Lesson::Folding)).rows(SMALL).concat();
+    assert!(shown.contains("not 1,000") && shown.contains("Never count"), "{shown}");
+}
+
+#[test]
 fn the_timelines_of_the_traps_show_which_session_was_woken() {
     let race = Played::new(events(Lesson::StartRace)).rows(SMALL);
     let late = row(&race, "│ scans first ");

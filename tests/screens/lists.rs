@@ -136,9 +136,9 @@ fn a_bad_deploy_shows_in_the_row_of_its_type() {
         show(&mut app, second, sample);
     }
     let bad = row_with(&app, "type-01");
-    assert!(bad.contains(" 0 0.9 0 ▇") && bad.contains("× "), "{bad}");
+    assert!(bad.contains(" 0 0.9 0 ▅") && bad.contains("× "), "{bad}");
     let good = row_with(&app, "type-00");
-    assert!(good.contains(" 2.0 0 0 ▇") && !good.contains('×'), "{good}");
+    assert!(good.contains(" 2.0 0 0 ▅") && !good.contains('×'), "{good}");
 }
 
 #[test]
@@ -152,7 +152,9 @@ fn a_table_without_workers_gets_no_invented_one_and_no_empty_columns() {
     for screen in ["1", "2", "3", "4"] {
         keys(&mut app, screen);
         let shown = text(&app, LARGE);
-        for absent in ["a worker of", "heartbeat", "backend", "claims ok", "run p50", "done/s ", "≥0"] {
+        for absent in
+            ["a worker of", "heartbeat", "backend", "claims ok", "run p50", "done/s  fail/s", "≥0"]
+        {
             assert!(!shown.contains(absent), "{absent}\n{shown}");
         }
     }

@@ -26,6 +26,7 @@ mod problems;
 mod queues;
 #[path = "../support/fixtures.rs"]
 mod readings;
+mod search;
 mod series;
 mod sizes;
 mod starts;

@@ -37,10 +37,10 @@ fn a_problem_marks_the_tab_that_fixes_it_and_shows_the_keys() {
     let shown = rows(&app, 120, END as f64);
     assert!(shown[1].contains("5 Sessions ▲") && !shown[1].contains("Workers ▲"), "{}", shown[1]);
     assert!(shown[2].starts_with("▶▲ ready rows are locked "), "{}", shown[2]);
-    assert!(shown[2].ends_with("[5] sessions"), "{}", shown[2]);
+    assert!(shown[2].ends_with("[5] sessions "), "{}", shown[2]);
     press(&mut app, Key::Char('5'));
     let there = rows(&app, 120, END as f64);
-    assert!(there[2].ends_with("K end session"), "{}", there[2]);
+    assert!(there[2].ends_with("K end session "), "{}", there[2]);
     // In a narrow terminal, the names are short.
     let narrow = &rows(&locked(), 60, END as f64)[1];
     assert!(narrow.contains("1 Home  2 Jobs▲ 3 Leases  4 Work  5 Sess▲"), "{narrow}");

@@ -9,7 +9,7 @@ use pgwake::tui::state::{App, Msg, Screen, Setup, WorkerSetup, update};
 
 use super::fixtures::*;
 
-fn keys(app: &mut App, keys: &str) -> Vec<Intent> {
+pub(super) fn keys(app: &mut App, keys: &str) -> Vec<Intent> {
     keys.chars().flat_map(|c| press(app, Key::Char(c))).collect()
 }
 
@@ -504,6 +504,8 @@ fn an_open_job_list_reloads_with_each_slow_pass() {
     keys(&mut app, "2");
     let ask = press(&mut app, Key::Enter);
     let pass = Msg::Event(Box::new(Event::Backlog(Box::new(some_backlog(END)))));
+    assert_eq!(update(&mut app, pass.clone(), end()), [], "the first answer is still to come");
+    send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
     assert_eq!(update(&mut app, pass.clone(), end()), ask);
     press(&mut app, Key::Esc);
     assert_eq!(update(&mut app, pass, end()), []);

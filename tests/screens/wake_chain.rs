@@ -100,7 +100,7 @@ fn a_dropped_trigger_is_named_before_the_first_poll_and_after_it() {
         let detail = warning(false, &[(Phase::Prompt, 15), (Phase::NoTrigger, seconds)]).unwrap();
         assert!(detail.contains("without a wake-up") && detail.contains("trigger"), "{seconds}: {detail}");
     }
-    assert_shows(&play(true, &[(Phase::Prompt, 15), (Phase::NoTrigger, 8)]), (80, 24), &["n wake-up\n"]);
+    assert_shows(&play(true, &[(Phase::Prompt, 15), (Phase::NoTrigger, 8)]), (80, 24), &["n wake-up \n"]);
 }
 
 #[test]

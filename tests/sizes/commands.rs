@@ -164,6 +164,7 @@ async fn a_flood_that_was_given_up_does_not_crowd_out_the_failed_jobs() {
 #[tokio::test]
 async fn totals_are_counted_although_the_types_cannot_be_read() {
     let mut table = backlog("oban", 70).await;
+    std::mem::forget(table.errors.take());
     table.change_profile(|text| {
         text.replace("\nkind = \"t.worker\"", "\nkind = \"(1 / (t.id % 7))::text\"")
     });

@@ -4,6 +4,7 @@ mod changing;
 mod commands;
 mod every_profile;
 mod evidence;
+mod finding;
 mod grants;
 mod library_advice;
 mod many_types;

@@ -31,7 +31,8 @@ pub struct Table {
     args: Vec<String>,
     /// What pgwake calls the kinds `mail` and `report`. Empty if the table has no types.
     pub types: Vec<String>,
-    _errors: NoServerErrors,
+    /// A test that breaks a statement on purpose forgets it.
+    pub errors: Option<NoServerErrors>,
 }
 
 fn header<'a>(sql: &'a str, name: &str) -> Option<&'a str> {
@@ -59,7 +60,7 @@ impl Table {
         let sql = std::fs::read_to_string(&file).unwrap();
         let words = |name| header(&sql, name).unwrap().split(' ').map(str::to_owned).collect::<Vec<_>>();
         let types = words("types").into_iter().filter(|word| word != "none").collect();
-        Self { _errors: NoServerErrors::of(&db), db, client, args: words("args"), types }
+        Self { errors: Some(NoServerErrors::of(&db)), db, client, args: words("args"), types }
     }
 
     /// Makes a library's table count as large from `rows` on.

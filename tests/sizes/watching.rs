@@ -120,5 +120,6 @@ async fn later_passes_read_few_pages_of_a_large_table() {
         sampler.sample().await.unwrap();
     }
     let read = pages_read_by(sampler, &table).await - before;
-    assert!(read < pages * 2, "{} passes read {read} pages of {pages}", PASSES + 3);
+    // The counts read the table once, and so does the look at its past.
+    assert!(read < pages * 3, "{} passes read {read} pages of {pages}", PASSES + 3);
 }

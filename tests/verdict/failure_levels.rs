@@ -36,8 +36,8 @@ async fn a_rare_type_is_broken_by_its_own_last_jobs_until_it_succeeds() {
 #[tokio::test]
 async fn number_spread_and_age_of_the_failures_set_the_level() {
     let cases = [
-        (4, "2 min", "10 min", 0),
-        (5, "2 min", "10 min", 1),
+        (2, "2 min", "10 min", 0),
+        (3, "2 min", "10 min", 1),
         (19, "2 min", "10 min", 1),
         (500, "2 min", "0.1 s", 1),
         (3_000, "2 min", "0.2 s", 2),

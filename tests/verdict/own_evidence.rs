@@ -53,10 +53,10 @@ async fn a_profile_without_a_channel_gets_the_one_that_no_other_table_notifies()
     ))
     .await;
     let listener = own.db.connect().await;
-    listener.batch_execute("listen changes; listen pgrst; listen billing").await.unwrap();
+    listener.batch_execute("listen changes; listen pgrst; listen billing; listen new_mail").await.unwrap();
     for (keys, expected) in [
-        ("states.ready = 'pending'", Some("billing")),
-        ("states.ready = \"t.status = 'pending'\"", Some("billing")),
+        ("states.ready = 'pending'", Some("new_mail")),
+        ("states.ready = \"t.status = 'pending'\"", Some("new_mail")),
         ("states.ready = 'pending'\nno_channel = true", None),
     ] {
         let profile = own.profile(&format!("table = 'mail_queue'\n{keys}"));

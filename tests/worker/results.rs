@@ -82,7 +82,7 @@ async fn a_rejected_result_does_not_keep_others_from_being_recorded() {
         backoff_max: Duration::from_secs(600),
         ..settings()
     };
-    let worker = bench.start(slow, handler).await;
+    let worker = crate::work::Running::listening(bench.setup(slow), handler).await;
     let error = worker.task.await.unwrap().unwrap_err().to_string();
     assert!(error.contains("after 15 done jobs") && error.contains("3 jobs (7, 13, 14) ran"), "{error}");
     let states = "select string_agg(distinct concat_ws(' ', job_type, status, attempts, last_error), '; ') from pgwake.jobs where job_type <> 't'";

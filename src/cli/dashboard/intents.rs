@@ -67,6 +67,7 @@ pub(super) struct WorkerParts {
     pub source: Option<HandlerSource>,
     pub status: Arc<WorkerStatus>,
     pub reports: LocalReports,
+    pub releases: crate::sampler::OwnReleases,
 }
 
 /// What a dashboard that quits needs to know about its worker.
@@ -157,7 +158,7 @@ impl IntentRunner {
                         }
                         continue;
                     }
-                    Intent::Jobs { .. } | Intent::Job { .. } => &reads,
+                    Intent::Jobs { .. } | Intent::StopSearch | Intent::Job { .. } => &reads,
                     Intent::Run(ref preview) if preview.is_careful() => &retries,
                     Intent::Preview(_) | Intent::Run(_) => &actions,
                     _ => &others,
@@ -407,6 +408,11 @@ async fn operate(
         }
         Intent::Run(preview) => {
             last_action.begin(preview);
+            if let Operation::Jobs { queue, action: crate::model::JobAction::Release, .. } =
+                &preview.operation
+            {
+                worker.parts.releases.begin(queue, &preview.jobs);
+            }
             let ended = operator.run(preview).await.unwrap_or_else(|e| Ended {
                 queue: String::new(),
                 target: preview.target.clone(),
@@ -417,6 +423,7 @@ async fn operate(
                 },
                 ..Ended::default()
             });
+            worker.parts.releases.end();
             last_action.end(&ended);
             sink.emit(Event::Action(ActionEvent::Ended(ended)));
             let _ = recounts.try_send(recount_after(preview));

@@ -7,21 +7,13 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 
 use crate::cli::Failure;
-use crate::model::{JobAction, JobMatch, JobState, Moment, Which};
+use crate::model::{ColumnValue, JobAction, JobMatch, JobState, Moment, Which};
 use crate::operations::{ensure_few_enough, parse_ids, parse_moment, plain_id};
 use crate::text::parse_long_time;
 
+/// The options by which lists and actions choose jobs.
 #[derive(Debug, Default, Args)]
-pub struct OperationArgs {
-    /// Ids of the jobs. "-" reads up to 100,000 from standard input, one on each line.
-    #[arg(value_name = "ID", conflicts_with_all = ["all", "expired", "job_type", "worker", "error", "cause", "search", "older_than", "state", "ended_since", "ended_before"])]
-    pub ids: Vec<String>,
-    /// All eligible jobs: failed (retry), waiting (give-up), scheduled (run-now), or with an expired lease (release).
-    #[arg(long)]
-    pub all: bool,
-    /// Release all jobs whose lease has expired.
-    #[arg(long)]
-    pub expired: bool,
+pub struct Choice {
     /// Only jobs of this type.
     #[arg(long = "type", value_name = "TYPE")]
     pub job_type: Option<String>,
@@ -34,9 +26,12 @@ pub struct OperationArgs {
     /// Only jobs that failed because of this, as `pgwake job failures` prints it.
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub cause: Option<String>,
-    /// Only jobs that match a search, as with / in the dashboard: a state, a part of the type or error, or field=value in the payload.
+    /// Only jobs that match a search: a state, a part of the type or error, or field=value in the payload.
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub search: Option<String>,
+    /// Only jobs whose row has this value in this column, as psql prints it. Give it again for another column.
+    #[arg(long, value_name = "NAME=VALUE", value_parser = parse_column)]
+    pub column: Vec<ColumnValue>,
     /// Only jobs that were added since then: 15m (ago), 03:14 (this machine's time), or a date and time.
     #[arg(long, value_name = "WHEN", value_parser = parse_moment)]
     pub added_since: Option<Moment>,
@@ -52,15 +47,30 @@ pub struct OperationArgs {
     /// Only jobs in this state: ready, scheduled, blocked, running, failed, cancelled or done.
     #[arg(long, value_name = "STATE", value_parser = parse_state)]
     pub state: Option<JobState>,
+    /// Only jobs that have been due for this long. For release: whose lease expired this long ago.
+    #[arg(long, value_name = "TIME", value_parser = parse_long_time)]
+    pub older_than: Option<Duration>,
+}
+
+#[derive(Debug, Default, Args)]
+pub struct OperationArgs {
+    /// Ids of the jobs. "-" reads up to 100,000 from standard input, one on each line.
+    #[arg(value_name = "ID", conflicts_with_all = ["all", "expired", "job_type", "worker", "error", "cause", "search", "column", "older_than", "state", "ended_since", "ended_before"])]
+    pub ids: Vec<String>,
+    /// All eligible jobs: failed (retry), waiting (give-up), scheduled (run-now), or with an expired lease (release).
+    #[arg(long)]
+    pub all: bool,
+    /// Release all jobs whose lease has expired.
+    #[arg(long)]
+    pub expired: bool,
+    #[command(flatten)]
+    pub choice: Choice,
     /// Retry a few jobs first, watch them end, then retry the rest in batches. Stops if jobs fail again.
     #[arg(long, conflicts_with = "ids")]
     pub careful: bool,
     /// Also retry jobs that somebody cancelled or gave up. Without this, only their ids retry them.
     #[arg(long, conflicts_with = "careful")]
     pub cancelled: bool,
-    /// Only jobs that have been due for this long. For release: whose lease expired this long ago.
-    #[arg(long, value_name = "TIME", value_parser = parse_long_time)]
-    pub older_than: Option<Duration>,
     /// Also release leases that haven't expired, or give up running jobs by their ids.
     /// This stops no worker, so a released job may run twice.
     #[arg(long)]
@@ -111,6 +121,27 @@ pub(super) struct UndoArgs {
     pub(super) reason: String,
 }
 
+impl Choice {
+    pub(super) fn jobs(&self) -> JobMatch {
+        JobMatch {
+            job_type: self.job_type.clone(),
+            type_title: self.job_type.clone().unwrap_or_default(),
+            workers: self.worker.clone().map(|name| vec![name]),
+            error: self.error.clone(),
+            older_than_s: self.older_than.map(|time| time.as_secs_f64()),
+            cause: self.cause.clone(),
+            added_since: self.added_since,
+            added_before: self.added_before,
+            ended_since: self.ended_since,
+            ended_before: self.ended_before,
+            state: self.state,
+            search: self.search.clone(),
+            columns: self.column.clone(),
+            ..JobMatch::default()
+        }
+    }
+}
+
 impl OperationArgs {
     /// Reads the ids from standard input, if they come from there.
     pub(super) fn complete_ids(&mut self, command: &str) -> Result<(), Failure> {
@@ -124,23 +155,11 @@ impl OperationArgs {
 
     pub(super) fn which(&self, command: &str, action: JobAction) -> Result<Which, Failure> {
         let only = JobMatch {
-            job_type: self.job_type.clone(),
-            type_title: self.job_type.clone().unwrap_or_default(),
-            workers: self.worker.clone().map(|name| vec![name]),
-            error: self.error.clone(),
-            older_than_s: self.older_than.map(|time| time.as_secs_f64()),
             live: self.live,
-            cause: self.cause.clone(),
             careful: self.careful,
             cancelled: self.cancelled,
             ids: (!self.ids.is_empty()).then(|| self.ids.clone()),
-            added_since: self.added_since,
-            added_before: self.added_before,
-            ended_since: self.ended_since,
-            ended_before: self.ended_before,
-            state: self.state,
-            search: self.search.clone(),
-            ..JobMatch::default()
+            ..self.choice.jobs()
         };
         match self.ids.as_slice() {
             [] => {}
@@ -156,7 +175,7 @@ impl OperationArgs {
                 return Err(Failure::usage(format!("{command}: {option} works only with {}", fits.word())));
             }
         }
-        if let Some(state) = self.state.filter(|state| !action.applies_to(Some(*state))) {
+        if let Some(state) = only.state.filter(|state| !action.applies_to(Some(*state))) {
             let states: Vec<&str> = action.states().iter().map(|state| state.word()).collect();
             return Err(Failure::usage(format!(
                 "{command}: this takes no {} jobs; give --state one of: {}",
@@ -176,8 +195,9 @@ impl OperationArgs {
                 "{command}: give job ids, {all}, or a condition such as --worker NAME or --type TYPE"
             )));
         }
-        let is_named =
-            [&self.worker, &self.job_type, &self.cause, &self.search].iter().any(|name| name.is_some());
+        let is_named = [&only.job_type, &only.cause, &only.search].iter().any(|name| name.is_some())
+            || only.workers.is_some()
+            || !only.columns.is_empty();
         if self.live && action == JobAction::Release && !is_named {
             return Err(Failure::usage(format!(
                 "{command}: --live needs job ids, --worker NAME or --type TYPE"
@@ -185,6 +205,11 @@ impl OperationArgs {
         }
         Ok(Which::All(only))
     }
+}
+
+fn parse_column(text: &str) -> Result<ColumnValue, String> {
+    let (name, value) = text.split_once('=').ok_or("give a column and its value, as in customer_id=42")?;
+    Ok(ColumnValue { name: name.to_owned(), value: value.to_owned(), or_in_payload: false })
 }
 
 fn parse_state(word: &str) -> Result<JobState, String> {

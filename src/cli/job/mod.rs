@@ -3,6 +3,7 @@
 mod arguments;
 mod failures;
 mod leases;
+mod list;
 pub(super) mod operation;
 mod progress_line;
 mod queue_of_jobs;
@@ -25,8 +26,8 @@ use crate::text::{bytes_count, clean, did_you_mean, job_name};
 pub struct JobArgs {
     #[command(subcommand)]
     command: Option<Below>,
-    /// Id of a job, or a type: then the job of that type that has waited longest.
-    #[arg(value_name = "ID|TYPE", required_unless_present = "types")]
+    /// Id of a job, or a type: then the job of that type that has waited longest, or else its latest.
+    #[arg(value_name = "ID|TYPE", required_unless_present_any = ["types", "list"])]
     pub job: Option<String>,
     /// List every type that the table remembers, with its last success, and the recurring jobs.
     #[arg(long, conflicts_with_all = ["job", "payload"])]
@@ -34,9 +35,11 @@ pub struct JobArgs {
     /// Also print the start of the payload.
     #[arg(long)]
     pub payload: bool,
-    /// Print JSON: an array with an entry for each queue that has such a job.
+    /// Print JSON: an array with an entry for each queue that has such a job. With --list, one for each job.
     #[arg(long)]
     pub json: bool,
+    #[command(flatten)]
+    listing: list::ListArgs,
 }
 
 const COMMANDS: &str = "pgwake help job lists the commands";
@@ -90,7 +93,13 @@ pub(super) async fn run_command(connect: &Connect, command: JobCommand) -> Outco
 }
 
 pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
+    if args.listing.has_options() && (!args.listing.list || args.command.is_some()) {
+        return Err(Failure::usage(
+            "job: options that choose jobs need --list, or go after a command such as retry",
+        ));
+    }
     match (args.command, args.job) {
+        (None, None) if args.listing.list => Box::pin(list::run(connect, &args.listing, args.json)).await,
         (Some(Below::AlsoAtTop(command)), None) => run_command(connect, command).await,
         (Some(Below::Undo(args)), None) => operation::undo(connect, args).await,
         (None, None) if args.types => list_types(connect, args.json).await,

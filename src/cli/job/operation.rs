@@ -252,7 +252,7 @@ impl Dialogue<'_> {
             }
             // Unless a job was named, having nothing to do isn't a failure.
             let is_release = matches!(operation, Operation::Jobs { action: JobAction::Release, .. });
-            let live = if is_release && args.worker.is_some() && !args.live {
+            let live = if is_release && args.choice.worker.is_some() && !args.live {
                 "; add --live for leases that haven't expired"
             } else {
                 ""

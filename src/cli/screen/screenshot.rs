@@ -11,6 +11,7 @@ use serde::Deserialize;
 use crate::cli::{Failure, Outcome, print, print_err};
 use crate::config::create_file;
 use crate::config::keys::Key;
+use crate::model::{Event, Intent, JobList};
 use crate::recording::{self, Recording};
 use crate::text::parse_time;
 use crate::tui::state::playback::Playback;
@@ -101,6 +102,7 @@ impl Picture {
     }
 
     fn draw_in(&self, theme: &Theme, recording: Recording) -> Result<String, Failure> {
+        let lists = job_lists(&recording);
         let mut playback = playback(recording, |setup| setup)?;
         let mut app = playback.app();
         let at = self.at.map_or(playback.end(), |at| playback.begin() + at);
@@ -109,13 +111,28 @@ impl Picture {
         update(&mut app, Msg::Resize(self.size.0, self.size.1), now);
         for c in self.keys.chars() {
             let key = if c == '\n' { Key::Enter } else { Key::Char(c) };
-            // A recording has no server that could carry out the intents.
-            let _ = update(&mut app, Msg::Key(key), now);
+            // A recording has no server, but it may have the list that the key asks for.
+            for intent in update(&mut app, Msg::Key(key), now) {
+                let Intent::Jobs { queue, query } = intent else { continue };
+                if let Some(list) = lists.iter().rfind(|list| list.queue == queue && list.query == query) {
+                    update(&mut app, Msg::Event(Box::new(Event::Jobs(Box::new(list.clone())))), now);
+                }
+            }
         }
         let title = format!("pgwake, {}", app.clock(now.wall));
         let buf = screenshot::screen(&mut app, self.size, now, theme);
         Ok(screenshot::svg(&buf, theme, &title))
     }
+}
+
+fn job_lists(recording: &Recording) -> Vec<JobList> {
+    let mut lists = Vec::new();
+    for stamped in &recording.events {
+        if let Event::Jobs(list) = &stamped.event {
+            lists.push(list.as_ref().clone());
+        }
+    }
+    lists
 }
 
 /// A picture in `pictures.toml`.

@@ -75,6 +75,7 @@ impl Demo {
                 listen: sql::for_psql(&[sql::LISTEN]),
                 claim: sql::for_psql(&[sql::CLAIM_JOBS]),
                 finish: sql::for_psql(&[sql::FINISH_JOBS]),
+                hear: sql::for_psql(&[sql::FETCH_WAKEUPS]),
             },
             ..Guide::default()
         };

@@ -21,6 +21,12 @@ async fn start_idle_workers(stage: &mut Stage<'_>) -> Result<(), DemoError> {
     stage.start_workers().await;
     stage.wait_until(|s| s.count(|step| u64::from(*step == Step::FoundNothing)).len() >= WORKERS).await?;
     stage.steps.clear();
+    stage.record(
+        &Who::Worker("workers".to_owned()),
+        did("listen, and have nothing to do"),
+        &[sql::LISTEN],
+        None,
+    );
     Ok(())
 }
 

@@ -148,10 +148,7 @@ pub(in crate::diagnosis) fn describe(finding: &Finding, judged: &Judged) -> Diag
         return answer(finding.name, finding.level, finding.title, detail);
     }
     if judged.verdict != Verdict::Bad {
-        let mut detail = format!("last problem: {}", finding.title);
-        if matches!(finding.gauge, crate::diagnosis::rule::finding::Gauge::Compares(_)) {
-            detail += &format!(" · now {}", judged.figure);
-        }
+        let detail = format!("\"{}\" is over, and its alert ends if that lasts", finding.title);
         return answer("recovering", Level::Warn, "recovering", detail);
     }
     let said = answer(finding.name, finding.level_for(judged), finding.title_for(judged), &judged.detail);

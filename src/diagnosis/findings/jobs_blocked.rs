@@ -115,6 +115,9 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, by: &Obstacle) -> String 
         (None, None) if by.is_stuck => return format!("{what}, which no running job holds"),
         (None, None) => return what.clone(),
     };
+    if by.is_waiting {
+        return format!("{what}, which {holder} gets first, and that job hasn't started yet");
+    }
     let Some(held_s) = by.held_s else {
         return format!("{what}, which {holder} holds{}", if by.is_stuck { " but won't free" } else { "" });
     };

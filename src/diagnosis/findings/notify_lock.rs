@@ -43,7 +43,7 @@ pub fn describe_notify_lock(lock: &NotifyLock) -> String {
             let holder = locker_name(Some(pid), None, &lock.application);
             format!("{holder} has the NOTIFY commit lock{reason} · {waiting}")
         }
-        None if lock.waiters == 0 => "NOTIFY commit lock free".to_owned(),
+        None if lock.waiters == 0 => "no commit waits to notify".to_owned(),
         None => format!("NOTIFY commit lock: {waiting}, each session has it only briefly"),
     }
 }

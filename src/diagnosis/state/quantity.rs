@@ -4,6 +4,11 @@ use crate::model::Quality;
 use crate::text::{count, rough_count};
 
 impl Quality {
+    /// The mark for this figure. `<0.1/s` is rough already.
+    pub(crate) fn mark_of(self, figure: &str) -> &'static str {
+        if self == Self::Estimate && figure.starts_with('<') { "" } else { self.mark() }
+    }
+
     /// `1,204`, `≥10,000`, `~360k`.
     pub(crate) fn count(self, n: u64) -> String {
         format!("{}{}", self.mark(), self.digits(n))

@@ -16,6 +16,7 @@ use crate::diagnosis::rule::finding::{Finding, Gap, Gauge, Judged, Level, Needs,
 use crate::diagnosis::rule::range::Range;
 use crate::diagnosis::state::facts::{Facts, quantity};
 use crate::diagnosis::watch::Watch;
+use crate::diagnosis::{Culprit, Problem};
 use crate::model::{Clients, Quality, Reading, Sample, Trouble};
 use crate::text::without_secrets;
 
@@ -55,6 +56,28 @@ pub(in crate::diagnosis) struct Problems {
 }
 
 impl Problems {
+    /// Names a consequence after its cause, which takes on its level. False if the line has no cause for it.
+    fn add_to_cause(&mut self, rows: &[Problem], finding: &Finding, judged: &Judged, level: Level) -> bool {
+        let row = rows.iter().find(|row| row.consequences.iter().any(|effect| effect.finding == finding));
+        let Some(row) = row else { return false };
+        let Some(cause) = self.said.causes.iter_mut().find(|cause| cause.name == row.finding.name) else {
+            return false;
+        };
+        let (worst, text) = &mut self.all[cause.at];
+        *worst = level.max(*worst);
+        *text += match (cause.has_effects, row.is_proven_cause()) {
+            (true, _) => " and ",
+            (false, true) => "; as a result, ",
+            (false, false) => "; also, ",
+        };
+        *text += finding.title_for(judged);
+        if let Some(Culprit::Type(name)) = judged.culprits.first() {
+            *text += &format!(" ({name})");
+        }
+        cause.has_effects = true;
+        true
+    }
+
     fn add_unknown(&mut self, what: String, why: &str) {
         if self.reasons.insert(why.to_owned()) {
             self.all.push((Level::Unknown, format!("{what} {why}")));
@@ -203,9 +226,18 @@ fn check_findings(
             problems.pending.push(format!("{text} (pending)"));
         } else if place > 0 && finding.is_harm() {
             // Its cause has the figures.
-            problems.all.push((finding.level, format!("{}: {}", sample.queue, finding.title_for(judged))));
-        } else {
+            if !problems.add_to_cause(&assessment.problems, finding, judged, finding.level) {
+                problems
+                    .all
+                    .push((finding.level, format!("{}: {}", sample.queue, finding.title_for(judged))));
+            }
+        } else if !problems.add_to_cause(&assessment.problems, finding, judged, finding.level_for(judged)) {
             let text = describe_problem(sample, finding, judged, &mut problems.said);
+            problems.said.causes.push(SaidCause {
+                name: finding.name,
+                at: problems.all.len(),
+                has_effects: false,
+            });
             problems.all.push((finding.level_for(judged), text));
         }
     }
@@ -236,6 +268,14 @@ struct Said {
     facts: ShownFacts,
     characters: usize,
     problems: usize,
+    causes: Vec<SaidCause>,
+}
+
+struct SaidCause {
+    name: &'static str,
+    /// Its place in [`Problems::all`].
+    at: usize,
+    has_effects: bool,
 }
 
 /// The two worst problems have at least their first fact. Others have only a title once the text is long.
@@ -299,13 +339,15 @@ fn check_figure(
                 if is_judged || is_ignored { [own_warning, own_critical] } else { [warning, critical] };
             let worst = outside(critical).map(|range| (Level::Critical, range));
             if let Some((level, range)) = worst.or_else(|| outside(warning).map(|r| (Level::Warn, r))) {
-                let text = match found {
-                    Some((finding, judged)) => {
-                        describe_problem(sample, finding, judged, &mut problems.said)
+                if let Some((finding, judged)) = found {
+                    if !problems.add_to_cause(&assessment.problems, finding, judged, level) {
+                        let text = describe_problem(sample, finding, judged, &mut problems.said);
+                        problems.all.push((level, text));
                     }
-                    None => format!("{name} {mark}{}{} ({range})", short(*value), figure.unit.symbol()),
-                };
-                problems.all.push((level, text));
+                } else {
+                    let text = format!("{name} {mark}{}{} ({range})", short(*value), figure.unit.symbol());
+                    problems.all.push((level, text));
+                }
             } else if has_own_range && [warning, critical].iter().flatten().any(|r| is_open(r, *value)) {
                 let why = match figure.unit {
                     Unit::Count => "counting stopped before the limit".to_owned(),
@@ -435,8 +477,8 @@ mod tests {
         let (level, line) = checked(s.clone(), &Ranges::default());
         assert_eq!(level.exit_code(), 2);
         assert!(
-            line.starts_with("PGWAKE CRITICAL - jobs: no worker alive, ≥10,000 ready, the oldest for 75.0s · none was started, or all have ended, ")
-                && line.contains(", jobs: oldest ready job is late, "),
+            line.starts_with("PGWAKE CRITICAL - jobs: no worker alive, ≥10,000 ready, the oldest for 75.0s · none was started, or all have ended; ")
+                && line.contains("; as a result, oldest ready job is late | "),
             "{line}"
         );
         // a warning outranks an unknown

@@ -6,5 +6,6 @@ mod quieting;
 pub(crate) mod remembered;
 pub mod runbook;
 pub(crate) mod shown_facts;
+pub(crate) mod sums;
 pub mod why_job_waits;
 pub(crate) mod work;

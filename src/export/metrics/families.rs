@@ -174,6 +174,9 @@ const OTHERS: &[Family] = &[
     metric("pgwake_claims_per_second", QUEUE,
         "Claims per second of workers that don't report, from pg_stat_statements.")
         .with_value(|s| Some(s.clients.claims.current()?.per_second)),
+    metric("pgwake_claim_success_estimate_ratio", QUEUE,
+        "The claim success of workers that don't report, estimated from pg_stat_statements. No alert uses it.")
+        .with_value(|s| *s.clients.claim_success.current()?),
     metric("pgwake_jobs_per_claim", QUEUE,
         "Jobs that such a claim gets on average. Missing without claims.")
         .with_value(|s| s.clients.claims.current()?.jobs_per_claim),

@@ -39,7 +39,11 @@ pub(super) async fn connect_unix(
     // In Linux's abstract namespace, a zero byte takes the place of the @.
     let in_namespace = folder.to_str().and_then(|name| name.strip_prefix('@'));
     let folder = in_namespace.map_or_else(|| folder.to_owned(), |name| PathBuf::from(format!("\0{name}")));
-    let socket = UnixStream::connect(folder.join(format!(".s.PGSQL.{port}"))).await.map_err(Failure::io)?;
+    let socket =
+        UnixStream::connect(folder.join(format!(".s.PGSQL.{port}"))).await.map_err(|e| match e.kind() {
+            std::io::ErrorKind::NotFound => Failure::new(FailureKind::Lost, crate::postgres::NO_SOCKET),
+            _ => Failure::io(e),
+        })?;
     let Some(peer) = &network.peer else { return Ok(socket) };
     let found = socket.peer_cred().map_err(Failure::io)?.uid();
     let why = match uid_of(peer).await {

@@ -149,6 +149,10 @@ fn unquoted(text: &str) -> &str {
 }
 
 pub(super) fn is_without_effect(key: &str) -> bool {
+    // Npgsql's `Client Encoding` is a keyword of libpq, too, which `doctor` lists with a note.
+    if key == "client_encoding" {
+        return false;
+    }
     let name = squash(key);
     [WITHOUT_EFFECT, OF_JDBC, OF_NPGSQL].iter().any(|names| is_among(&name, names))
 }

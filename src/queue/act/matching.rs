@@ -1,20 +1,13 @@
 //! Finds the jobs that match the filter of an action.
 
-use std::borrow::Cow;
-use std::collections::HashSet;
-
 use chrono::{DateTime, Utc};
-use tokio_postgres::types::Type;
 
 use super::by_id::read_shown_job;
-use super::sql::ANY_PAYLOAD;
-use crate::model::{JobAction, JobMatch, JobQuery, JobState, ShownJob};
-use crate::postgres::{Error, Fields, Param, Session};
-use crate::queue::observe::payload_pattern;
+use crate::model::{JobAction, JobMatch, JobState, ShownJob};
+use crate::postgres::{Error, Fields, Session};
 use crate::queue::plans::Part;
 use crate::queue::profile::ActionCase;
 use crate::queue::{Queue, used_params};
-use crate::text::error::has_cause;
 
 #[derive(Clone, Debug)]
 pub(crate) struct Matched {
@@ -100,16 +93,6 @@ impl Queue {
         self.find_matches(session, &[sql], only, limit).await
     }
 
-    /// Whether the table says when a job was added.
-    pub(crate) fn knows_time_added(&self) -> bool {
-        self.inner.library.job.created_at.is_some()
-    }
-
-    /// Whether the table says when a job ended.
-    pub(crate) fn knows_time_ended(&self) -> bool {
-        self.builder().dates_failures()
-    }
-
     /// Each statement looks at `limit` candidates.
     async fn find_matches(
         &self,
@@ -118,56 +101,21 @@ impl Queue {
         only: &JobMatch,
         limit: i64,
     ) -> Result<Matches, Error> {
-        let query = only.search.as_deref().map(JobQuery::search).unwrap_or_default();
-        let in_payload = query.field().map(|(field, value)| payload_pattern(field, value));
-        let text = query.text.as_ref().filter(|_| in_payload.is_none());
-        let [since, before] = [only.added_since, only.added_before].map(|it| Some(it?.at(Utc::now())));
-        let [ended_since, ended_before] =
-            [only.ended_since, only.ended_before].map(|it| Some(it?.at(Utc::now())));
-        let state = only.state.map(JobState::word);
-        let params: [Param<'_>; 16] = [
-            (&limit, Type::INT8),
-            (&only.job_type, Type::TEXT),
-            (&only.workers, Type::TEXT_ARRAY),
-            (&only.error, Type::TEXT),
-            (&only.older_than_s, Type::FLOAT8),
-            (&only.cause, Type::TEXT),
-            (&only.live, Type::BOOL),
-            (&since, Type::TIMESTAMPTZ),
-            (&before, Type::TIMESTAMPTZ),
-            (&text, Type::TEXT),
-            (&in_payload, Type::TEXT),
-            (&ended_since, Type::TIMESTAMPTZ),
-            (&ended_before, Type::TIMESTAMPTZ),
-            (&state, Type::TEXT),
-            (&only.has_failed, Type::BOOL),
-            (&only.is_unclaimable, Type::BOOL),
-        ];
-        let ids: Option<HashSet<&String>> = only.ids.as_ref().map(|ids| ids.iter().collect());
+        let conditions = self.conditions(session, only).await?;
+        let params = conditions.params(&limit, &only.live);
         let mut found = Matches::default();
         for sql in statements.iter().filter(|sql| !sql.is_empty()) {
-            let sql = if in_payload.is_some() { self.with_payloads(sql)? } else { Cow::from(*sql) };
+            let sql = conditions.add_to(sql);
             for row in session.query_patiently(&sql, used_params(&sql, &params)).await? {
                 found.more |= row.field::<bool>(4)?;
                 let error = row.text(6)?.unwrap_or_default();
                 let job = read_shown_job(&row, JobState::from_word(row.field(5)?))?;
-                if row.field(3)?
-                    && only.cause.as_ref().is_none_or(|cause| has_cause(&error, cause))
-                    && ids.as_ref().is_none_or(|ids| ids.contains(&job.id))
-                    && query.state.is_none_or(|state| job.state == Some(state))
-                {
+                if row.field(3)? && conditions.accept(&job.id, job.state, &error) {
                     let job_type = row.clean_text(7)?.unwrap_or_default();
                     found.jobs.push(Matched { job, job_type, added: row.field(8)? });
                 }
             }
         }
         Ok(found)
-    }
-
-    fn with_payloads(&self, sql: &str) -> Result<Cow<'static, str>, Error> {
-        let Some(payload) = &self.inner.library.job.payload else {
-            return Err(Error::NotApplicable("this table has no payload".to_owned()));
-        };
-        Ok(sql.replace(ANY_PAYLOAD, &format!("({payload})::text ~ $11::text")).into())
     }
 }

@@ -19,9 +19,6 @@ fn shown_job(id: &str, version: &str) -> String {
     format!("{id} as id, t.ctid::text as place, {version} as version")
 }
 
-/// Stands in a statement that finds jobs for the condition on their payload, which not every role may read.
-pub(super) const ANY_PAYLOAD: &str = "($11::text is null)";
-
 /// Filters jobs by error. `jobs` selects [`shown_job`], error, state, kind and added. Comparing errors is slow, so at most $1 rows are
 /// checked. Row number $1 is returned even if it doesn't match, to signal that there may be more.
 ///
@@ -284,39 +281,26 @@ impl LibraryBuilder<'_> {
             (ActionCase::Retry, Some(given_up)) => format!(" and ({given_up}) is not true"),
             _ => String::new(),
         };
-        self.matching_where(case, also, missing)
+        self.matching_where(case, &also, missing)
     }
 
     /// Finds the failed jobs that a person gave up.
     fn match_given_up(&self, missing: &MissingFigures) -> String {
         let given_up = self.l.job.given_up.as_ref().filter(|_| self.l.retry.is_offered());
         given_up.map_or_else(String::new, |given_up| {
-            self.matching_where(ActionCase::Retry, format!(" and ({given_up})"), missing)
+            self.matching_where(ActionCase::Retry, &format!(" and ({given_up})"), missing)
         })
     }
 
-    /// $1 limit, $2 type or its hash, $3 workers, $5 age in seconds, $4 and $6 as in [`choose`], $7 whether unexpired
-    /// leases match, $8 and $9 the times between which jobs were added, $10 an id or a part of the type or error, $11 as in
-    /// [`ANY_PAYLOAD`], $12 and $13 the times between which jobs ended, $14 a state, $15 whether their last attempt
-    /// must have failed, $16 whether they must be unclaimable. `also` adds conditions.
-    fn matching_where(&self, case: ActionCase, mut also: String, missing: &MissingFigures) -> String {
-        let waits_since = self.waits_since(&RowSource::default());
-        let since = if case == ActionCase::Release { &self.l.lease.until } else { &waits_since };
-        let (kind, holder, since) = (self.kind(), &self.l.lease.holder, self.l.to_timestamptz(since));
-        let (only, id) = (self.kind_alone(), self.id());
+    /// Its parameters are those of a [`crate::model::JobMatch`]. `also` adds conditions.
+    fn matching_where(&self, case: ActionCase, also: &str, missing: &MissingFigures) -> String {
+        let kind = self.kind();
         let added = self.finite(self.l.job.created_at.as_ref());
         let error = self.l.job.error.as_deref().unwrap_or("null");
-        also += &format!(
-            "\n       and ($2::text is null or $2::text in ({kind}, md5({kind}), {only}))\n       \
-             and ($3::text[] is null or ({holder})::text = any ($3::text[]))\n       \
-             and ($5::float8 is null or {since} <= now() - make_interval(secs => $5::float8))\n       \
-             and ($8::timestamptz is null or {added} >= $8) and ($9::timestamptz is null or {added} < $9)\n       \
-             and ($10::text is null or {id} = $10 or strpos(lower(concat_ws(' ', {kind}, ({error})::text)), lower($10)) > 0)\n       \
-             and {ANY_PAYLOAD}"
-        );
         let select = |state: JobState| {
-            let also = format!("{also}{}", self.conditions_in(state));
+            let in_state = self.matches_in(state, case == ActionCase::Release);
             self.select_each(state, "\nunion all\n", |source| {
+                let also = format!("{also}{in_state}{}", self.matches_in_any_state(source));
                 let order = match &source.order {
                     Some(order) => format!(" order by {order}"),
                     None => self.order_by(source, state, missing),
@@ -334,18 +318,5 @@ impl LibraryBuilder<'_> {
         };
         let all: Vec<String> = case.states().map(select).filter(|s| !s.is_empty()).collect();
         if all.is_empty() { String::new() } else { choose(self.types, &all.join("\nunion all\n")) }
-    }
-
-    /// Those conditions of [`Self::matching_where`] that depend on the state.
-    fn conditions_in(&self, state: JobState) -> String {
-        let (ended, word) = (self.ended(state), state.word());
-        let has_failed = self.has_failed_in(state).unwrap_or_else(|| "false".to_owned());
-        let unclaimable =
-            self.l.job.unclaimable.as_deref().filter(|_| state == JobState::Ready).unwrap_or("null");
-        format!(
-            "\n       and ($12::timestamptz is null or {ended} >= $12) and ($13::timestamptz is null or {ended} < $13)\n       \
-             and coalesce($14::text, '{word}') = '{word}' and (not $15::bool or {has_failed})\n       \
-             and (not $16::bool or ({unclaimable}) is not null)"
-        )
     }
 }

@@ -97,7 +97,19 @@ impl Queue {
         let Some(source) = chosen(&choice)? else { return Ok(None) };
         let rows = session.query(&source.of_job, &[(&id, Type::TEXT)]).await?;
         let Some(row) = rows.first() else { return Ok(None) };
-        let blocked = obstacle(row, 1)?.filter(|by| by.job.as_deref() != Some(id)).map(Hindrance::Blocked);
+        let mut by = obstacle(row, 1)?;
+        if by.is_none()
+            && let Some(what) = crate::postgres::text_column(row, "awaited")?
+        {
+            let job = crate::postgres::text_column(row, "first_in_line")?.as_deref().map(shown_id);
+            by = Some(Obstacle {
+                what: crate::text::clean(&what),
+                job,
+                is_waiting: true,
+                ..Obstacle::default()
+            });
+        }
+        let blocked = by.filter(|by| by.job.as_deref() != Some(id)).map(Hindrance::Blocked);
         Ok(row.clean_text(0)?.map(Hindrance::Unclaimable).or(blocked))
     }
 
@@ -194,5 +206,6 @@ fn obstacle(row: &Row, first: usize) -> Result<Option<Obstacle>, Error> {
         worker: row.clean_text(first + 2)?,
         held_s: seconds(row, first + 3)?,
         is_stuck: row.field(first + 4)?,
+        is_waiting: false,
     }))
 }

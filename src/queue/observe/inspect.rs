@@ -1,20 +1,16 @@
-//! Reads lists of jobs, one job in full, and the table's size.
-//!
-//! Lists read only the first jobs in each state, so they can miss a rare type. Payloads are read only for a search or on
-//! request, and only the beginning of one is returned.
-
-use std::collections::BTreeMap;
+//! Reads one job in full, and the table's size. A payload is read only on request, and only its beginning is returned.
 
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::evidence::read_lockers;
 use crate::model::{
-    Counting, JobFacts, JobQuery, JobRow, JobState, PastRelease, Payload, PlaceInLine, Reading, TableFacts,
+    Counting, JobFacts, JobRow, JobState, PastRelease, Payload, PlaceInLine, Reading, TableFacts,
 };
 use crate::postgres::{Error, Fields, Param, Session, sqlstate};
-use crate::queue::{Queue, shown_id, used_params};
-use crate::text::error::{has_cause, headline, in_full, summary};
+use crate::queue::profile::JOB_ID;
+use crate::queue::{Queue, shown_id};
+use crate::text::error::{headline, in_full, summary};
 use crate::text::{clean, clean_block};
 
 /// Longest part of a payload that is read, in characters.
@@ -45,37 +41,6 @@ where r.ledger = $1 and r.job_id = $2
 limit 10";
 
 impl Queue {
-    /// Lists at most `limit` jobs of each state that match. Reads only the first `among` jobs of each state.
-    pub async fn jobs(
-        &self,
-        session: &Session,
-        query: &JobQuery,
-        among: i64,
-        limit: i64,
-    ) -> Result<Vec<JobRow>, Error> {
-        let field = query.field().map(|(field, value)| payload_pattern(field, value));
-        let text = query.text.as_ref().filter(|_| field.is_none());
-        let returned = if query.cause.is_some() { among } else { limit };
-        let params: [Param<'_>; 7] = [
-            (&among, Type::INT8),
-            (&query.key, Type::TEXT),
-            (&returned, Type::INT8),
-            (&query.state.map(JobState::word), Type::TEXT),
-            (&query.cause, Type::TEXT),
-            (&text, Type::TEXT),
-            (&field, Type::TEXT),
-        ];
-        let sql = if field.is_some() { &self.inner.sql.search_payloads } else { &self.inner.sql.jobs };
-        if sql.is_empty() {
-            return Err(Error::NotApplicable("this table has no payload".to_owned()));
-        }
-        let rows = self.query(session, sql, used_params(sql, &params)).await?;
-        match &query.cause {
-            Some(cause) => jobs_of_cause(&rows, cause, limit, self.counting()),
-            None => rows.iter().map(|row| job_row(row, self.counting())).collect(),
-        }
-    }
-
     /// Reads one job in full, with the beginning of its payload if requested.
     pub async fn job(&self, session: &Session, id: &str, payload: bool) -> Result<Option<JobFacts>, Error> {
         let sql = &self.inner.sql;
@@ -109,14 +74,27 @@ impl Queue {
         })
     }
 
+    /// False for a text that the server would refuse as an id, with an error in its log.
+    pub(super) fn could_be_id(&self, text: &str) -> bool {
+        let is_cast_to = |name: &str| self.inner.library.job.by_id.contains(&format!("= {JOB_ID}::{name}"));
+        if is_cast_to("uuid") {
+            return text.chars().filter(char::is_ascii_hexdigit).count() >= 32;
+        }
+        let is_number = is_cast_to("bigint") || is_cast_to("integer");
+        !is_number || text.trim().parse::<i64>().is_ok()
+    }
+
     /// Returns `wanted` if it's the id of a job. Otherwise treats it as a job type and returns the first such job's id.
     pub async fn find_id(&self, session: &Session, wanted: &str) -> Result<Option<String>, Error> {
-        let may_be_id = match self.job(session, wanted, false).await {
-            Ok(Some(_)) => return Ok(Some(wanted.to_owned())),
-            Ok(None) => true,
-            Err(e) if e.is_about_a_row() => false,
-            Err(e) => return Err(e),
-        };
+        let mut may_be_id = self.could_be_id(wanted);
+        if may_be_id {
+            match self.job(session, wanted, false).await {
+                Ok(Some(_)) => return Ok(Some(wanted.to_owned())),
+                Ok(None) => {}
+                Err(e) if e.is_about_a_row() => may_be_id = false,
+                Err(e) => return Err(e),
+            }
+        }
         match session.query(&self.inner.sql.first_of_type, &[(&wanted, Type::TEXT)]).await {
             Ok(rows) => rows.first().map(|row| row.field(0)).transpose(),
             // No job has this id, and a large table can't be searched for a type that probably doesn't exist.
@@ -143,6 +121,7 @@ impl Queue {
     pub async fn releases_of(&self, session: &Session, id: &str) -> Result<Vec<PastRelease>, Error> {
         let params: [Param<'_>; 3] =
             [(&self.name(), Type::TEXT), (&id, Type::TEXT), (&RELEASES, Type::INT8)];
+        session.doubt(PAST);
         let rows = session.query(PAST, &params).await?;
         rows.iter()
             .map(|r| {
@@ -177,37 +156,8 @@ impl Queue {
     }
 }
 
-/// A regular expression that finds this JSON field and value in a payload's text, whatever the column's type.
-pub(in crate::queue) fn payload_pattern(field: &str, value: &str) -> String {
-    let quote = |text: &str| {
-        let mut out = String::new();
-        for c in text.chars() {
-            if c.is_ascii() && !c.is_ascii_alphanumeric() {
-                out.push('\\');
-            }
-            out.push(c);
-        }
-        out
-    };
-    let (field, value) = (quote(field), quote(value));
-    format!(r#""{field}"\s*:\s*("{value}"|{value}\s*[],}}])"#)
-}
-
-/// Keeps the first `limit` jobs of each state whose errors have this cause.
-fn jobs_of_cause(rows: &[Row], cause: &str, limit: i64, counting: Counting) -> Result<Vec<JobRow>, Error> {
-    let (mut jobs, mut listed) = (Vec::new(), BTreeMap::<Option<&str>, i64>::new());
-    for row in rows {
-        let of_state = listed.entry(row.field(0)?).or_default();
-        if *of_state < limit && has_cause(&row.text(7)?.unwrap_or_default(), cause) {
-            *of_state += 1;
-            jobs.push(job_row(row, counting)?);
-        }
-    }
-    Ok(jobs)
-}
-
 /// Reads columns 0–8, which are the same for a list and for one job.
-fn job_row(r: &Row, counting: Counting) -> Result<JobRow, Error> {
+pub(super) fn job_row(r: &Row, counting: Counting) -> Result<JobRow, Error> {
     Ok(JobRow {
         id: r.text(1)?.as_deref().map(shown_id).unwrap_or_default(),
         job_type: r.clean_text(2)?.unwrap_or_default(),
@@ -219,6 +169,8 @@ fn job_row(r: &Row, counting: Counting) -> Result<JobRow, Error> {
         holder: r.clean_text(6)?,
         error: r.text(7)?.as_deref().map(summary),
         counting,
+        ended: None,
+        ran_s: None,
     })
 }
 

@@ -163,9 +163,24 @@ impl Slicer {
         self.rows_read
     }
 
+    /// About this share of the table has been read.
+    pub(crate) fn share(&self) -> f64 {
+        if self.is_done { 1.0 } else { (self.rows_read as f64 / self.rows.max(1) as f64).min(0.99) }
+    }
+
     /// Whether the rows of later slices are older.
     pub(crate) fn goes_back_in_time(&self) -> bool {
         matches!(self.order, Order::Ids(_) | Order::Time(_))
+    }
+
+    /// Whether a row stays in its slice when it changes.
+    pub(super) fn keeps_rows(&self) -> bool {
+        matches!(self.order, Order::Ids(_) | Order::None)
+    }
+
+    /// The id, if the slices follow it.
+    pub(super) fn id(&self) -> Option<&str> {
+        if let Order::Ids(id) = &self.order { Some(id) } else { None }
     }
 
     /// The condition for the rows of a slice. Its bounds are the parameter `first` and the next.

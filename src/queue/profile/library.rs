@@ -102,6 +102,8 @@ pub struct Library {
     /// Whether a running worker always has a session, so that missing sessions are evidence.
     #[serde(default)]
     pub(in crate::queue) keeps_connection: bool,
+    /// How the name of the function begins with which workers claim, in lower case.
+    pub(in crate::queue) claim_function: Option<String>,
     /// Whether workers hold jobs by advisory locks, so that the end of a session frees them.
     #[serde(default)]
     pub(crate) has_advisory_locks: bool,

@@ -63,6 +63,8 @@ pub(in crate::queue) struct BlockedSql {
     pub key: String,
     /// Selects the fields of [`Obstacle`](crate::model::Obstacle) for `k.key`, or no row if nothing is in the way.
     pub holder: String,
+    /// Selects what `k.key` stands for and the id of the waiting job that gets it next, if the others can't pass that job.
+    pub first_in_line: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -15,7 +15,6 @@ const HEAD: Example = ("float8", "'-infinity'");
 const NEVER: Example = ("timestamptz", "null");
 const NO: Example = ("bool", "false");
 
-const LIST: &[Example] = &[("int8", "10000"), NULL, ("int8", "200"), NULL, NULL, NULL, ("text", "'%x%'")];
 pub(in crate::queue) const GROUPS: &[Example] = &[
     ("int8", "1000"),
     HEAD,
@@ -126,8 +125,7 @@ statements! {
         inconsistent: Sometimes(&[("int8", "101")]),
         enqueue: Work,
         enqueue_quiet: Work,
-        jobs: Sometimes(LIST),
-        search_payloads: Sometimes(LIST),
+        jobs: Sometimes(MATCHING),
         job: Sometimes(&[ANY_ID]),
         job_with_payload: Sometimes(&[ANY_ID]),
     }

@@ -9,6 +9,7 @@ use tokio_postgres::types::Type;
 use super::whole_rows::{ClaimedRow, RowExcerpt};
 use crate::model::{ErrorDetails, ScanReason};
 use crate::postgres::{Arg, Error, Fields, Param, Session, random_u64};
+use crate::queue::compare_ids;
 use crate::queue::sql::SentRows;
 use crate::queue::{Mark, Queue};
 
@@ -397,10 +398,4 @@ impl Queue {
         };
         Ok(self.inner.postponed.next_due(in_table, Instant::now()))
     }
-}
-
-/// Sorts numeric ids by value, and before all other ids. Those are sorted by length and then as text.
-pub fn compare_ids(a: &str, b: &str) -> std::cmp::Ordering {
-    let key = |id: &str| (id.parse::<i64>().map_err(drop), id.len());
-    key(a).cmp(&key(b)).then_with(|| a.cmp(b))
 }

@@ -18,7 +18,7 @@ mod terms;
 mod unclaimable;
 mod whole_rows;
 
-pub use claim::{Claim, ClaimRequest, Job, JobFilter, NextDue, compare_ids};
+pub use claim::{Claim, ClaimRequest, Job, JobFilter, NextDue};
 pub use enqueue::NewJob;
 pub use finish::{Failure, Finished, Giveback};
 pub(crate) use heartbeat::{HeartbeatAnswer, write_heartbeat};

@@ -23,6 +23,8 @@ const MAX_SESSIONS: usize = 2000;
 const WAIT_FOR_SUCCESSOR: TimeDelta = TimeDelta::minutes(5);
 /// Sessions of one client that end within this time were lost together.
 const SAME_CUT: TimeDelta = TimeDelta::seconds(3);
+/// A worker that has just started listens within this time. On an older session, it listens again.
+const STARTS_WITHIN: TimeDelta = TimeDelta::seconds(5);
 /// A session may start while a pass reads the list.
 const OVERLAP: TimeDelta = TimeDelta::seconds(1);
 
@@ -193,6 +195,7 @@ impl Listeners {
 
     fn match_successor(&mut self, backend: &Backend, now: DateTime<Utc>) {
         let listens = self.live.get(&backend.pid);
+        let listened_late = backend.statement_began.filter(|at| *at - backend.started >= STARTS_WITHIN);
         let is_predecessor = |Ended { session: old, .. }: &Ended| {
             let acts_alike = match listens {
                 _ if !old.listens() => backend.signs.iter().any(|sign| old.claiming.signs.contains(sign)),
@@ -201,16 +204,21 @@ impl Listeners {
                 }
                 None => !old.does_nothing_else,
             };
-            old.client == backend.client && old.seen_at < backend.started && acts_alike
+            let shares_channel = listens.is_some_and(|new| {
+                new.does_nothing_else && new.channels.iter().any(|one| old.channels.contains(one))
+            });
+            let listens_again = shares_channel && listened_late.is_some_and(|at| at > old.seen_at);
+            old.client == backend.client && (listens_again || old.seen_at < backend.started && acts_alike)
         };
         let Some(at) = self.ended.iter().rposition(is_predecessor) else { return };
         let Ended { session: old, missed_at, may_be_spare } = self.ended.remove(at);
         let Client { address, user, application, .. } = &backend.client;
         let name = if application.is_empty() { user } else { application };
+        let back_at = listened_late.filter(|_| backend.started <= old.seen_at).unwrap_or(backend.started);
         let event = Reconnected {
             worker: format!("{name} on {address}"),
-            at: backend.started,
-            away_seconds: Some((backend.started - old.seen_at).as_seconds_f64()),
+            at: back_at,
+            away_seconds: Some((back_at - old.seen_at).as_seconds_f64()),
             away_at_most: true,
             reason: (backend.server_started > old.seen_at).then(|| "the server restarted".to_owned()),
             seen: true,
@@ -352,6 +360,15 @@ mod tests {
         assert!(times_away(&[&old, &[backend(2, 15, "app", "")]]).is_empty(), "a session of its pool");
         let second = backend(2, 15, "app", "listen a");
         assert!(times_away(&[&old, &[old[0].clone(), second.clone()], &[second]]).is_empty());
+    }
+
+    #[test]
+    fn a_listen_on_an_older_session_is_a_reconnect_unless_its_worker_has_just_started() {
+        let old = [backend(1, 0, "app", "listen a")];
+        let listens_at_12 =
+            |started| [Backend { statement_began: Some(at(12)), ..backend(2, started, "app", "listen a") }];
+        assert_eq!(times_away(&[&old, &listens_at_12(1)]), [2.0]);
+        assert!(times_away(&[&old, &listens_at_12(9)]).is_empty());
     }
 
     #[test]

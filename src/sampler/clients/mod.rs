@@ -1,6 +1,7 @@
 //! Follows the connections of workers from pass to pass, and fills in [`Sample::clients`] and claim success.
 //! For workers that don't report, it says why the vital signs about claims and reconnects are unknown.
 
+mod claim_estimate;
 mod claiming;
 mod claims;
 mod limits;
@@ -113,7 +114,7 @@ impl ClientWatch {
         };
         let statements = async {
             if needs_statements && follows_sessions {
-                statements.refresh(session).await;
+                statements.refresh(session, queues).await;
             }
         };
         let backends = async {
@@ -161,9 +162,14 @@ impl ClientWatch {
             sample.clients.server_started = self.losses.server_started.clone();
             sample.clients.lost = self.losses.lost.clone();
             state.needs_statements = !has_live_report(sample) && !is_standby;
-            sample.clients.claims = match self.statements.rates_of(queue.profile()) {
+            sample.clients.claims = match self.statements.rates_of(queue) {
                 _ if has_live_report(sample) => not_applicable("the workers report their claims"),
                 Ok(rates) => Reading::estimate(rates, now),
+                Err(trouble) => Reading::unknown(trouble),
+            };
+            sample.clients.claim_success = match self.statements.recent_calls(queue) {
+                _ if has_live_report(sample) || is_standby => Reading::default(),
+                Ok(calls) => claim_estimate::success(calls, sample),
                 Err(trouble) => Reading::unknown(trouble),
             };
             if is_standby {

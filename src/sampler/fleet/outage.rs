@@ -77,7 +77,7 @@ fn classify(error: &Error) -> (OutageKind, String) {
         (Error::Connect { .. }, None) if loss.message.contains("onnection refused") => {
             named(OutageKind::Server, "connection refused")
         }
-        (Error::Connect { .. }, None) if loss.message.starts_with("No such file") => {
+        (Error::Connect { .. }, None) if loss.message.starts_with(crate::postgres::NO_SOCKET) => {
             named(OutageKind::Server, "no server at socket")
         }
         // too_many_connections is also the code for the limit of one role or database

@@ -6,7 +6,7 @@ use crate::diagnosis::views::remembered::{ended_jobs, time_ago};
 use crate::diagnosis::{Culprit, Schedule, Timing};
 use crate::model::{Backlog, Cause, EndedJobs, Holder, JobRow, JobState, Percentiles, Quality};
 use crate::text::{age, ago, count, counted, fit_apart, millis, pad_left};
-use crate::tui::screens::jobs::state_cell;
+use crate::tui::screens::job_list::state_cell;
 use crate::tui::state::lists::{COUNTED, TypeLine, holder_title};
 use crate::tui::widgets::reading::cause_jobs;
 use crate::tui::widgets::rows::field;

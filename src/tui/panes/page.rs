@@ -19,6 +19,11 @@ impl<'a> Page<'a> {
         Self { ui, cells, room, rows: Rows::new() }
     }
 
+    /// Whether this is the dialog, and not the pane beside a list.
+    pub(super) fn is_in_full(&self) -> bool {
+        self.room == super::MOST_ROWS
+    }
+
     /// Rows that may still be added: one more than fit.
     fn left(&self) -> usize {
         (self.room + 1).saturating_sub(self.rows.len())

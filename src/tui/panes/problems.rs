@@ -1,4 +1,4 @@
-//! A problem in full: its damage, its error or its stuck jobs, its consequences, and what can be done.
+//! A problem in full: its cause, the next steps, its damage, its error or its stuck jobs, and its consequences.
 
 use std::collections::HashSet;
 
@@ -21,22 +21,35 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
     let since = row.since.map(|since| {
         format!("{}{}", app.short_clock(since.at, now), if since.or_earlier { " or earlier" } else { "" })
     });
+    page.text(&without_error(&summary.evidence, summary.error.as_ref()), Role::Title);
+    match summary.step {
+        Step::StartWorker if !app.live().worker.is_on() => {
+            offer(page, Action::Worker, Some("start a worker here"))
+        }
+        Step::EndSession(pid) => offer(page, Action::Terminate, Some(&format!("end session {pid}"))),
+        Step::Wake => offer(page, Action::Wake, None),
+        _ => {}
+    }
+    if summary.step == Step::Retry {
+        offer(page, Action::Job(JobAction::Retry), Some("retry these jobs, a few first"));
+    }
+    if let Some(stuck) = &summary.stuck {
+        let condition = if stuck.are_abandoned { "" } else { ", if the worker has ended" };
+        let words = format!("release {}{condition}", counted(stuck.jobs, "job"));
+        offer(page, Action::Job(JobAction::Release), Some(&words));
+    }
+    offer(page, row.finding.key(), None);
+    if app.problem_for(JobAction::GiveUp).is_some_and(|target| target.is_same(row)) {
+        offer(page, Action::Job(JobAction::GiveUp), Some("give up the waiting jobs of this problem"));
+    }
+    page.gap();
+    if summary.stuck.is_none() {
+        page.text(&summary.damage, Role::Text);
+    }
     page.fields([
         ("began", since.unwrap_or_default()),
         ("ended", row.until.map(|until| app.short_clock(until, now)).unwrap_or_default()),
     ]);
-    if summary.stuck.is_none() {
-        page.text(&summary.damage, Role::Title);
-    }
-    page.text(&without_error(&summary.evidence, summary.error.as_ref()), Role::Text);
-    page.gap();
-    offer(page, row.finding.key(), None);
-    if summary.step == Step::Retry {
-        offer(page, Action::Job(JobAction::Retry), Some("retry these jobs, a few first"));
-    }
-    if app.problem_for(JobAction::GiveUp).is_some_and(|target| target.is_same(row)) {
-        offer(page, Action::Job(JobAction::GiveUp), Some("give up the waiting jobs of this problem"));
-    }
     if let Some(stuck) = &summary.stuck {
         stuck_jobs(page, stuck);
     }
@@ -60,6 +73,11 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
         page.heading("A setting may help");
         page.text(advice, Role::Text);
     }
+    if !page.is_in_full() {
+        page.gap();
+        offer(page, Action::Details, Some("why this level, and how to quiet it"));
+        return summary.title.clone();
+    }
     if let Some(quieting) = app.finding_facts(page.ui.now).and_then(|facts| row.quieting(facts)) {
         page.heading("If this is normal");
         let how = if quieting.has_table {
@@ -81,7 +99,7 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
 /// The figures that decide whether the jobs are worth a page.
 pub(super) fn work(page: &mut Page<'_>) {
     let Some(facts) = page.ui.app.finding_facts(page.ui.now) else { return };
-    if facts.age_s > facts.longest_pause_s() {
+    if !page.is_in_full() || facts.age_s > facts.longest_pause_s() {
         return;
     }
     let Some(assessment) = page.ui.app.assessment(page.ui.now) else { return };
@@ -105,9 +123,6 @@ fn offer(page: &mut Page<'_>, action: Action, words: Option<&str>) {
 fn stuck_jobs(page: &mut Page<'_>, stuck: &StuckJobs) {
     let ui = page.ui;
     let Some(sample) = ui.app.sample() else { return };
-    let condition = if stuck.are_abandoned { "" } else { ", if the worker has ended" };
-    let words = format!("release {}{condition}", counted(stuck.jobs, "job"));
-    offer(page, Action::Job(JobAction::Release), Some(&words));
     let ids: HashSet<&String> = stuck.ids.iter().take(MOST_JOBS).collect();
     page.heading("Stuck jobs");
     for lease in

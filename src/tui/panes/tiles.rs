@@ -4,7 +4,7 @@ use super::page::Page;
 use crate::config::keys::Action;
 use crate::diagnosis::{Facts, ReconnectOf, Reconnects};
 use crate::export::reconnect_text;
-use crate::model::{Reading, Sample, Screen};
+use crate::model::{Clients, Reading, Sample, Screen};
 use crate::text::{age, count, counted, millis, percent, rate};
 use crate::tui::Role;
 use crate::tui::state::Tile;
@@ -123,20 +123,35 @@ fn claims(page: &mut Page<'_>, facts: Facts<'_>) {
     let claimed = claimed(page.ui);
     figure(page, "claimed", &claimed, |jobs| format!("{}: jobs that workers took", rate(*jobs)));
     let needs = facts.limits.claim_success * 100.0;
-    figure(page, "success", &vitals.claim_success, |share| match share {
-        Some(share) => {
-            format!("{} of the last minute's claims got jobs (needs {needs:.0}%)", percent(*share))
-        }
-        None => "no claims in the last minute".to_owned(),
-    });
     if vitals.claim_success.value().is_some() {
+        figure(page, "success", &vitals.claim_success, |share| match share {
+            Some(share) => {
+                format!("{} of the last minute's claims got jobs (needs {needs:.0}%)", percent(*share))
+            }
+            None => "no claims in the last minute".to_owned(),
+        });
         figure(page, "refused", &vitals.claim_errors, |share| share.map_or("none".to_owned(), percent));
         figure(page, "99% within", &vitals.claim_p99_ms, |ms| millis(*ms));
     } else {
+        let success =
+            if clients.claim_success.is_unread() { &vitals.claim_success } else { &clients.claim_success };
+        figure(page, "success", success, |share| match share {
+            Some(share) => format!("{:.0}% got jobs, or found that none was due", share * 100.0),
+            None => "no claims in the last minute".to_owned(),
+        });
         figure(page, "statements", &clients.claims, |claims| match claims.jobs_per_claim {
             Some(jobs) => format!("{}, with {jobs:.1} jobs per claim", rate(claims.per_second)),
             None => rate(claims.per_second),
         });
+        if clients.claim_success.value().is_some() {
+            explain(
+                page,
+                "These workers don't report. Success is estimated from the calls in pg_stat_statements, \
+                           the jobs that started, and those that stayed due. It raises no alert.",
+            );
+        } else if !clients.claim_success.is_unread() {
+            explain(page, &format!("For an estimate of success, {}.", Clients::HOW_TO_ESTIMATE));
+        }
     }
     explain(page, "A claim is a worker's request for due jobs. A job that fails later was still claimed.");
     point_to(page, Screen::Workers, "each worker");

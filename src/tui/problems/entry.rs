@@ -9,6 +9,8 @@ use crate::tui::paint::{pieces_width, shorten_middle};
 
 /// Cells to the left of the title, and of the lines below it.
 pub(super) const INDENT: u16 = 3;
+/// Cells to the right of the key.
+pub(super) const MARGIN: u16 = 1;
 /// From this many columns, a start says how long ago it was.
 const WIDE: u16 = 100;
 
@@ -21,6 +23,8 @@ pub(super) struct Entry {
     head: String,
     /// It begins on the next line, unless all fits into one.
     rest: Vec<String>,
+    /// The consequences, which are left out unless they fit whole.
+    effects: Option<String>,
     pub offer: Option<Offer>,
     /// Its place among the problems.
     pub place: Option<usize>,
@@ -35,6 +39,7 @@ impl Entry {
             title: verdict.headline,
             head: verdict.detail,
             rest: Vec::new(),
+            effects: None,
             offer: None,
             place: None,
             is_selected: false,
@@ -61,16 +66,14 @@ impl Entry {
             rest.push(summary.error.as_ref().unwrap_or(&summary.evidence).clone());
         }
         let effects: Vec<&str> = row.consequences.iter().map(|it| it.summary.title.as_str()).collect();
-        if !effects.is_empty() {
-            let link = if row.is_proven_cause() { "as a result," } else { "also:" };
-            rest.push(format!("{link} {}", effects.join(", ")));
-        }
+        let link = if row.is_proven_cause() { "as a result," } else { "also:" };
         Self {
             level: (!row.is_quiet()).then(|| row.level()),
             is_pending: row.stage == Stage::Pending,
             title: shorten_middle(&summary.title, usize::from(columns / 2).max(36)),
             head: head.join(" · "),
             rest,
+            effects: (!effects.is_empty()).then(|| format!("{link} {}", effects.join(", "))),
             offer: keys::of_row(ui, row, is_selected),
             place: Some(place),
             is_selected,
@@ -83,19 +86,30 @@ impl Entry {
 
     /// Cells between the title and the key.
     pub(super) fn room_beside(&self, ui: Ui<'_>, columns: u16) -> usize {
-        let key = self.offer.map_or(0, |offer| pieces_width(&offer.pieces(ui)) + 2);
+        let key = self.offer.map_or(0, |offer| pieces_width(&offer.pieces(ui)) + 2 + usize::from(MARGIN));
         usize::from(columns - INDENT).saturating_sub(width(&self.title) + 2 + key)
     }
 
     /// The text beside the title, and the lines below. The last one is too long if `most` lines aren't enough.
     pub(super) fn lines(&self, ui: Ui<'_>, columns: u16, most: usize) -> Vec<String> {
-        /// Fewer cells of a sentence than this say nothing.
-        const USEFUL: usize = 20;
         let room = self.room_beside(ui, columns);
         let mut whole = self.head.clone();
         for part in &self.rest {
             whole += &format!(" · {part}");
         }
+        if let Some(effects) = &self.effects {
+            let lines = self.break_up(format!("{whole} · {effects}"), room, columns, most);
+            let last_room = if lines.len() == 1 { room } else { usize::from(columns - INDENT) };
+            if lines.last().is_some_and(|last| width(last) <= last_room) {
+                return lines;
+            }
+        }
+        self.break_up(whole, room, columns, most)
+    }
+
+    fn break_up(&self, whole: String, room: usize, columns: u16, most: usize) -> Vec<String> {
+        /// Fewer cells of a sentence than this say nothing.
+        const USEFUL: usize = 20;
         if width(&whole) <= room || most == 1 && width(&self.head) + USEFUL <= room {
             return vec![whole];
         }

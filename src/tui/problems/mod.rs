@@ -140,7 +140,7 @@ fn draw_entry(ui: Ui<'_>, buf: &mut Buffer, area: Rect, entry: &Entry, text: &[S
         cells = area.width - INDENT;
     }
     if let Some(offer) = entry.offer {
-        let x = area.right().saturating_sub(pieces_width(&offer.pieces(ui)) as u16);
+        let x = area.right().saturating_sub(pieces_width(&offer.pieces(ui)) as u16 + entry::MARGIN);
         draw_offer(ui, buf, from(Rect { height: 1, ..area }, x), offer);
     }
     select_on_click(ui, area, entry);

@@ -8,7 +8,7 @@ use crate::tui::paint::{self, Piece};
 use crate::tui::state::events::{Line, Tone};
 use crate::tui::state::lists::List;
 use crate::tui::state::table::Row;
-use crate::tui::widgets::grid::{Grid, filter_title};
+use crate::tui::widgets::grid::{Grid, Look, Wrapped, filter_title};
 use crate::tui::{Role, Ui};
 
 pub(in crate::tui) fn tone_style(tone: Tone) -> (&'static str, Role) {
@@ -40,7 +40,8 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Focus);
     let empty = ("no events yet".to_owned(), Role::Dim);
     let grid = Grid { list: List::Events, columns: Line::COLUMNS, rows: ui.app.events(), empty };
-    grid.draw(ui, buf, inner, |line, _| {
+    let wrapped = Some(Wrapped { column: 1, text: |line: &Line| &line.text, indent: 2 });
+    grid.draw_as(ui, buf, inner, Look { mark: None, wrapped }, |line, _| {
         let mut pieces = pieces(ui, line, &line.text);
         // the grid adds its own gap after the time
         pieces[0].0 = ui.app.clock(line.wall);

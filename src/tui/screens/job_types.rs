@@ -15,7 +15,8 @@ use crate::tui::widgets::grid::{self, Grid, filter_title};
 use crate::tui::widgets::reading::{empty_list, format_cap, row_role, with_quality};
 use crate::tui::{Role, Ui};
 
-const BARS: [&str; 7] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"];
+/// Higher bars would merge with those of the row above.
+const BARS: [&str; 5] = ["▁", "▂", "▃", "▄", "▅"];
 /// Cells that a border needs besides its two texts.
 const BORDER: usize = 8;
 /// The rates are those of a minute, so a few seconds hardly change them.
@@ -186,7 +187,7 @@ fn ages(ui: Ui<'_>, b: &Backlog) -> Vec<Piece> {
         }
     } else if let Some((at, state)) = JobState::OPEN_OR_FAILED.into_iter().filter_map(earlier).min() {
         let seconds = (ui.app.server_now(ui.now) - at).as_seconds_f64();
-        pieces.push(ui.piece(format!(" · {} counted {}", state.word(), ago(seconds)), Role::Dim));
+        pieces.push(ui.piece(format!(" · {} jobs as of {}", state.word(), ago(seconds)), Role::Dim));
     }
     if let Some(at) = sample.activity.attempts.at()
         && (sample.taken_at - at).as_seconds_f64() > RATES_ARE_STALE_S

@@ -1,27 +1,26 @@
-//! Jobs by type and by cause of failure. Each row opens a list of individual jobs. Lists never fetch payloads.
+//! Jobs by type and by cause of failure. Each row opens a list of individual jobs.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
 use super::job_types::SAME_MOMENT_S;
 pub(super) use super::job_types::draw_types;
-use crate::config::keys::Action;
 use crate::diagnosis::views::why_job_waits::is_growing;
-use crate::model::{Cause, Holder, JobRow, JobState, Quality, Reading};
-use crate::text::{ago, count, counted, fit, fit_apart};
-use crate::tui::paint::{self, Piece, shorten_middle};
-use crate::tui::state::JobsView;
+use crate::model::{Cause, Quality, Reading};
+use crate::text::{ago, count, counted, fit_apart};
+use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::List;
 use crate::tui::state::table::Row;
 use crate::tui::widgets::grid::{self, Grid, Look, Wrapped, filter_title};
-use crate::tui::widgets::reading::{
-    cause_jobs, empty_list, format_cap, format_reading, title_note, whole_seconds,
-};
+use crate::tui::widgets::reading::{cause_jobs, empty_list, format_cap, format_reading, title_note};
 use crate::tui::{Role, Ui};
+
+/// The latest jobs of a type need this many lines.
+const LATEST_ROWS: u16 = 5;
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if let Some(view) = ui.app.jobs_view() {
-        return draw_jobs(ui, buf, area, view);
+        return super::job_list::draw(ui, buf, area, view);
     }
     // Each panel gets the rows that it needs. If they don't fit, none takes more than its share from the types.
     let schedules = ui.app.table(List::Recurring).total.min(usize::from(u16::MAX / 2)) as u16;
@@ -30,8 +29,18 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let causes = (ui.app.causes().len() as u16 + 3).min(share).max(4);
     let types =
         (ui.app.types().len() as u16 + 4).clamp(5, area.height.saturating_sub(causes + recurring).max(5));
-    let heights = [Constraint::Length(types), Constraint::Length(recurring), Constraint::Min(0)];
-    let [types, recurring, causes] = Layout::vertical(heights).areas(area);
+    let has_room = area.height >= types + recurring + causes + LATEST_ROWS;
+    let latest = ui.app.latest_jobs().filter(|_| has_room);
+    let below = if latest.is_some() {
+        [Constraint::Length(causes), Constraint::Min(0)]
+    } else {
+        [Constraint::Min(0), Constraint::Length(0)]
+    };
+    let heights = [Constraint::Length(types), Constraint::Length(recurring), below[0], below[1]];
+    let [types, recurring, causes, rest] = Layout::vertical(heights).areas(area);
+    if let Some(view) = latest {
+        super::job_list::draw_latest(ui, buf, rest, view);
+    }
     draw_types(ui, buf, types);
     if schedules > 0 {
         super::recurring::draw(ui, buf, recurring);
@@ -93,7 +102,7 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let grid = Grid { list: List::Causes, columns: Cause::COLUMNS, rows: ui.app.causes(), empty };
     let look = Look {
         mark: Some(&|cause| ui.app.cause_mark(cause)),
-        wrapped: Some(Wrapped { column: 1, text: |cause| &cause.cause, role: Role::Text }),
+        wrapped: Some(Wrapped { column: 1, text: |cause| &cause.cause, indent: 0 }),
     };
     grid.draw_as(ui, buf, inner, look, |cause, w| cause_row(ui, cause, all, w));
 }
@@ -148,107 +157,4 @@ fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: &[usize]) -> Vec<Vec<P
         vec![ui.piece(since, Role::Dim)],
         vec![last],
     ]
-}
-
-fn draw_jobs(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
-    let name = if view.title.is_empty() { "(no type)" } else { &view.title };
-    let what = match (&view.query.cause, &view.query.key) {
-        (Some(_), _) => "Failed: ",
-        (_, Some(_)) => "Jobs of ",
-        _ => "Jobs that match ",
-    };
-    let mut title = vec![ui.piece(format!("{what}{}", shorten_middle(name, 40)), Role::Title)];
-    title.extend(filter_title(ui, List::Jobs));
-    if let Some(pause) = ui.app.selected_pause() {
-        let lasted = pause.lasted(ui.app.server_now(ui.now));
-        let since = lasted.map_or_else(String::new, |lasted| format!(" {}", ago(lasted)));
-        let key = ui.app.keys().key_text(Action::Pause);
-        let resume = if pause.is_read_only { String::new() } else { format!(", {key} resumes") };
-        title.push(ui.piece(format!(" · paused{since}{}{resume}", pause.by_whom()), Role::Warn));
-    }
-    let mut empty = ("loading …".to_owned(), Role::Dim);
-    if let Some((answer, at)) = &view.list {
-        let jobs = answer.jobs.value().map_or(&[][..], Vec::as_slice);
-        let is_cut = jobs.chunk_by(|a, b| a.state == b.state).any(|of| of.len() as u64 >= answer.limit);
-        let more = if is_cut { " shown, more match" } else { "" };
-        title.push(ui.piece(format!(" · {}{more}", counted(jobs.len() as u64, "job")), Role::Dim));
-        let searched = format!("the first {} jobs of each state", format_cap(answer.searched));
-        if jobs.iter().any(|job| job.state == Some(JobState::Done)) || may_hold_more(ui, answer.searched) {
-            title.push(ui.piece(format!(" · searched {searched}"), Role::Dim));
-        }
-        let old = ui.now.mono.saturating_sub(*at).as_secs_f64();
-        title.push(ui.piece(format!(" · read {}", ago(old)), Role::Dim));
-        let hint = crate::tui::hints::PAYLOAD_SEARCH;
-        empty = empty_list(Some(&answer.jobs), &format!("no job matches · {hint} · searched {searched}"));
-    }
-    title.push(ui.piece(" · Esc back", Role::Dim));
-    let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Focus);
-    let grid = Grid { list: List::Jobs, columns: JobRow::COLUMNS, rows: ui.app.jobs(), empty };
-    let look = Look {
-        mark: Some(&|job| ui.app.job_mark(job)),
-        wrapped: Some(Wrapped {
-            column: 5,
-            text: |job| job.error.as_deref().unwrap_or(""),
-            role: Role::Dim,
-        }),
-    };
-    grid.draw_as(ui, buf, inner, look, |job, w| row(ui, job, w));
-}
-
-/// `▶ running`, in the colour of the state.
-pub(in crate::tui) fn state_cell(ui: Ui<'_>, job: &JobRow, is_expired: bool) -> Piece {
-    let (mark, word, role) = match job.state {
-        Some(JobState::Running) if is_expired => ("✖", "expired", Role::Critical),
-        Some(JobState::Running) => ("▶", "running", grid::marked_role(ui, ui.app.job_mark(job), Role::Ok)),
-        Some(JobState::Ready) => ("●", "ready", Role::Text),
-        Some(JobState::Scheduled) => ("○", "scheduled", Role::Dim),
-        Some(JobState::Failed) => ("✖", "failed", Role::Warn),
-        Some(JobState::Done) => ("✔", "done", Role::Dim),
-        Some(JobState::Cancelled) => ("✖", "cancelled", Role::Dim),
-        Some(JobState::Blocked) => ("○", "blocked", Role::Text),
-        None => ("?", "unknown", Role::Unknown),
-    };
-    ui.piece(format!("{mark} {word}"), role)
-}
-
-fn row(ui: Ui<'_>, job: &JobRow, w: &[usize]) -> Vec<Vec<Piece>> {
-    let running = job.state == Some(JobState::Running);
-    // Workers renew leases, so compare expiries with the time the list was read, not with the current time.
-    let read_at = ui.app.jobs_view().and_then(|view| view.list.as_ref()).map(|(list, _)| list.taken_at);
-    let now = read_at.filter(|_| running).unwrap_or_else(|| ui.app.live_server_now(ui.now));
-    let left = job.due.map(|due| (due - now).as_seconds_f64());
-    let due = match (job.state, left) {
-        (Some(JobState::Failed | JobState::Done | JobState::Cancelled | JobState::Blocked), _) => {
-            "—".to_owned()
-        }
-        (_, None)
-            if ui.app.sample().is_some_and(|s| {
-                if running { s.ways.lacks_lease_ends } else { s.ways.lacks_due_times }
-            }) =>
-        {
-            "—".to_owned()
-        }
-        (_, None) => "never".to_owned(),
-        (_, Some(s)) if s > 0.0 && running => format!("{} left", whole_seconds(s)),
-        (_, Some(s)) if s > 0.0 => format!("in {}", whole_seconds(s)),
-        (_, Some(s)) => ago(-s),
-    };
-    let holder = job.holder.as_deref().filter(|name| Holder::is_name(name)).unwrap_or("");
-    let error = job.error.as_deref().unwrap_or("");
-    vec![
-        grid::text_cell(ui, &job.id, w[0], grid::marked_role(ui, ui.app.job_mark(job), Role::Text)),
-        vec![state_cell(ui, job, running && left.is_some_and(|s| s <= 0.0))],
-        grid::right_cell(ui, &due, w[2], Role::Text),
-        grid::right_cell(ui, &job.runs_text(), w[3], Role::Text),
-        grid::text_cell(ui, holder, w[4], Role::Text),
-        vec![ui.piece(fit(error, w[5]), Role::Dim)],
-    ]
-}
-
-/// Whether a state that's counted may have more jobs than a search reads.
-fn may_hold_more(ui: Ui<'_>, searched: u64) -> bool {
-    let Some(counts) = ui.app.sample().map(|sample| &sample.counts) else { return true };
-    let is_filtered = ui.app.jobs_view().is_some_and(|view| view.query.text.is_some());
-    let totals = [&counts.ready, &counts.scheduled, &counts.running, &counts.failed];
-    is_filtered || totals.iter().any(|total| total.exact_value().is_none_or(|jobs| *jobs > searched))
 }

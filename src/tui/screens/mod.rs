@@ -1,6 +1,7 @@
 //! One file per screen.
 
 pub(super) mod events;
+pub(super) mod job_list;
 mod job_types;
 pub(super) mod jobs;
 pub(super) mod leases;

@@ -188,7 +188,13 @@ fn ask(app: &mut App, handler: &str, queues: Vec<String>) -> Option<Intent> {
         app.dialog = Some(question(app, handler, queues));
         return None;
     }
-    let view = DrainView { queues: queues.clone(), tables, stage: DrainStage::Reading, top: 0 };
+    let view = DrainView {
+        queues: queues.clone(),
+        tables,
+        stage: DrainStage::Reading,
+        top: 0,
+        shows_notes: false,
+    };
     app.dialog = Some(Dialog::Drain(Box::new(view)));
     Some(Intent::ReviewWork { queues })
 }

@@ -115,8 +115,8 @@ pub(super) fn of_list(app: &App, action: JobAction) -> Chosen {
     let mut only = match &query.cause {
         Some(cause) => JobMatch { live: false, ..of_cause(cause.clone(), action) },
         None => {
-            let search = query.text.clone().or(query.state.map(|state| state.word().to_owned()));
-            JobMatch { search, ..JobMatch::default() }
+            let has_column = view.list.as_ref().is_some_and(|(list, _)| list.progress.has_column);
+            JobMatch::of_query(query, has_column)
         }
     };
     if query.key.is_some() {

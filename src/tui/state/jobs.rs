@@ -8,10 +8,20 @@ use super::dialogs::dialog::JobView;
 use super::listing::lists::{List, arrange, type_lines};
 use super::listing::table::Table;
 use super::{App, Dialog, Screen, change_filter, ensure_connected};
-use crate::model::{Event, Intent, JobList, JobQuery, JobState, Now};
+use crate::model::{Event, Intent, JobList, JobMatch, JobQuery, JobState, Moment, Now};
+use crate::operations::parse_time_range;
 
 /// A sample has an open list of jobs read again once it's this old.
 pub(super) const LIST_EVERY: Duration = Duration::from_millis(1_500);
+
+/// The same for the latest jobs of the selected type, which a terminal with this many rows shows.
+const LATEST_EVERY: Duration = Duration::from_secs(5);
+const LATEST_FROM: u16 = 36;
+/// A list that took longer to read rests for so many times as long.
+const CHEAP_S: f64 = 0.1;
+const REST: f64 = 30.0;
+/// A request of which nothing is heard for this long is sent again.
+const LOST_AFTER: Duration = Duration::from_secs(70);
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct JobsView {
@@ -21,11 +31,53 @@ pub struct JobsView {
     pub title: String,
     /// The response and when it arrived (monotonic).
     pub list: Option<(Arc<JobList>, Duration)>,
+    /// Whether the person has stopped the search. The list isn't read again then.
+    pub is_stopped: bool,
+    /// When the request was sent whose search hasn't ended (monotonic).
+    pub asked_at: Option<Duration>,
 }
 
 impl JobsView {
     pub(super) fn intent(&self) -> Intent {
         Intent::Jobs { queue: self.queue.clone(), query: self.query.clone() }
+    }
+
+    fn new(queue: String, query: JobQuery, title: String, now: Now) -> Self {
+        Self { queue, query, title, list: None, is_stopped: false, asked_at: Some(now.mono) }
+    }
+
+    /// Whether the first search is still going through the table.
+    pub(crate) fn is_searching(&self) -> bool {
+        !self.is_stopped && self.list.as_ref().is_some_and(|(list, _)| list.progress.is_running)
+    }
+
+    /// The request to read the list again, if it's at least this old. A costly one rests longer.
+    fn read_again(&mut self, least: Duration, now: Now) -> Option<Intent> {
+        let (list, read_at) = match &self.list {
+            Some((list, at)) => (Some(list), *at),
+            None => (None, now.mono),
+        };
+        let took_s = list.map_or(0.0, |list| list.progress.took_s);
+        let rest = if took_s > CHEAP_S { Duration::from_secs_f64(took_s * REST).max(least) } else { least };
+        let is_awaited = self.asked_at.is_some_and(|at| now.mono.saturating_sub(at) < LOST_AFTER.max(rest))
+            || self.is_searching() && now.mono.saturating_sub(read_at) < LOST_AFTER;
+        if self.is_stopped || is_awaited || (list.is_some() && now.mono.saturating_sub(read_at) < rest) {
+            return None;
+        }
+        self.asked_at = Some(now.mono);
+        Some(self.intent())
+    }
+
+    /// A whole list stays until its successor is whole, too.
+    fn take(&mut self, list: JobList, now: Now) -> bool {
+        if self.is_stopped || self.queue != list.queue || self.query != list.query {
+            return false;
+        }
+        self.asked_at = list.progress.is_running.then_some(now.mono);
+        if !list.progress.is_running || self.list.is_none() || self.is_searching() {
+            self.list = Some((Arc::new(list), now.mono));
+        }
+        true
     }
 }
 
@@ -49,7 +101,15 @@ impl App {
         let is_other_id = self.list() == List::Jobs
             && text.parse::<u64>().is_ok()
             && !self.jobs().iter().any(|job| job.id.contains(text));
-        self.can_search() && !text.is_empty() && (table.order.is_empty() || is_other_id)
+        let is_time = split_time(text).is_some();
+        self.can_search() && !text.is_empty() && (table.order.is_empty() || is_other_id || is_time)
+    }
+
+    /// The latest jobs of the selected type, once they've been asked for.
+    pub(crate) fn latest_jobs(&self) -> Option<&JobsView> {
+        self.latest_jobs
+            .as_ref()
+            .filter(|view| view.query.key.as_ref() == self.selected_type().map(|line| &line.key))
     }
 
     /// Whether a filter on this list can become a search of the table.
@@ -65,15 +125,56 @@ pub(super) fn search_jobs(app: &mut App, now: Now) -> Option<Intent> {
     }
     let text = app.table(app.list()).filter.trim().to_owned();
     change_filter(app, String::clear);
-    open_jobs(app, JobQuery::search(&text), text, now)
+    let query = match split_time(&text) {
+        Some((rest, [ended_since, ended_before])) => {
+            let server_now = app.live_server_now(now);
+            let mut only = JobMatch { ended_since, ended_before, ..JobMatch::default() };
+            only.fix_times(server_now);
+            JobQuery {
+                ended_since: only.ended_since.map(|moment| moment.at(server_now)),
+                ended_before: only.ended_before.map(|moment| moment.at(server_now)),
+                ..if rest.is_empty() { JobQuery::default() } else { JobQuery::search(rest) }
+            }
+        }
+        None => JobQuery::search(&text),
+    };
+    open_jobs(app, query, text, now)
+}
+
+/// The text before a time and its range, if all of the text is a time or its last word is a range.
+fn split_time(text: &str) -> Option<(&str, [Option<Moment>; 2])> {
+    let parse = |text: &str| parse_time_range(text).ok().filter(|range| *range != [None, None]);
+    if let Some(range) = parse(text) {
+        return Some(("", range));
+    }
+    let (rest, last) = text.rsplit_once(' ').filter(|(_, last)| last.contains(".."))?;
+    Some((rest.trim(), parse(last)?))
+}
+
+/// Requests the latest jobs of the selected type, if there's room for them.
+pub(super) fn read_latest_jobs(app: &mut App, now: Now) -> Option<Intent> {
+    let is_shown = app.shows(Screen::Jobs) && app.jobs.is_none() && app.size.1 >= LATEST_FROM;
+    if !is_shown || app.frozen.is_some() || app.world.link_refusal().is_some() {
+        return None;
+    }
+    let (queue, line) = (app.queue()?.name.clone(), app.selected_type()?);
+    let (query, title) =
+        (JobQuery { is_brief: true, ..JobQuery::of_type(line.key.clone()) }, line.job_type.clone());
+    match &mut app.latest_jobs {
+        Some(view) if view.queue == queue && view.query == query => view.read_again(LATEST_EVERY, now),
+        // However fast the cursor moves, only one request is in flight.
+        Some(JobsView { asked_at: Some(at), .. }) if now.mono.saturating_sub(*at) < LIST_EVERY => None,
+        latest => Some(latest.insert(JobsView::new(queue, query, title, now)).intent()),
+    }
 }
 
 fn open_jobs(app: &mut App, query: JobQuery, title: String, now: Now) -> Option<Intent> {
     let queue = app.queue()?.name.clone();
     ensure_connected(app, now)?;
-    let view = JobsView { queue, query, title, list: None };
+    let view = JobsView::new(queue, query, title, now);
     let intent = view.intent();
     app.jobs = Some(view);
+    app.latest_jobs = None;
     app.screen = Screen::Jobs;
     *app.table_mut(List::Jobs) = Table::default();
     arrange(app, List::Jobs);
@@ -120,9 +221,8 @@ pub(super) fn follow_counts(app: &mut App, name: &str, stale_after: Duration, no
         arrange(app, List::Recurring);
         arrange(app, List::Causes);
     }
-    let open = app.jobs.as_ref().filter(|view| view.queue == name && app.frozen.is_none())?;
-    let age = open.list.as_ref().map_or(Duration::ZERO, |(_, at)| now.mono.saturating_sub(*at));
-    (age >= stale_after).then(|| open.intent())
+    let open = app.jobs.as_mut().filter(|view| view.queue == name && app.frozen.is_none())?;
+    open.read_again(stale_after, now)
 }
 
 pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent> {
@@ -134,15 +234,15 @@ pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent>
             arrange(app, List::Sessions);
             return follow_counts(app, &name, Duration::ZERO, now);
         }
+        Event::Jobs(list) if list.query.is_brief => {
+            app.latest_jobs.as_mut()?.take(*list, now);
+        }
         Event::Jobs(list) => {
-            if let Some(view) = &mut app.jobs
-                && view.queue == list.queue
-                && view.query == list.query
-            {
-                let (is_first, queue) = (view.list.is_none(), view.queue.clone());
-                let found = list.jobs.value().and_then(|jobs| jobs.first()).map(|job| job.id.clone());
-                let found = found.filter(|id| is_first && list.query.text.as_ref() == Some(id));
-                view.list = Some((Arc::new(*list), now.mono));
+            let view = app.jobs.as_mut()?;
+            let (is_first, queue) = (view.list.is_none(), view.queue.clone());
+            let found = list.jobs.value().and_then(|jobs| jobs.first()).map(|job| job.id.clone());
+            let found = found.filter(|id| is_first && list.query.text.as_ref() == Some(id));
+            if view.take(*list, now) {
                 arrange(app, List::Jobs);
                 // a search for an id opens that job, unless the user has opened a dialog in the meantime
                 let found = found.filter(|_| app.dialog.is_none())?;

@@ -143,6 +143,7 @@ pub struct App {
     sessions: Vec<SessionLine>,
     /// Jobs screen: the list of individual jobs, if open.
     jobs: Option<JobsView>,
+    latest_jobs: Option<JobsView>,
     /// The focused list, on screens with several lists.
     focus: List,
     typing: bool,

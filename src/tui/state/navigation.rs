@@ -228,6 +228,8 @@ pub(super) fn go_back(app: &mut App, now: Now) -> Option<Intent> {
         toggle_freeze(app, now);
     } else if !app.table(list).filter.is_empty() {
         change_filter(app, String::clear);
+    } else if let Some(view) = app.jobs.as_mut().filter(|view| list == List::Jobs && view.is_searching()) {
+        view.is_stopped = true;
     } else if app.board.is_open {
         app.board.is_open = app.is_fleet();
         app.came_from_board = false;

@@ -18,7 +18,7 @@ impl App {
         self.queue().map(|queue| self.problems_of(queue, now)).unwrap_or_default()
     }
 
-    pub(super) fn problems_of(&self, queue: &QueueState, now: Now) -> Arc<[Problem]> {
+    pub(in crate::tui) fn problems_of(&self, queue: &QueueState, now: Now) -> Arc<[Problem]> {
         if matches!(self.world().link, LinkState::Down { .. }) {
             return Arc::default();
         }

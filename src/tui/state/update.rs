@@ -11,7 +11,8 @@ use super::dialogs::tables::{explain_table, on_table_event};
 use super::embedded_worker::{choose_command, on_handler, on_no_start, toggle_worker};
 use super::incoming::{on_sample, on_silence, on_wake, on_worker};
 use super::jobs::{
-    LIST_EVERY, follow_counts, on_answer, open_job, open_selected_job, refresh_job, search_jobs,
+    LIST_EVERY, follow_counts, on_answer, open_job, open_selected_job, read_latest_jobs, refresh_job,
+    search_jobs,
 };
 use super::lessons::guide::{close_guide, follow_fault, note_evidence, on_guide};
 use super::lessons::story;
@@ -55,7 +56,11 @@ pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
         Msg::Tick => app.is_stale(now) || app.sample().is_none(),
         _ => true,
     };
+    let was_searching = app.jobs.as_ref().is_some_and(JobsView::is_searching);
     let mut intents = handle(app, msg, now);
+    if was_searching && app.jobs.as_ref().is_none_or(|view| view.is_stopped) {
+        intents.push(Intent::StopSearch);
+    }
     if changes_verdict {
         problems::refresh(app, now);
     }
@@ -63,6 +68,7 @@ pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
         board::refresh(app, now);
     }
     intents.extend(details::read_selected_job(app, now));
+    intents.extend(read_latest_jobs(app, now));
     let on = app.shows(Screen::WakeUps);
     if on != was_watching {
         intents.push(Intent::Watch { on });
@@ -174,7 +180,7 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
             on_operation_event(app, &event, now);
             // refresh the list of jobs at once
             let acted = matches!(&event, ActionEvent::Ended(ended) if !ended.queue.is_empty());
-            ask = app.jobs.as_ref().filter(|_| acted).map(JobsView::intent);
+            ask = app.jobs.as_ref().filter(|view| acted && !view.is_stopped).map(JobsView::intent);
         }
         answer @ (Event::Backlog(_) | Event::Jobs(_) | Event::Job(_)) => {
             return on_answer(app, answer, now).into_iter().collect();

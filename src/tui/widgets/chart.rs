@@ -9,7 +9,7 @@ use crate::text::pad_left;
 use crate::tui::{Role, Ui, paint};
 
 /// Cells for the labels of a scale.
-pub(in crate::tui) const SCALE: u16 = 7;
+pub(in crate::tui) const SCALE: u16 = 12;
 
 /// The next round number at or above `v`: 1, 2, 3, 4, 6 or 8 times a power of ten, at least 1.
 fn round_up(v: f64) -> f64 {
@@ -30,7 +30,7 @@ pub(in crate::tui) fn scale(columns: &[Option<f64>]) -> f64 {
     round_up(if usual > 0.0 && most > 2.0 * usual { usual } else { most })
 }
 
-/// Draws one bar per value. The axis on the left shows `top` at the top and `name` at the bottom. A bar that exceeds
+/// Draws one bar per value. The axis on the left shows `name` and `top` in its first row. A bar that exceeds
 /// `top` ends in a marker. A missing value is left blank, while zero gets a minimal bar.
 pub(in crate::tui) fn draw_columns(
     ui: Ui<'_>,
@@ -43,14 +43,9 @@ pub(in crate::tui) fn draw_columns(
         return;
     }
     let short = if top >= 1000.0 { format!("{:.0}k", top / 1e3) } else { format!("{top:.0}") };
-    // The tick is at the top of the band, and its name at the bottom.
+    let head = format!("{name:<7}{}┐", pad_left(&short, usize::from(SCALE) - 8));
     for y in area.top()..area.bottom() {
-        let (label, axis) = match y {
-            _ if y + 1 == area.bottom() => (name, "│"),
-            _ if y == area.y => (short.as_str(), "┐"),
-            _ => ("", "│"),
-        };
-        let text = format!("{}{axis}", pad_left(label, usize::from(SCALE) - 1));
+        let text = if y == area.y { head.clone() } else { pad_left("│", usize::from(SCALE)) };
         paint::draw_text(buf, area.x, y, SCALE, &text, ui.style(Role::Dim));
     }
     let plot = Rect { x: area.x + SCALE, width: area.width - SCALE, ..area };

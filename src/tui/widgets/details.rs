@@ -6,7 +6,7 @@ use crate::diagnosis::views::why_job_waits::{explain, history};
 use crate::model::{JobAction, JobDetail, JobFacts, JobState};
 use crate::text::bytes_count;
 use crate::tui::paint::Piece;
-use crate::tui::screens::jobs;
+use crate::tui::screens::job_list;
 use crate::tui::state::dialog::JobView;
 use crate::tui::{Role, Ui};
 
@@ -50,7 +50,7 @@ fn push_job(ui: Ui<'_>, rows: &mut Rows, view: &JobView, detail: &JobDetail, f: 
     let stored = if is_same { String::new() } else { format!("   status = {}", f.status) };
     let stored = ui.piece(stored, Role::Dim);
     rows.push(field(ui, "type", field_text(ui, &f.row.job_type, cells)));
-    rows.push(field(ui, "state", vec![jobs::state_cell(ui, &f.row, expired), stored]));
+    rows.push(field(ui, "state", vec![job_list::state_cell(ui, &f.row, expired), stored]));
     for (name, value) in history(f, detail, |at| ui.app.clock(at)) {
         push_field(ui, rows, name, &value, Role::Text, cells);
     }

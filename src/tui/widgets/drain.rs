@@ -31,6 +31,12 @@ pub(super) fn rows(ui: Ui<'_>, view: &DrainView, cells: usize, room: usize) -> R
         DrainStage::Reviewed(reviews) => {
             rows = review_rows(ui, view, reviews, cells);
             keys = vec![("Enter", "one job first"), ("a", "all jobs"), ("Esc", "no")];
+            if reviews.iter().any(|review| !review.notes.is_empty()) {
+                keys.insert(
+                    2,
+                    ("i", if view.shows_notes { "hide the notes" } else { "notes on settings" }),
+                );
+            }
         }
         DrainStage::Tried(job) => {
             rows = job_rows(ui, job, cells);
@@ -74,7 +80,7 @@ fn review_rows(ui: Ui<'_>, view: &DrainView, reviews: &[WorkReview], cells: usiz
         if let Some(unchecked) = &review.unchecked {
             push_wrapped(ui, &mut rows, unchecked, Role::Warn, cells);
         }
-        for note in &review.notes {
+        for note in review.notes.iter().filter(|_| view.shows_notes) {
             push_wrapped(ui, &mut rows, note, Role::Dim, cells);
         }
     }

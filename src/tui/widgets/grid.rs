@@ -21,12 +21,14 @@ use crate::tui::{Role, Ui};
 pub(in crate::tui) struct Wrapped<R> {
     pub column: usize,
     pub text: fn(&R) -> &str,
-    pub role: Role,
+    /// The cells before the text, in which the column's first piece stays.
+    pub indent: u16,
 }
 
 impl<R> Wrapped<R> {
     /// For each row, its text in the lines that it gets. Empty for a row of one line. The first rows are served first.
     fn lines(&self, rows: &[&R], cells: usize, mut spare: usize) -> Vec<Vec<String>> {
+        let cells = cells.saturating_sub(self.indent.into());
         let mut all = Vec::new();
         for row in rows {
             let text = (self.text)(row);
@@ -157,8 +159,11 @@ impl<R: Row> Grid<'_, R> {
                 let room = w.min(inner.right().saturating_sub(x));
                 match wrapped.as_ref().filter(|(_, it)| it.column == at && !lines.is_empty()) {
                     Some((_, it)) => {
+                        let indent = it.indent.min(room);
+                        let style = cell.last().map(|(_, style)| *style).unwrap_or_default();
+                        paint::draw_line(buf, x, y, indent, &cell[..cell.len().min(1)]);
                         for (y, line) in (y..).zip(lines) {
-                            paint::draw_text(buf, x, y, room, line, ui.style(it.role));
+                            paint::draw_text(buf, x + indent, y, room - indent, line, style);
                         }
                     }
                     None => _ = paint::draw_line(buf, x, y, room, cell),

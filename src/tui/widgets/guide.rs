@@ -17,11 +17,20 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     // A lesson's steps are shown with a delay, and its ticks wait for them.
     let shown_s =
         guide.since.map_or(f64::MAX, |since| (ui.app.steps_until(ui.now) - since).as_seconds_f64());
+    // A lesson gives nothing away before it has happened.
+    let mut has_secret = false;
     for expected in &guide.expected {
         let outcome = expected.outcome.filter(|(_, seconds)| *seconds <= shown_s);
-        push_expected(ui, &mut rows, &Expected { outcome, ..expected.clone() }, cells);
+        let is_secret = guide.lesson.is_some() && outcome.is_none();
+        let text = if is_secret { "…".to_owned() } else { expected.text.clone() };
+        push_expected(ui, &mut rows, &Expected { text, outcome }, cells);
+        has_secret |= is_secret;
     }
+    let above_advice = rows.len();
     push_wrapped(ui, &mut rows, &guide.advice, Role::Dim, cells);
+    if has_secret {
+        rows[above_advice..].fill(Vec::new());
+    }
     let key = |action| ui.app.keys().key_text(action);
     let (again, menu) = (key(Action::LessonAgain), key(Action::Lessons));
     let close = if guide.lesson.is_some() { "resume the producers" } else { "close" };
@@ -47,8 +56,10 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
 }
 
 fn title(guide: &Guide) -> String {
-    let word = if guide.lesson.is_some() { "Lesson" } else { "You broke something" };
-    format!("{word}: {}", guide.title)
+    match guide.lesson {
+        Some(lesson) => format!("Lesson: {}", lesson.question()),
+        None => format!("You broke something: {}", guide.title),
+    }
 }
 
 /// `✔ all workers hear the wake-up   after 0.6 s`.

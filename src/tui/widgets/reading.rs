@@ -48,10 +48,10 @@ pub(in crate::tui) fn format_reading<T>(
 
 /// A figure with the mark of its quality. "At least 0" says nothing, so it's `?`.
 pub(in crate::tui) fn with_quality(quality: Quality, figure: &str) -> String {
-    if quality == Quality::AtLeast && matches!(figure, "0" | "0/s" | "0.0s" | "none") {
+    if quality == Quality::AtLeast && matches!(figure, "0" | "0/s" | "<0.1/s" | "0.0s" | "none") {
         return "?".to_owned();
     }
-    format!("{}{figure}", quality.mark())
+    format!("{}{figure}", quality.mark_of(figure))
 }
 
 /// Returns a formatter for counts. A count that stopped at a round limit is abbreviated, as in `10k`.

@@ -11,6 +11,8 @@ use crate::tui::{Role, Ui, paint};
 /// Seconds between two labels. The shortest that leaves room is used.
 const STEPS: [i64; 8] = [10, 30, 60, 120, 300, 600, 1200, 1800];
 const LEGEND: &str = " before pgwake started ";
+/// Dots between the legend and the times beside it.
+const GAP: usize = 2;
 const NOW: &str = " now";
 
 /// `axis` is the border below the plot. The columns in `rebuilt` get dots, and a legend if there's room.
@@ -34,9 +36,10 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, axis: Rect, span: Duration, reb
     if let Some((at, label)) = labels.first().filter(|(at, label)| take(*at, label.chars().count())) {
         write(*at, label, Role::Dim);
     }
-    let mut fitting = rebuilt.windows(LEGEND.len()).enumerate().filter(|(_, is)| !is.contains(&false));
-    if let Some((at, _)) = fitting.find(|(at, _)| take(*at, LEGEND.len())) {
-        write(at, LEGEND, Role::Accent);
+    let cells = LEGEND.len() + 2 * GAP;
+    let mut fitting = rebuilt.windows(cells).enumerate().filter(|(_, is)| !is.contains(&false));
+    if let Some((at, _)) = fitting.find(|(at, _)| take(*at, cells)) {
+        write(at + GAP, LEGEND, Role::Accent);
     }
     for (at, label) in labels {
         if take(at, label.chars().count()) {

@@ -781,7 +781,7 @@ with logged as materialized (
           date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
-          h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end
+          h.attempts::int8, case when h.outcome::text in ('failed', 'retried') then h.error::text end
    from (select t."id", null::text, t."topic",
           case when ((t."status" = 'SENT')) then 'succeeded' when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then 'failed' end,
           coalesce(t."sent_at", case when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then t."started_at" end), greatest(coalesce(t."next_attempt_at", t."created_at"), t."created_at"), t."started_at", (t."attempts"::int8)::int8,
@@ -795,7 +795,7 @@ with logged as materialized (
    ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), ends as materialized (
-  select * from logged where outcome in ('succeeded', 'failed')
+  select * from logged where outcome in ('succeeded', 'failed', 'retried')
   union all
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
   (select (t."id")::text, coalesce((t."topic")::text, ''), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
@@ -825,7 +825,7 @@ with logged as materialized (
          row_number() over by_urgency as place,
          row_number() over by_urgency <= $2
            or row_number() over (partition by array_position($5::text[], kind), array_position($5::text[], split_part(kind, '/', 1)), array_position($5::text[], substr(kind, strpos(kind, '/') + 1)) order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
-  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
+  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed', 'retried')) n(is_new)
   group by kind
   window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
 ), types as (
@@ -871,7 +871,7 @@ with logged as materialized (
   select null::text, null::text, null::text, null::text, null::float8, null::float8, null::float8, null::int8, null::text where false
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), ends as materialized (
-  select * from logged where outcome in ('succeeded', 'failed')
+  select * from logged where outcome in ('succeeded', 'failed', 'retried')
   union all
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
   (select (t."id")::text, coalesce((t."topic")::text, ''), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t."started_at")::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), null::float8), null::float8, (t."attempts"::int8)::int8, (t."last_error")::text
@@ -901,7 +901,7 @@ with logged as materialized (
          row_number() over by_urgency as place,
          row_number() over by_urgency <= $2
            or row_number() over (partition by array_position($5::text[], kind), array_position($5::text[], split_part(kind, '/', 1)), array_position($5::text[], substr(kind, strpos(kind, '/') + 1)) order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
-  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
+  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed', 'retried')) n(is_new)
   group by kind
   window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
 ), types as (
@@ -1153,7 +1153,7 @@ select * from (
 ) one limit 1;
 
 -- jobs
-(select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+(select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -1169,15 +1169,24 @@ select * from (
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries
-       from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and ($4::text is null or $4::text = 'running') order by t."locked_until", t."id" limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3)
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, b.expiries,
+        b.ended, b.started, b.pgwake_recency as recency
+ from (select 'running'::text as state, left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries,
+       null::timestamptz as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
+       coalesce(null::timestamptz, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end) as pgwake_recency
+       from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and coalesce(($7::bool or (t."locked_until") <= now())
+       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
+       and ($5::float8 is null or (t."locked_until")::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or null::timestamptz >= $12) and ($13::timestamptz is null or null::timestamptz < $13)
+       and (not $16::bool or (null) is not null)
+       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
+       and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
+       and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
+       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
+       and 'pgwake: in the job table' is not null, false) order by t."locked_until", t."id" limit $1) b)
 union all
-(select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+(select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -1193,15 +1202,24 @@ union all
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries
-       from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) and ($4::text is null or $4::text = 'ready') order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3)
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, b.expiries,
+        b.ended, b.started, b.pgwake_recency as recency
+ from (select 'ready'::text as state, left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries,
+       case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
+       coalesce(case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end) as pgwake_recency
+       from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) and coalesce(($7::bool or false)
+       and coalesce($14::text, 'ready') = 'ready' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $12) and ($13::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
+       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
+       and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
+       and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
+       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
+       and 'pgwake: in the job table' is not null, false) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) b)
 union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+(select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -1217,15 +1235,24 @@ union all
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries
-       from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) and ($4::text is null or $4::text = 'scheduled') order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3)
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, b.expiries,
+        b.ended, b.started, b.pgwake_recency as recency
+ from (select 'scheduled'::text as state, left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries,
+       case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
+       coalesce(case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end) as pgwake_recency
+       from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) and coalesce(($7::bool or false)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $12) and ($13::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
+       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
+       and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
+       and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
+       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
+       and 'pgwake: in the job table' is not null, false) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) b)
 union all
-(select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+(select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -1241,37 +1268,22 @@ union all
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries
-       from "pgwake"."outbox" t where (t."status" = 'FAILED') and ($4::text is null or $4::text = 'failed') order by t."id" desc limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3)
-union all
-(select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries
-       from (select * from "pgwake"."outbox" t order by t."id" desc limit $1) t where (t."status" = 'SENT') and ($4::text is null or $4::text = 'done') order by t."id" desc limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3);
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, b.expiries,
+        b.ended, b.started, b.pgwake_recency as recency
+ from (select 'failed'::text as state, left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries,
+       coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
+       coalesce(coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end), case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end) as pgwake_recency
+       from "pgwake"."outbox" t where (t."status" = 'FAILED') and coalesce(($7::bool or false)
+       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $13)
+       and (not $16::bool or (null) is not null)
+       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
+       and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
+       and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
+       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
+       and 'pgwake: in the job table' is not null, false) order by t."id" desc limit $1) b);
 
 -- leases
 (select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."topic")::text, ''), 512), case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, (t."expiries"::int8)::int8 as expiries, case when (t."started_at") is null then greatest(case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool, null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" >= to_timestamp($2::float8) order by t."locked_until", t."id" limit $1)
@@ -1355,28 +1367,28 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'ready'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now())
+       and coalesce($14::text, 'ready') = 'ready' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $12) and ($13::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
-       and coalesce($14::text, 'ready') = 'ready' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
-       and (not $16::bool or (null) is not null) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
+       and 'pgwake: in the job table' is not null order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
 union all
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now())
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $12) and ($13::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
-       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
-       and (not $16::bool or (null) is not null) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
+       and 'pgwake: in the job table' is not null order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1407,15 +1419,15 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PROCESSING')
+       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or null::timestamptz >= $12) and ($13::timestamptz is null or null::timestamptz < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
-       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
-       and (not $16::bool or (null) is not null) order by t."locked_until", t."id" limit $1)
+       and 'pgwake: in the job table' is not null order by t."locked_until", t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1446,15 +1458,15 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'FAILED') and (starts_with(t."last_error"::text, 'given up by '))
+       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $13)
-       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
-       and (not $16::bool or (null) is not null) order by t."id" limit $1)
+       and 'pgwake: in the job table' is not null order by t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1485,15 +1497,15 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and ($7::bool or (t."locked_until") <= now())
+       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
+       and ($5::float8 is null or (t."locked_until")::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or null::timestamptz >= $12) and ($13::timestamptz is null or null::timestamptz < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or (t."locked_until")::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
-       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
-       and (not $16::bool or (null) is not null) order by t."locked_until", t."id" limit $1)
+       and 'pgwake: in the job table' is not null order by t."locked_until", t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1524,15 +1536,15 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'FAILED') and (starts_with(t."last_error"::text, 'given up by ')) is not true
+       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $13)
-       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
-       and (not $16::bool or (null) is not null) order by t."id" limit $1)
+       and 'pgwake: in the job table' is not null order by t."id" limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1563,15 +1575,15 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now())
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $12) and ($13::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
        and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end >= $12) and ($13::timestamptz is null or case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end < $13)
-       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
-       and (not $16::bool or (null) is not null) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
+       and 'pgwake: in the job table' is not null order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1901,132 +1913,6 @@ select (select count(*) from freed), (select count(*) from pgwake_found), (selec
        array(select pgwake_version from pgwake_found),
        array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', current_setting('pgwake.usual_path'), true)) is not null;
-
--- search_payloads
-(select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries, (t."payload") as payload
-       from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and ($4::text is null or $4::text = 'running') order by t."locked_until", t."id" limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3)
-union all
-(select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries, (t."payload") as payload
-       from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) and ($4::text is null or $4::text = 'ready') order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3)
-union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries, (t."payload") as payload
-       from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) and ($4::text is null or $4::text = 'scheduled') order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3)
-union all
-(select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries, (t."payload") as payload
-       from "pgwake"."outbox" t where (t."status" = 'FAILED') and ($4::text is null or $4::text = 'failed') order by t."id" desc limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3)
-union all
-(select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t."id")::text, 1024) as id, coalesce((t."topic")::text, '') as kind, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due, (t."attempts"::int8)::int8 as attempts, (t."max_attempts"::int8)::int8 as most, left((t."locked_by")::text, 512) as holder, (t."last_error")::text as error, (t."expiries"::int8)::int8 as expiries, (t."payload") as payload
-       from (select * from "pgwake"."outbox" t order by t."id" desc limit $1) t where (t."status" = 'SENT') and ($4::text is null or $4::text = 'done') order by t."id" desc limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3);
 
 -- still
 select f.place::text

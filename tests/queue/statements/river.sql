@@ -151,7 +151,7 @@ with logged as materialized (
           date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
-          h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end
+          h.attempts::int8, case when h.outcome::text in ('failed', 'retried') then h.error::text end
    from (select t.id, t.queue, t.kind, case when t.state = 'completed' then 'succeeded' else 'failed' end,
        t.finalized_at, t.scheduled_at, t.attempted_at, t.attempt, t.errors[array_upper(t.errors, 1)] ->> 'error'
 from unnest('{completed,discarded}'::"public".river_job_state[]) s(state), lateral (
@@ -161,7 +161,7 @@ from unnest('{completed,discarded}'::"public".river_job_state[]) s(state), later
 order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, started, attempts, error))
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), ends as materialized (
-  select * from logged where outcome in ('succeeded', 'failed')
+  select * from logged where outcome in ('succeeded', 'failed', 'retried')
   union all
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
@@ -197,7 +197,7 @@ order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, sta
          row_number() over by_urgency as place,
          row_number() over by_urgency <= $2
            or row_number() over (partition by array_position($5::text[], kind), array_position($5::text[], split_part(kind, '/', 1)), array_position($5::text[], substr(kind, strpos(kind, '/') + 1)) order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
-  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
+  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed', 'retried')) n(is_new)
   group by kind
   window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
 ), types as (
@@ -244,7 +244,7 @@ with logged as materialized (
           date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
-          h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end
+          h.attempts::int8, case when h.outcome::text in ('failed', 'retried') then h.error::text end
    from (select t.id, (t.queue)::text, t.kind,
           case when ((t.state = 'completed')) then 'succeeded' when ((t.state = 'discarded')) and (false) is not true then 'failed' end,
           coalesce(t.finalized_at, case when ((t.state = 'discarded')) and (false) is not true then t.attempted_at end), greatest(t.scheduled_at, t.created_at), t.attempted_at, (t.attempt)::int8,
@@ -252,7 +252,7 @@ with logged as materialized (
    from (select * from "public"."river_job" t where (t.finalized_at) is not null order by (t.finalized_at) desc limit $1) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), ends as materialized (
-  select * from logged where outcome in ('succeeded', 'failed')
+  select * from logged where outcome in ('succeeded', 'failed', 'retried')
   union all
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
@@ -288,7 +288,7 @@ with logged as materialized (
          row_number() over by_urgency as place,
          row_number() over by_urgency <= $2
            or row_number() over (partition by array_position($5::text[], kind), array_position($5::text[], split_part(kind, '/', 1)), array_position($5::text[], substr(kind, strpos(kind, '/') + 1)) order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
-  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
+  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed', 'retried')) n(is_new)
   group by kind
   window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
 ), types as (
@@ -335,7 +335,7 @@ with logged as materialized (
           date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
           date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
-          h.attempts::int8, case when h.outcome::text = 'failed' then h.error::text end
+          h.attempts::int8, case when h.outcome::text in ('failed', 'retried') then h.error::text end
    from (select t.id, (t.queue)::text, t.kind,
           case when ((t.state = 'completed')) then 'succeeded' when ((t.state = 'discarded')) and (false) is not true then 'failed' end,
           coalesce(t.finalized_at, case when ((t.state = 'discarded')) and (false) is not true then t.attempted_at end), greatest(t.scheduled_at, t.created_at), t.attempted_at, (t.attempt)::int8,
@@ -349,7 +349,7 @@ with logged as materialized (
    ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), ends as materialized (
-  select * from logged where outcome in ('succeeded', 'failed')
+  select * from logged where outcome in ('succeeded', 'failed', 'retried')
   union all
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
@@ -385,7 +385,7 @@ with logged as materialized (
          row_number() over by_urgency as place,
          row_number() over by_urgency <= $2
            or row_number() over (partition by array_position($5::text[], kind), array_position($5::text[], split_part(kind, '/', 1)), array_position($5::text[], substr(kind, strpos(kind, '/') + 1)) order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
-  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
+  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed', 'retried')) n(is_new)
   group by kind
   window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
 ), types as (
@@ -431,7 +431,7 @@ with logged as materialized (
   select null::text, null::text, null::text, null::text, null::float8, null::float8, null::float8, null::int8, null::text where false
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), ends as materialized (
-  select * from logged where outcome in ('succeeded', 'failed')
+  select * from logged where outcome in ('succeeded', 'failed', 'retried')
   union all
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end, s.* from (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'waits', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
@@ -467,7 +467,7 @@ with logged as materialized (
          row_number() over by_urgency as place,
          row_number() over by_urgency <= $2
            or row_number() over (partition by array_position($5::text[], kind), array_position($5::text[], split_part(kind, '/', 1)), array_position($5::text[], substr(kind, strpos(kind, '/') + 1)) order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
-  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed')) n(is_new)
+  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed', 'retried')) n(is_new)
   group by kind
   window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
 ), types as (
@@ -694,7 +694,7 @@ select * from (
 ) one limit 1;
 
 -- jobs
-(select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+(select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -710,15 +710,24 @@ select * from (
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
-       from "public"."river_job" t where (t.state = 'running') and ($4::text is null or $4::text = 'running') limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3)
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, b.expiries,
+        b.ended, b.started, b.pgwake_recency as recency
+ from (select 'running'::text as state, left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries,
+       null::timestamptz as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
+       coalesce(null::timestamptz, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
+       from "public"."river_job" t where (t.state = 'running') and coalesce(($7::bool or (t.attempted_at + '3600 seconds'::interval) <= now())
+       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true)
+       and ($5::float8 is null or (t.attempted_at + '3600 seconds'::interval)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or null::timestamptz >= $12) and ($13::timestamptz is null or null::timestamptz < $13)
+       and (not $16::bool or (null) is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
+       and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and 'pgwake: in the job table' is not null, false) limit $1) b)
 union all
-(select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+(select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -734,15 +743,24 @@ union all
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
-       from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and ($4::text is null or $4::text = 'ready') order by (t.scheduled_at) limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3)
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, b.expiries,
+        b.ended, b.started, b.pgwake_recency as recency
+ from (select 'ready'::text as state, left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries,
+       case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
+       coalesce(case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
+       from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and coalesce(($7::bool or false)
+       and coalesce($14::text, 'ready') = 'ready' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $12) and ($13::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
+       and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and 'pgwake: in the job table' is not null, false) order by (t.scheduled_at) limit $1) b)
 union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+(select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -758,15 +776,24 @@ union all
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
-       from "public"."river_job" t where (t.state = 'scheduled') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3)
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, b.expiries,
+        b.ended, b.started, b.pgwake_recency as recency
+ from (select 'scheduled'::text as state, left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries,
+       case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
+       coalesce(case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
+       from "public"."river_job" t where (t.state = 'scheduled') and coalesce(($7::bool or false)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $12) and ($13::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
+       and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and 'pgwake: in the job table' is not null, false) order by (t.scheduled_at) limit $1) b)
 union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+(select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -782,15 +809,24 @@ union all
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
-       from "public"."river_job" t where (t.state = 'retryable') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3)
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, b.expiries,
+        b.ended, b.started, b.pgwake_recency as recency
+ from (select 'scheduled'::text as state, left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries,
+       case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
+       coalesce(case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
+       from "public"."river_job" t where (t.state = 'retryable') and coalesce(($7::bool or false)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $12) and ($13::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
+       and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and 'pgwake: in the job table' is not null, false) order by (t.scheduled_at) limit $1) b)
 union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+(select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -806,15 +842,24 @@ union all
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
-       from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3)
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, b.expiries,
+        b.ended, b.started, b.pgwake_recency as recency
+ from (select 'scheduled'::text as state, left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries,
+       case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
+       coalesce(case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
+       from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) and coalesce(($7::bool or false)
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $12) and ($13::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
+       and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and 'pgwake: in the job table' is not null, false) order by (t.scheduled_at) limit $1) b)
 union all
-(select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+(select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -830,15 +875,24 @@ union all
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
-       from "public"."river_job" t where (t.state = 'discarded') and ($4::text is null or $4::text = 'failed') limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3)
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, b.expiries,
+        b.ended, b.started, b.pgwake_recency as recency
+ from (select 'failed'::text as state, left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries,
+       coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
+       coalesce(coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end), case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
+       from "public"."river_job" t where (t.state = 'discarded') and coalesce(($7::bool or false)
+       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) < $13)
+       and (not $16::bool or (null) is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
+       and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and 'pgwake: in the job table' is not null, false) order by pgwake_recency desc nulls last limit $1) b)
 union all
-(select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+(select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -854,15 +908,24 @@ union all
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
-       from (select * from "public"."river_job" t order by t.id desc limit $1) t where (t.state = 'completed') and ($4::text is null or $4::text = 'done') limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3)
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, b.expiries,
+        b.ended, b.started, b.pgwake_recency as recency
+ from (select 'cancelled'::text as state, left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries,
+       case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
+       coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
+       from "public"."river_job" t where (t.state = 'cancelled') and coalesce(($7::bool or false)
+       and coalesce($14::text, 'cancelled') = 'cancelled' and (not $15::bool or false)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end < $13)
+       and (not $16::bool or (null) is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
+       and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and 'pgwake: in the job table' is not null, false) order by pgwake_recency desc nulls last limit $1) b)
 union all
-(select 'cancelled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
+(select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -878,37 +941,22 @@ union all
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
-       from "public"."river_job" t where (t.state = 'cancelled') and ($4::text is null or $4::text = 'cancelled') limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3)
-union all
-(select 'blocked', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries
-       from "public"."river_job" t where (t.state = 'pending') and ($4::text is null or $4::text = 'blocked') limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
- limit $3);
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)) as error, b.expiries,
+        b.ended, b.started, b.pgwake_recency as recency
+ from (select 'blocked'::text as state, left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries,
+       null::timestamptz as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
+       coalesce(null::timestamptz, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
+       from "public"."river_job" t where (t.state = 'pending') and coalesce(($7::bool or false)
+       and coalesce($14::text, 'blocked') = 'blocked' and (not $15::bool or false)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or null::timestamptz >= $12) and ($13::timestamptz is null or null::timestamptz < $13)
+       and (not $16::bool or (null) is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
+       and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
+       and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
+       and 'pgwake: in the job table' is not null, false) limit $1) b);
 
 -- leases
 select * from (
@@ -963,54 +1011,54 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'ready'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now())
+       and coalesce($14::text, 'ready') = 'ready' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $12) and ($13::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
-       and coalesce($14::text, 'ready') = 'ready' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
-       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
+       and 'pgwake: in the job table' is not null order by (t.scheduled_at) limit $1)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'scheduled')
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $12) and ($13::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
-       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
-       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
+       and 'pgwake: in the job table' is not null order by (t.scheduled_at) limit $1)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'retryable')
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $12) and ($13::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
-       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
-       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
+       and 'pgwake: in the job table' is not null order by (t.scheduled_at) limit $1)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now())
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $12) and ($13::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
-       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
-       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
+       and 'pgwake: in the job table' is not null order by (t.scheduled_at) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1041,15 +1089,15 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'blocked'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'pending')
+       and coalesce($14::text, 'blocked') = 'blocked' and (not $15::bool or false)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or null::timestamptz >= $12) and ($13::timestamptz is null or null::timestamptz < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
-       and coalesce($14::text, 'blocked') = 'blocked' and (not $15::bool or false)
-       and (not $16::bool or (null) is not null) limit $1)
+       and 'pgwake: in the job table' is not null limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1080,15 +1128,15 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'running'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'running')
+       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or null::timestamptz >= $12) and ($13::timestamptz is null or null::timestamptz < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
-       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true)
-       and (not $16::bool or (null) is not null) limit $1)
+       and 'pgwake: in the job table' is not null limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1119,15 +1167,15 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'running'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'running') and ($7::bool or (t.attempted_at + '3600 seconds'::interval) <= now())
+       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true)
+       and ($5::float8 is null or (t.attempted_at + '3600 seconds'::interval)::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or null::timestamptz >= $12) and ($13::timestamptz is null or null::timestamptz < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or (t.attempted_at + '3600 seconds'::interval)::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
-       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true)
-       and (not $16::bool or (null) is not null) limit $1)
+       and 'pgwake: in the job table' is not null limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1158,15 +1206,15 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'failed'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'discarded')
+       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) < $13)
-       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
-       and (not $16::bool or (null) is not null) limit $1)
+       and 'pgwake: in the job table' is not null limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1197,15 +1245,15 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'cancelled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'cancelled')
+       and coalesce($14::text, 'cancelled') = 'cancelled' and (not $15::bool or false)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end < $13)
-       and coalesce($14::text, 'cancelled') = 'cancelled' and (not $15::bool or false)
-       and (not $16::bool or (null) is not null) limit $1)
+       and 'pgwake: in the job table' is not null limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1236,41 +1284,41 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'scheduled')
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $12) and ($13::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
-       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
-       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
+       and 'pgwake: in the job table' is not null order by (t.scheduled_at) limit $1)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'retryable')
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $12) and ($13::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
-       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
-       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
+       and 'pgwake: in the job table' is not null order by (t.scheduled_at) limit $1)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now())
+       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $12) and ($13::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $13)
+       and (not $16::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
        and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9)
        and ($10::text is null or (t.id)::text = $10 or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10)) > 0)
-       and ($11::text is null)
-       and ($12::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end >= $12) and ($13::timestamptz is null or case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end < $13)
-       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
-       and (not $16::bool or (null) is not null) order by (t.scheduled_at) limit $1)
+       and 'pgwake: in the job table' is not null order by (t.scheduled_at) limit $1)
   ) j limit $1) b
 ) s
 where fits or n >= $1;
@@ -1456,229 +1504,3 @@ select (select count(*) from freed), (select count(*) from pgwake_found), (selec
        array(select pgwake_version from pgwake_found),
        array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)
 where (select set_config('search_path', 'pg_catalog, "public", ' || current_setting('pgwake.usual_path'), true)) is not null;
-
--- search_payloads
-(select 'running', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.attempted_at + '3600 seconds'::interval) > '-infinity' and (t.attempted_at + '3600 seconds'::interval) < '10000-01-01' then (t.attempted_at + '3600 seconds'::interval)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
-       from "public"."river_job" t where (t.state = 'running') and ($4::text is null or $4::text = 'running') limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3)
-union all
-(select 'ready', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
-       from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and ($4::text is null or $4::text = 'ready') order by (t.scheduled_at) limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3)
-union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
-       from "public"."river_job" t where (t.state = 'scheduled') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3)
-union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
-       from "public"."river_job" t where (t.state = 'retryable') and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3)
-union all
-(select 'scheduled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
-       from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) and ($4::text is null or $4::text = 'scheduled') order by (t.scheduled_at) limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3)
-union all
-(select 'failed', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
-       from "public"."river_job" t where (t.state = 'discarded') and ($4::text is null or $4::text = 'failed') limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3)
-union all
-(select 'done', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
-       from (select * from "public"."river_job" t order by t.id desc limit $1) t where (t.state = 'completed') and ($4::text is null or $4::text = 'done') limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3)
-union all
-(select 'cancelled', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
-       from "public"."river_job" t where (t.state = 'cancelled') and ($4::text is null or $4::text = 'cancelled') limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3)
-union all
-(select 'blocked', b.id, left(b.kind, 512), b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
-    when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
-    when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
-      case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
-      case when strpos(e, '  File "') > 0 then '  File "' || left(split_part(e, '  File "', -1), 1200) end)
-    when left(e, 1) in ('{', '[') and right(ending, 1) in ('}', ']')
-      then case when length(left(e, 5000 + 1)) <= 5000 then e else left(e, 2000) || ' [...] ' || right(ending, 2000) end
-    else concat(left(e, 1200), ' [...] ', right(ending, 700), chr(10) || coalesce(case when strpos(e, E'\nCaused by:') > 0 then E'\nCaused by:' || left(split_part(e, E'\nCaused by:', -1), 700) end,
-      case when strpos(e, '[cause]: ') > 0 then '[cause]: ' || left(split_part(e, '[cause]: ', -1), 700) end,
-      case when strpos(e, ' ---> ') > 0 then ' ---> ' || left(split_part(e, ' ---> ', -1), 700) end,
-      case when strpos(e, E'\n\nNext ') > 0 then E'\n\nNext ' || left(split_part(e, E'\n\nNext ', -1), 700) end,
-      case when strpos(e, ' ** (EXIT) ') > 0 then ' ** (EXIT) ' || left(split_part(e, ' ** (EXIT) ', -1), 700) end)) end
-   from (select case when e is null or octet_length(e) <= 100000 or left(e, 1200) !~ ('^[[{]|' || chr(10)) then e
-      when octet_length(e) <= 1200000 then e || ''
-      else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
-    from (select (b.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), b.expiries
- from (select left((t.id)::text, 1024) as id, concat_ws('/', (t.queue)::text, (t.kind)::text) as kind, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end as due, (t.attempt)::int8 as attempts, (t.max_attempts)::int8 as most, left((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, 512) as holder, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, null::int8 as expiries, (t.args) as payload
-       from "public"."river_job" t where (t.state = 'pending') and ($4::text is null or $4::text = 'blocked') limit $1) b
- where ($2::text is null or md5(b.kind) = $2::text)
-   and (coalesce($5::text, '') = '' or b.error is not null)
-   and ($6::text is null or strpos(lower(concat_ws(' ', b.kind, b.error)), lower($6::text)) > 0)
-   and b.payload::text ~ $7::text
- limit $3);

@@ -111,6 +111,7 @@ impl Tables {
     /// The one channel that fits this table better than any other channel does, and no other queue as well.
     fn choose(&self, shape: &Shape, mut channels: Vec<String>) -> Option<String> {
         let relation = shape.relation();
+        channels.retain(|name| is_named_for(name, &shape.table));
         channels.retain(|name| self.owned.iter().all(|it| it.channel != *name || it.relation == relation));
         for other in self.queues.iter().filter(|other| other.relation() != relation) {
             let has_channel = self.owned.iter().any(|it| it.relation == other.relation());
@@ -137,6 +138,14 @@ pub(super) fn may_wake(channel: &str, table: &str) -> bool {
     channel != "jobs:insert"
         && !is_about(OTHER_PURPOSES, channel, table)
         && !is_about(OF_OTHERS, channel, table)
+}
+
+/// That a session listens on a channel says nothing about a table. Their names must tie them together: the channel has the
+/// table's name or its word for work, or any such word if the table has no other.
+fn is_named_for(channel: &str, table: &str) -> bool {
+    let is_only_general = GENERAL.contains(&squash(table).trim_end_matches('s'));
+    let mut words = GENERAL.into_iter().chain(["wake"]).filter(|word| fits(channel, word));
+    likeness(channel, table) > 0 || words.any(|word| is_only_general || fits(table, word))
 }
 
 /// A channel that's named after the table comes first, and then one that's named like work.
@@ -169,7 +178,7 @@ mod tests {
     #[test]
     fn a_channel_is_taken_only_if_nothing_else_can_own_it() {
         for (others, channels, expected) in [
-            ("", "billing_ready pgrst", Some("billing_ready")),
+            ("", "billing_ready pgrst", None),
             ("", "prices work_available", Some("work_available")),
             ("", "prices stock", None),
             ("", "jobs_cache_invalidation good_job job_done pgwake_work", None),

@@ -17,7 +17,7 @@ const MAX_WORDS: usize = 40;
 /// What a word means, and the evidence. `None`: it's unclear.
 pub(super) type Meaning = (Option<JobState>, &'static str);
 
-pub(super) const USUAL: &str = "most queues use this word so";
+pub(super) const USUAL: &str = "the usual meaning of this word";
 /// The evidence for a word that means failed in some rows, and a retry in others.
 pub(super) const PARTLY_RETRIED: &str = "some of its rows are due again later";
 

@@ -165,11 +165,17 @@ impl LibraryBuilder<'_> {
             .replace("{unclaimable}", &self.types.excerpt("k.unclaimable", NAME))
             .replace("{obstacle}", &obstacle)
             .replace("{sources}", &sources.join("\n  union all\n  "));
+        let first_in_line = blocked
+            .and_then(|blocked| blocked.first_in_line.as_deref())
+            .unwrap_or("select null, null where false");
         let of_job = format!(
-            "select {why}, {obstacle}\n\
+            "select {why}, {obstacle}, {awaited} as awaited, {first} as first_in_line\n\
              from (select {key} as key, {unclaimable} as why from {relation} t where {by_id} limit 1) k\n\
              left join lateral (\n  select * from ({holder}) h where k.key is not null limit 1\n\
-             ) h(what, job, worker, since, is_stuck) on true",
+             ) h(what, job, worker, since, is_stuck) on true\n\
+             left join lateral (select * from ({first_in_line}) f where k.key is not null limit 1) f(what, job) on true",
+            awaited = self.types.excerpt("f.what::text", NAME),
+            first = self.types.excerpt("f.job::text", ID),
             why = self.types.excerpt("k.why", NAME),
             relation = self.p.relation(),
             by_id = self.by_id("$1"),

@@ -1,10 +1,8 @@
-//! Statements for the monitor: the next due job, leases, lists of jobs, and one job in full. Payloads are never
-//! listed.
+//! Statements for the monitor: the next due job, leases, and one job in full.
 //!
 //! Every statement reads a limited number of rows from each `RowSource`. Figures without a suitable index are
 //! [`MissingFigures`]: they read as null, and the lists of their states read only the pages that the sampler names.
 
-use super::list_parts::matches_query;
 use crate::model::{JobState, Trouble};
 use crate::postgres::raw_text;
 use crate::queue::observe::inspect::PAYLOAD;
@@ -35,8 +33,7 @@ impl LibraryBuilder<'_> {
             leases,
             locked_rows: lists.locked_rows(missing),
             job_log: self.job_log(),
-            jobs: lists.jobs(missing, false),
-            search_payloads: lists.jobs(missing, true),
+            jobs: self.search_states(&self.indexed_states(missing), true, missing),
             first_of_type: self.first_of_type(missing),
             job_lockers: self.job_lockers(),
             ahead: self.ahead(),
@@ -272,7 +269,7 @@ impl LibraryBuilder<'_> {
     }
 
     /// The columns of a job in a list.
-    fn listed(&self, kind: &str, due: &str, error: &str) -> String {
+    pub(super) fn listed(&self, kind: &str, due: &str, error: &str) -> String {
         let j = &self.l.job;
         format!(
             "{id} as id, {kind} as kind, {due} as due, {attempts} as attempts, {max} as most, {holder} as holder, {error} as error, \
@@ -283,58 +280,6 @@ impl LibraryBuilder<'_> {
             holder = self.text(Some(&self.l.lease.holder), NAME),
             expiries = Self::whole(j.expiries.as_ref()),
         )
-    }
-
-    /// $1 rows to read per state, $3 jobs to return per state, $4 state or null. See [`matches_query`] for the other
-    /// parameters. With `payload`, also searches the payloads.
-    fn jobs(&self, missing: &MissingFigures, payload: bool) -> String {
-        let job = &self.l.job;
-        let searched = match &job.payload {
-            Some(of) if payload => format!(", ({of}) as payload"),
-            None if payload => return String::new(),
-            _ => String::new(),
-        };
-        let select = |state: JobState, source: &RowSource| {
-            let due = if state == JobState::Running { &self.l.lease.until } else { &job.run_at };
-            let mut rows = self.rows(source);
-            if state == JobState::Done {
-                // Done jobs have no index of their own, so search the newest rows.
-                let order =
-                    if self.has_id_column() { format!(" order by {} desc", job.id) } else { String::new() };
-                let newest = format!("(select * from {} t{order} limit $1) t", self.p.relation());
-                rows = format!("{newest} where {}", self.is(source));
-            }
-            format!(
-                "(select '{word}', b.id, {begins}, b.due, b.attempts, b.most, b.holder, {error}, b.expiries\n \
-                 from (select {listed}{searched}\n       \
-                 from {rows} and ($4::text is null or $4::text = '{word}'){order} limit $1) b\n \
-                 where {matches}\n limit $3)",
-                word = state.word(),
-                begins = self.types.excerpt("b.kind", NAME),
-                listed = self.listed(
-                    &self.kind(),
-                    &self.finite(Some(due)),
-                    &format!("({})::text", self.error())
-                ),
-                error = self.types.error_excerpt("b.error"),
-                order = self.order_by(source, state, missing),
-                matches = matches_query(payload),
-            )
-        };
-        let states = JobState::ALL.into_iter().filter(|state| !missing.lacks_state(*state));
-        let is_listed = |state, source: &&RowSource| state != JobState::Done || source.from.is_none();
-        let selects: Vec<String> = states
-            .flat_map(|state| {
-                let sources = self.l.sources(state).iter().filter(move |source| is_listed(state, source));
-                sources.map(move |source| select(state, source))
-            })
-            .collect();
-        if selects.is_empty() {
-            // Returns nothing, but gives each parameter its type.
-            return "select null where $1::int8 + $3::int8 < 0 and num_nonnulls($2::text, $4::text, $5::text, $6::text) = 0"
-                .to_owned();
-        }
-        selects.join("\nunion all\n")
     }
 
     /// Whether the id is a plain column, so that its index can find the newest jobs.

@@ -105,7 +105,7 @@ impl Dialog {
 
     pub(in crate::tui::state) fn of_lessons() -> Self {
         let choice =
-            |l: Lesson| Choice { title: l.title(), expect: l.name(), intent: Intent::Lesson(Some(l)) };
+            |l: Lesson| Choice { title: l.question(), expect: l.name(), intent: Intent::Lesson(Some(l)) };
         Self::Menu { title: "Show me", list: Lesson::ALL.map(choice).to_vec(), at: 0 }
     }
 

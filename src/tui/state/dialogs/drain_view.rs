@@ -11,6 +11,7 @@ pub struct DrainView {
     pub(in crate::tui) tables: Vec<String>,
     pub(in crate::tui) stage: DrainStage,
     pub(in crate::tui) top: usize,
+    pub(in crate::tui) shows_notes: bool,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -35,6 +36,10 @@ impl DrainView {
         let start = Outcome::CloseAndSend(Intent::StartWorker { queues: self.queues.clone() });
         match key {
             _ if matches!(self.stage, DrainStage::Refused(_)) => close_on_any_leave(key),
+            Key::Char('i') if matches!(self.stage, DrainStage::Reviewed(_)) => {
+                self.shows_notes = !self.shows_notes;
+                Outcome::Stay
+            }
             Key::Char('a') if asks => start,
             Key::Enter | Key::Char('y') if is_proven => start,
             Key::Enter | Key::Char('y' | 'o') if asks => {

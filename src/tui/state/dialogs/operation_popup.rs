@@ -1,13 +1,11 @@
 //! The popup for operations on jobs or sessions. It shows a preview, asks for confirmation, and reports the result.
 
-use chrono::TimeDelta;
-
 use super::outcome::{Outcome, close_on_any_leave};
 use crate::config::keys::Key;
 use crate::model::{
     ActionEvent, Burst, Ending, Intent, JobAction, JobMatch, Moment, Operation, Preview, Which,
 };
-use crate::operations::parse_moment;
+use crate::operations::parse_time_range;
 
 /// Long enough for any id.
 const MOST_TYPED: usize = 128;
@@ -272,23 +270,9 @@ impl Popup {
     }
 }
 
-/// Sets the times at which the jobs were added, from `FIRST`, `FIRST..LAST` or `..LAST`.
+/// Sets the times at which the jobs were added.
 fn narrow(only: &mut JobMatch, text: &str) -> Result<(), String> {
-    let (first, last) = text.split_once("..").unwrap_or((text, ""));
-    let parse = |text: &str| (!text.trim().is_empty()).then(|| parse_moment(text)).transpose();
-    let (since, before) = (parse(first)?, parse(last)?);
-    // A preview names times to the second, so a range includes its last second. One from a minute to itself is that minute.
-    let included = match last.matches(':').count() {
-        2.. if !last.contains('.') => TimeDelta::seconds(1),
-        1 if since == before => TimeDelta::minutes(1),
-        _ => TimeDelta::zero(),
-    };
-    only.added_since = since;
-    only.added_before = before.map(|moment| match moment {
-        Moment::Clock(time) => Moment::Clock(time + included),
-        Moment::At(at) => Moment::At(at + included),
-        Moment::SecondsAgo(_) => moment,
-    });
+    [only.added_since, only.added_before] = parse_time_range(text)?;
     Ok(())
 }
 

@@ -1,7 +1,7 @@
 //! The columns that a queue can never fill.
 
 use super::table::TREND;
-use crate::model::{Reading, Sample, Trouble};
+use crate::model::{JobRow, JobState, Reading, Sample, Trouble};
 use crate::tui::state::App;
 
 const TIMES: [&str; 4] = ["wait p50", "wait p95", "run p50", "run p95"];
@@ -59,8 +59,14 @@ pub(super) fn of_jobs(app: &App) -> Heads {
     let Some(Sample { ways, .. }) = app.sample() else { return Heads::new() };
     let jobs = app.jobs.as_ref().and_then(|view| view.list.as_ref()?.0.jobs.value());
     let has_errors = jobs.into_iter().flatten().any(|job| job.error.is_some());
+    let none = |has: fn(&JobRow) -> bool| jobs.is_some_and(|jobs| !jobs.iter().any(has));
+    let is_of_one_type = app.jobs.as_ref().is_some_and(|view| view.query.key.is_some());
+    let are_all_finished = none(|job| !job.state.is_some_and(JobState::is_finished));
     heads(&[
-        (ways.lacks_due_times && ways.lacks_lease_ends, &["due"]),
+        (ways.unrecorded.types || is_of_one_type, &["type"]),
+        (none(|job| job.ended.is_some()), &["ended"]),
+        (none(|job| job.ran_s.is_some()), &["ran"]),
+        (are_all_finished || ways.lacks_due_times && ways.lacks_lease_ends, &["due"]),
         (ways.unrecorded.attempts, &["attempts"]),
         (ways.unrecorded.errors && !has_errors, &["error"]),
         (app.names_no_workers(), &["worker"]),

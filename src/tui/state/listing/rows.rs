@@ -89,10 +89,13 @@ impl Row for Cause {
 impl Row for JobRow {
     const COLUMNS: &'static [Column<Self>] = &[
         growing("job", 10, 36, 0).fitting(|j: &Self| &j.id).by(|j| text(&j.id)),
+        growing("type", 10, 40, 1).fitting(|j: &Self| &j.job_type).by(|j| text(&j.job_type)),
         fixed("state", 11, false, 0).by(|j| number(f64::from(j.state? as u8))),
-        fixed("due", 13, true, 0).by(|j| time(j.due?)),
-        fixed("attempts", 9, true, 2).by(|j| number(j.attempts? as f64)),
-        growing("worker", 13, 32, 3)
+        fixed("due", 10, true, 0).by(|j| time(j.due?)),
+        fixed("ended", 8, true, 2).by(|j| time(j.ended?)),
+        fixed("ran", 6, true, 3).by(|j| number(j.ran_s?)),
+        fixed("attempts", 9, true, 3).by(|j| number(j.attempts? as f64)),
+        growing("worker", 13, 32, 4)
             .fitting(|j: &Self| j.holder.as_deref().unwrap_or(""))
             .by(|j| text(j.holder.as_ref()?)),
         growing("error", 16, 400, 1)
@@ -110,7 +113,7 @@ impl Row for JobRow {
 impl Row for Lease {
     const COLUMNS: &'static [Column<Self>] = &[
         growing("job", 7, 36, 0).fitting(|l: &Self| &l.id).by(|l| text(&l.id)),
-        growing("type", 14, 40, 4).fitting(|l: &Self| &l.job_type).by(|l| text(&l.job_type)),
+        growing("type", 10, 40, 1).fitting(|l: &Self| &l.job_type).by(|l| text(&l.job_type)),
         growing(QUEUE, 8, 24, 4)
             .fitting(|l: &Self| l.named_queue.as_deref().unwrap_or(""))
             .by(|l| text(l.named_queue.as_ref()?)),
@@ -175,10 +178,15 @@ impl Row for SessionLine {
                 Held::Session(s) => text(&s.application),
                 Held::VacuumBlocker(p) => text(&p.name),
             }),
-        fixed("state", 19, false, 2).by(|line| match &line.held {
-            Held::Session(s) => text(s.state.as_ref()?),
-            Held::VacuumBlocker(p) => text(&p.about),
-        }),
+        growing("state", 12, 19, 2)
+            .fitting(|line: &Self| match &line.held {
+                Held::Session(s) => s.state.as_deref().unwrap_or(""),
+                Held::VacuumBlocker(p) => &p.about,
+            })
+            .by(|line| match &line.held {
+                Held::Session(s) => text(s.state.as_ref()?),
+                Held::VacuumBlocker(p) => text(&p.about),
+            }),
         growing("user", 8, 16, 4)
             .fitting(|line: &Self| line.session().map_or("", |s| &s.user))
             .by(|line| text(&line.session()?.user)),

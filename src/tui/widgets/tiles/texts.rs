@@ -196,14 +196,16 @@ fn claims(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
         let level = level(ui, CLAIM_SUCCESS, *share < facts.limits.claim_success);
         return [Line::new(wordings, text.role).marked(level), note_or(text.note, per_second)];
     }
-    if let Some(jobs) = facts.sample.clients.claims.current().and_then(|claims| claims.jobs_per_claim) {
-        let wordings = [" jobs per claim", "/claim", " each"].map(|unit| format!("~{jobs:.1}{unit}"));
-        return [per_second, Line::new(wordings, Role::Text)];
-    }
-    if claimed.value().is_none() {
-        return unknown(speed.note, cells);
-    }
-    [per_second, note_or(speed.note, trend(ui, Curve::Claimed, 1.0, cells))]
+    let success = match facts.sample.clients.claim_success.current() {
+        Some(Some(share)) => {
+            let share = format!("~{:.0}%", share * 100.0);
+            Line::new([format!("{share} succeed"), format!("{share} ok"), share], Role::Text)
+        }
+        Some(None) => Line::new(["no claims"], Role::Text),
+        None if claimed.value().is_none() => return unknown(speed.note, cells),
+        None => return [per_second, Line::new(["success unknown", "ok: unknown", "ok: ?"], Role::Dim)],
+    };
+    [success, per_second]
 }
 
 fn reconnects(ui: Ui<'_>, sample: &Sample) -> [Line; 2] {

@@ -1,0 +1,87 @@
+"""How long do a search, `check` and the first frame take on a table of finished jobs?"""
+
+import os
+import time
+from argparse import Namespace
+from dataclasses import dataclass, replace
+from pathlib import Path
+from statistics import median
+
+from .cost import OBAN, SETTINGS, Case, Table, fill
+from .harness import WATCHER, Cluster, Dashboard, Database, Row, print_table
+
+ROUNDS = 5
+TABLE = replace(OBAN, columns=OBAN.columns + ", args", values=OBAN.values + ", jsonb_build_object('order', n, 'to', md5(n::text))")
+RANDOM_IDS = """create table tasks as
+    select gen_random_uuid() as id, worker as job_type, 'done' as status, args as payload, attempt as attempts,
+           scheduled_at::timestamptz as run_at, completed_at::timestamptz as finished_at from oban_jobs order by oban_jobs.id"""
+WITH_RANDOM_IDS = Table("tasks", "", "", "", arguments=("--table", "tasks"))
+
+
+@dataclass(frozen=True)
+class Timed:
+    seconds: float
+    peak_mib: float
+    exit_code: int
+
+    def __str__(self) -> str:
+        return f"{self.seconds:.2f} s, {self.peak_mib:.0f} MiB"
+
+
+def time_command(database: Database, command: list[str]) -> Timed:
+    """The median of several runs."""
+    runs = []
+    for _ in range(ROUNDS):
+        began = time.monotonic()
+        _, status, usage = os.wait4(database.start("timed", command, WATCHER).popen.pid, 0)
+        runs.append(Timed(time.monotonic() - began, usage.ru_maxrss / 1024, os.waitstatus_to_exitcode(status)))
+    return sorted(runs, key=lambda run: run.seconds)[ROUNDS // 2]
+
+
+def time_first_frame(cluster: Cluster, database: Database, program: Path, table: Table) -> float:
+    """Until the dashboard shows a verdict."""
+    times = []
+    for _ in range(ROUNDS):
+        began = time.monotonic()
+        dashboard = Dashboard(cluster, database, program, *table.arguments)
+        while " ready" not in dashboard.ask_tmux("capture-pane", "-p") and time.monotonic() - began < 30:
+            time.sleep(0.005)
+        times.append(time.monotonic() - began)
+        dashboard.close()
+    return median(times)
+
+
+def measure(cluster: Cluster, database: Database, program: Path, table: Table, jobs: int) -> Row:
+    payload = "args" if table is TABLE else "payload"
+
+    def scan(condition: str) -> str:
+        return f"{time_command(database, ['psql', '-c', f'select id from {table.name} where {condition}']).seconds:.2f} s"
+
+    def search(*options: str) -> str:
+        timed = time_command(database, [str(program), "job", "--list", *options, *table.arguments])
+        return str(timed) if timed.exit_code == 0 else "—"
+
+    return {
+        "table": table.name,
+        "program": str(program),
+        "first frame": f"{time_first_frame(cluster, database, program, table):.2f} s",
+        "check": "—" if table.arguments else str(time_command(database, [str(program), "check"])),
+        "a recent job": search("--search", f"order={jobs - 100}", "--limit", "1"),
+        "the oldest": search("--search", "order=1"),
+        "SQL with ->>": scan(f"{payload} ->> 'order' = '1'"),
+        "SQL with like": scan(f"""{payload}::text like '%"order": 1,%'"""),
+    }
+
+
+def run(options: Namespace) -> int:
+    rows = []
+    with Cluster(SETTINGS) as cluster:
+        numbered = cluster.create_database("numbered")
+        fill(numbered, Case("finished", TABLE, options.jobs, waiting_share=0))
+        random = cluster.create_database("random", numbered.name)
+        random.sql(RANDOM_IDS, "drop table oban_jobs", "alter table tasks add primary key (id)", "create index on tasks (finished_at)")
+        for database, table in ((numbered, TABLE), (random, WITH_RANDOM_IDS)):
+            database.sql("vacuum analyze")
+            rows += [measure(cluster, database, program, table, options.jobs) for program in options.program]
+    print_table(rows)
+    return 0

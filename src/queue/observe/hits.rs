@@ -1,0 +1,98 @@
+//! The jobs that a search has found: a limited number in each state, and the sums of all.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashSet};
+
+use chrono::{DateTime, Utc};
+use tokio_postgres::Row;
+
+use super::inspect::job_row;
+use crate::model::{Counting, JobRow, JobState, Sums};
+use crate::postgres::{Error, column, text_column};
+use crate::queue::compare_ids;
+use crate::text::error::cause_of;
+
+/// Further types and causes are left out of the sums.
+const MOST_NAMES: usize = 200;
+
+pub(super) struct Hit {
+    pub job: JobRow,
+    pub error: String,
+    /// When it ended, or else when it was added. `None` for a job that keeps its place in the workers' order.
+    recency: Option<DateTime<Utc>>,
+}
+
+impl Hit {
+    pub(super) fn read(row: &Row, counting: Counting, is_in_order: bool) -> Result<Self, Error> {
+        let mut job = job_row(row, counting)?;
+        let is_finished = job.state.is_some_and(JobState::is_finished);
+        job.ended = column(row, "ended")?;
+        let started: Option<DateTime<Utc>> = column(row, "started")?;
+        if let Some((started, ended)) = started.zip(job.ended).filter(|_| is_finished) {
+            job.ran_s = Some((ended - started).as_seconds_f64()).filter(|seconds| *seconds >= 0.0);
+        }
+        let recency = if is_in_order && !is_finished { None } else { column(row, "recency")? };
+        Ok(Self { job, error: text_column(row, "error")?.unwrap_or_default(), recency })
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Hits {
+    /// The job whose id was searched for.
+    pub named: Option<JobRow>,
+    by_state: BTreeMap<Option<JobState>, Vec<Hit>>,
+    pub is_cut: bool,
+    pub sums: Option<Sums>,
+}
+
+impl Hits {
+    pub(super) fn count(&mut self, found: &[Hit]) {
+        let Some(sums) = &mut self.sums else { return };
+        for Hit { job, error, .. } in found {
+            let Some(state) = job.state else { continue };
+            *sums.by_state.entry(state).or_default() += 1;
+            count_name(&mut sums.by_type, job.job_type.clone());
+            if !error.is_empty() && state != JobState::Done {
+                count_name(&mut sums.by_cause, cause_of(error));
+            }
+        }
+    }
+
+    /// A job that's found again may have another state by now.
+    pub(super) fn add(&mut self, found: Vec<Hit>, limit: usize) {
+        let ids: HashSet<&String> = found.iter().map(|it| &it.job.id).collect();
+        for known in self.by_state.values_mut() {
+            known.retain(|it| !ids.contains(&it.job.id));
+        }
+        for one in found {
+            self.by_state.entry(one.job.state).or_default().push(one);
+        }
+        for known in self.by_state.values_mut() {
+            known.sort_by(|a, b| {
+                let by_id = || {
+                    if a.recency.is_some() {
+                        compare_ids(&b.job.id, &a.job.id)
+                    } else {
+                        std::cmp::Ordering::Equal
+                    }
+                };
+                Reverse(a.recency).cmp(&Reverse(b.recency)).then_with(by_id)
+            });
+            self.is_cut |= known.len() > limit;
+            known.truncate(limit);
+        }
+    }
+
+    pub(super) fn jobs(&self) -> Vec<JobRow> {
+        let is_named = |job: &&JobRow| self.named.as_ref().is_some_and(|named| named.id == job.id);
+        let all = self.by_state.values().flatten().map(|it| &it.job);
+        let named = all.clone().find(is_named).or(self.named.as_ref());
+        named.into_iter().chain(all.filter(|job| !is_named(job))).cloned().collect()
+    }
+}
+
+fn count_name(counts: &mut BTreeMap<String, u64>, name: String) {
+    if counts.len() < MOST_NAMES || counts.contains_key(&name) {
+        *counts.entry(name).or_default() += 1;
+    }
+}

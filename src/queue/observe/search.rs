@@ -1,0 +1,358 @@
+//! Searches the whole table for the jobs of a [`JobMatch`], one short statement at a time.
+//!
+//! 1. One statement reads the states that an index finds, so that no job is missed while it changes its state.
+//! 2. One reads the library's other tables, such as an archive.
+//! 3. Slices have the remaining states, usually only the done jobs. They also take over if the first statement is too much.
+//!    Where they go back in time, they stop when they have found enough.
+//! 4. After more than one slice, the first statement runs again, for the jobs that were retried meanwhile.
+
+use std::time::{Duration, Instant};
+
+use tokio_postgres::types::Type;
+
+use super::conditions::Conditions;
+use super::hits::{Hit, Hits};
+use super::slices::{Slice, Slicer};
+use crate::model::{JobMatch, JobQuery, JobRow, JobState, SearchProgress, Sums, Trouble};
+use crate::postgres::{Error, Session};
+use crate::queue::{Queue, used_params};
+
+/// A slice starts with the first number of rows. It grows while it's quick, and shrinks if it's too much.
+const FIRST_ROWS: u64 = 20_000;
+const MOST_ROWS: u64 = 160_000;
+const FEWEST_ROWS: u64 = 100;
+const QUICK: Duration = Duration::from_millis(40);
+/// The matches that a statement returns for each state, if the list needs more than its limit.
+const MOST_MATCHES: usize = 10_000;
+/// A statement that a lock or a busy server stops is tried this often.
+const TRIES: u32 = 8;
+const PAUSE: Duration = Duration::from_millis(250);
+/// A standby ends a statement that's in the way of its recovery.
+const RECOVERY_CONFLICT: &str = "40001";
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct SearchLimits {
+    /// Of each state.
+    pub jobs: usize,
+    /// Slices end after this many rows.
+    pub rows: u64,
+    pub has_sums: bool,
+    pub only_expired: bool,
+}
+
+impl SearchLimits {
+    pub(crate) fn whole_table(jobs: usize) -> Self {
+        Self { jobs, rows: u64::MAX, has_sums: false, only_expired: false }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Stage {
+    States,
+    OtherTables,
+    OutsideSlices,
+    Slices,
+    StatesAgain,
+    Over,
+}
+
+pub(crate) struct Search {
+    queue: Queue,
+    conditions: Conditions,
+    limits: SearchLimits,
+    stage: Stage,
+    /// The states of the first statement, and those of the slices.
+    at_once: Vec<JobState>,
+    sliced: Vec<JobState>,
+    slicer: Slicer,
+    slice_rows: u64,
+    slices: u32,
+    matches_in_slices: usize,
+    failed_tries: u32,
+    found: Hits,
+    error: Option<Error>,
+    has_column: bool,
+    took: Duration,
+}
+
+impl Queue {
+    /// Lists at most `limit` jobs of each state that match. Of the finished jobs, it reads about the newest `among`.
+    pub async fn jobs(
+        &self,
+        session: &Session,
+        query: &JobQuery,
+        among: i64,
+        limit: i64,
+    ) -> Result<Vec<JobRow>, Error> {
+        let limits = SearchLimits {
+            rows: among.unsigned_abs(),
+            ..SearchLimits::whole_table(limit.unsigned_abs() as usize)
+        };
+        let mut search = Box::pin(self.search_as_typed(session, query, limits)).await?;
+        Box::pin(search.finish(session)).await;
+        search.error.take().map_or_else(|| Ok(search.jobs()), Err)
+    }
+
+    /// In the text of a query, `name=value` also means a column, if the table has it.
+    pub(crate) async fn search_as_typed(
+        &self,
+        session: &Session,
+        query: &JobQuery,
+        limits: SearchLimits,
+    ) -> Result<Search, Error> {
+        let has_column = match query.field() {
+            Some((name, _)) => self.column_names(session).await?.iter().any(|column| column == name),
+            None => false,
+        };
+        let search = self.search(session, &JobMatch::of_query(query, has_column), limits).await?;
+        Ok(Search { has_column, ..search })
+    }
+
+    pub(crate) async fn search(
+        &self,
+        session: &Session,
+        only: &JobMatch,
+        limits: SearchLimits,
+    ) -> Result<Search, Error> {
+        let began = Instant::now();
+        self.ensure_times_for(only)?;
+        let conditions = self.conditions(session, only).await?;
+        let slicer = self.slicer(session).await?;
+        let builder = self.builder();
+        let indexed = builder.indexed_states(&self.inner.missing);
+        let (mut at_once, mut sliced) = (Vec::new(), Vec::new());
+        for state in JobState::ALL.into_iter().filter(|state| conditions.wants(*state)) {
+            if !self.inner.library.sources(state).iter().any(|source| builder.is_in_job_table(source)) {
+                continue;
+            }
+            // A row that changes may move to a slice that has been read.
+            let may_move = !slicer.keeps_rows() && state != JobState::Done;
+            if indexed.contains(&state) || may_move { &mut at_once } else { &mut sliced }.push(state);
+        }
+        let mut found = Hits::default();
+        found.sums = limits.has_sums.then(Sums::default);
+        if let Some(id) = conditions.bare_text().filter(|text| self.could_be_id(text)) {
+            // An error means that this text can't be an id in this table.
+            found.named = self.job(session, id, false).await.ok().flatten().map(|job| job.row);
+        }
+        let lacks_ends = only.goes_by_time_ended() && self.inner.library.job.finished_at.is_none();
+        let error = (lacks_ends && sliced.contains(&JobState::Done))
+            .then(|| Error::NotApplicable("this table doesn't say when a job succeeded".to_owned()));
+        Ok(Search {
+            queue: self.clone(),
+            conditions,
+            limits,
+            stage: Stage::States,
+            at_once,
+            sliced,
+            slicer,
+            slice_rows: FIRST_ROWS / if self.has_costly_ends() { 4 } else { 1 },
+            slices: 0,
+            matches_in_slices: 0,
+            failed_tries: 0,
+            found,
+            error,
+            has_column: false,
+            took: began.elapsed(),
+        })
+    }
+}
+
+impl Search {
+    pub(crate) fn is_over(&self) -> bool {
+        self.stage == Stage::Over
+    }
+
+    pub(crate) fn jobs(&self) -> Vec<JobRow> {
+        self.found.jobs()
+    }
+
+    pub(crate) fn rows_read(&self) -> u64 {
+        self.slicer.rows_read()
+    }
+
+    pub(crate) fn progress(&self) -> SearchProgress {
+        let has_read_all = self.slicer.is_done() || (self.is_over() && !self.needs_slices());
+        SearchProgress {
+            is_running: !self.is_over(),
+            share: (!has_read_all).then(|| self.slicer.share()),
+            is_cut: self.found.is_cut,
+            unread: self.error.as_ref().map(Error::trouble),
+            took_s: self.took.as_secs_f64(),
+            has_column: self.has_column,
+            sums: self.found.sums.clone(),
+        }
+    }
+
+    /// Ends the search, and keeps what it has found.
+    pub(crate) fn give_up(&mut self, why: Error) {
+        self.error = Some(why);
+        self.stage = Stage::Over;
+    }
+
+    pub(crate) async fn finish(&mut self, session: &Session) {
+        while !self.is_over() {
+            self.step(session).await;
+        }
+    }
+
+    /// Runs about one statement.
+    pub(crate) async fn step(&mut self, session: &Session) {
+        let began = Instant::now();
+        let next = match self.stage {
+            Stage::States => self.read_states(session).await,
+            Stage::OtherTables => self.read_other_tables(session).await,
+            Stage::OutsideSlices => self.read_outside_slices(session).await,
+            Stage::Slices => self.read_slice(session).await,
+            Stage::StatesAgain => self.read_states_again(session).await,
+            Stage::Over => Ok(Stage::Over),
+        };
+        self.took += began.elapsed();
+        match next {
+            Ok(stage) => (self.stage, self.failed_tries) = (stage, 0),
+            Err(e) if is_passing(&e) && self.failed_tries < TRIES => {
+                self.failed_tries += 1;
+                tokio::time::sleep(PAUSE).await;
+            }
+            Err(e) => self.give_up(e),
+        }
+    }
+
+    /// Rows in no state are in the slices, too.
+    fn needs_slices(&self) -> bool {
+        !self.sliced.is_empty()
+    }
+
+    async fn read_states(&mut self, session: &Session) -> Result<Stage, Error> {
+        let sql = self.queue.builder().search_states(&self.at_once, true, &self.queue.inner.missing);
+        match self.read(session, &sql, None, false).await {
+            Ok(Some(found)) => self.keep(found),
+            Err(e) if e.trouble() != Trouble::TimedOut => return Err(e),
+            Ok(None) | Err(_) => self.sliced.append(&mut self.at_once),
+        }
+        Ok(Stage::OtherTables)
+    }
+
+    async fn read_states_again(&mut self, session: &Session) -> Result<Stage, Error> {
+        let sql = self.queue.builder().search_states(&self.at_once, true, &self.queue.inner.missing);
+        if let Ok(Some(found)) = self.read(session, &sql, None, false).await {
+            self.found.add(found, self.limits.jobs);
+        }
+        Ok(Stage::Over)
+    }
+
+    async fn read_other_tables(&mut self, session: &Session) -> Result<Stage, Error> {
+        let states: Vec<JobState> =
+            JobState::ALL.into_iter().filter(|it| self.conditions.wants(*it)).collect();
+        let sql = self.queue.builder().search_states(&states, false, &self.queue.inner.missing);
+        self.read_unsliced(session, &sql).await?;
+        Ok(if self.needs_slices() { Stage::OutsideSlices } else { Stage::Over })
+    }
+
+    async fn read_outside_slices(&mut self, session: &Session) -> Result<Stage, Error> {
+        if let Some(outside) = self.slicer.outside() {
+            let sql = self.queue.builder().search_slice(&self.sliced, &outside, None);
+            self.read_unsliced(session, &sql).await?;
+        }
+        Ok(Stage::Slices)
+    }
+
+    /// For rows that can't be divided. If they can't be read, the search goes on with the others.
+    async fn read_unsliced(&mut self, session: &Session, sql: &str) -> Result<(), Error> {
+        match self.read(session, sql, None, self.limits.rows == u64::MAX).await {
+            Ok(Some(found)) => self.keep(found),
+            Ok(None) => self.error = Some(too_many()),
+            Err(e) if e.is_session_lost() => return Err(e),
+            Err(e) => self.error = Some(e),
+        }
+        Ok(())
+    }
+
+    async fn read_slice(&mut self, session: &Session) -> Result<Stage, Error> {
+        let Some(slice) = self.queue.next_slice(session, &self.slicer, self.slice_rows).await? else {
+            return Ok(Stage::Over);
+        };
+        let sql =
+            self.queue.builder().search_slice(&self.sliced, &self.slicer.condition(18), self.slicer.id());
+        let (began, can_shrink) = (Instant::now(), self.slice_rows / 4 >= FEWEST_ROWS);
+        let found = match self.read(session, &sql, Some(&slice), false).await {
+            Ok(Some(found)) => found,
+            Ok(None) if !can_shrink => return Err(too_many()),
+            Err(e) if !can_shrink || e.trouble() != Trouble::TimedOut => return Err(e),
+            Ok(None) | Err(_) => {
+                self.slice_rows /= 4;
+                return Ok(Stage::Slices);
+            }
+        };
+        if began.elapsed() < QUICK && found.len() * 4 < MOST_MATCHES {
+            self.slice_rows = (self.slice_rows * 2).min(MOST_ROWS);
+        }
+        self.slicer.pass(slice);
+        self.slices += 1;
+        self.matches_in_slices += found.len();
+        self.keep(found);
+        let has_enough = self.matches_in_slices > self.limits.jobs
+            && self.slicer.goes_back_in_time()
+            && !self.limits.has_sums;
+        self.found.is_cut |= has_enough && !self.slicer.is_done();
+        Ok(match self.slicer.is_done() || has_enough || self.slicer.rows_read() >= self.limits.rows {
+            true if self.slices > 1 => Stage::StatesAgain,
+            true => Stage::Over,
+            false => Stage::Slices,
+        })
+    }
+
+    fn keep(&mut self, found: Vec<Hit>) {
+        self.found.count(&found);
+        self.found.add(found, self.limits.jobs);
+    }
+
+    /// `None` if the statement was cut before it had what the list needs.
+    async fn read(
+        &self,
+        session: &Session,
+        sql: &str,
+        slice: Option<&Slice>,
+        is_patient: bool,
+    ) -> Result<Option<Vec<Hit>>, Error> {
+        if sql.is_empty() {
+            return Ok(Some(Vec::new()));
+        }
+        let only = &self.conditions.only;
+        let needs_all = self.limits.has_sums || only.cause.is_some() || only.ids.is_some();
+        // One more than the limit shows that the list is cut.
+        let wanted = self.limits.jobs.saturating_add(1);
+        let most = if needs_all { wanted.max(MOST_MATCHES) } else { wanted };
+        let (limit, live) = (i64::try_from(most).unwrap_or(i64::MAX), !self.limits.only_expired);
+        let mut params = self.conditions.params(&limit, &live);
+        if let Some(slice) = slice {
+            params.extend([(&slice.low as _, Type::TEXT), (&slice.high as _, Type::TEXT)]);
+        }
+        let sql = self.conditions.add_to(sql);
+        let params = used_params(&sql, &params);
+        let rows = if is_patient {
+            session.query_patiently(&sql, params).await?
+        } else {
+            session.query(&sql, params).await?
+        };
+        let mut found = Vec::new();
+        for row in &rows {
+            let one = Hit::read(row, self.queue.counting(), self.stage != Stage::Slices)?;
+            if self.conditions.accept(&one.job.id, one.job.state, &one.error) {
+                found.push(one);
+            }
+        }
+        let is_enough = !needs_all || rows.len() < most || (found.len() >= wanted && !self.limits.has_sums);
+        Ok(is_enough.then_some(found))
+    }
+}
+
+fn is_passing(e: &Error) -> bool {
+    let is_in_the_way = matches!(e.trouble(), Trouble::TimedOut | Trouble::Locked)
+        || e.sqlstate() == Some(RECOVERY_CONFLICT);
+    is_in_the_way && !e.is_session_lost()
+}
+
+fn too_many() -> Error {
+    Error::Skipped("too many jobs to compare; add a type or a time".to_owned())
+}

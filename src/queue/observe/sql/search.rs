@@ -1,0 +1,153 @@
+//! The statements of a search. [`super::job_match`] has their parameters, and $18 and $19 are the bounds of a slice.
+
+use crate::model::JobState;
+use crate::queue::plans::MissingFigures;
+use crate::queue::profile::RowSource;
+use crate::queue::sql::{LibraryBuilder, NAME};
+
+/// The expressions for a job that depend on its state.
+struct OfState {
+    word: String,
+    due: String,
+    ended: String,
+}
+
+impl LibraryBuilder<'_> {
+    /// The states whose jobs an index finds. Done jobs never count, because they're most of the table.
+    pub(in crate::queue) fn indexed_states(&self, missing: &MissingFigures) -> Vec<JobState> {
+        let has_index = |state: &JobState| !missing.lacks_index(*state) && !missing.lacks_state(*state);
+        JobState::ALL.into_iter().filter(|state| *state != JobState::Done).filter(has_index).collect()
+    }
+
+    /// $1 jobs of each of these states, from the job table or else from the library's other tables. Waiting jobs have the
+    /// order in which workers take them. Empty if there are no such rows.
+    pub(in crate::queue) fn search_states(
+        &self,
+        states: &[JobState],
+        in_job_table: bool,
+        missing: &MissingFigures,
+    ) -> String {
+        let mut selects = Vec::new();
+        for state in states {
+            for source in
+                self.l.sources(*state).iter().filter(|it| self.is_in_job_table(it) == in_job_table)
+            {
+                let order = match self.order_by(source, *state, missing) {
+                    order if order.is_empty() && state.is_finished() => NEWEST_FIRST.to_owned(),
+                    order => order,
+                };
+                selects.push(self.search_source(*state, source, "", &order));
+            }
+        }
+        selects.join("\nunion all\n")
+    }
+
+    /// The jobs in these states among the rows of a slice. With `id`, the highest ids come first.
+    pub(in crate::queue) fn search_slice(
+        &self,
+        states: &[JobState],
+        slice: &str,
+        id: Option<&str>,
+    ) -> String {
+        let order = id.map_or_else(|| NEWEST_FIRST.to_owned(), |id| format!(" order by {id} desc"));
+        let mut selects = vec![self.search_table(states, slice, &order)];
+        for state in states {
+            for source in
+                self.l.sources(*state).iter().filter(|it| it.from.is_some() && self.is_in_job_table(it))
+            {
+                selects.push(self.search_source(*state, source, &format!(" and {slice}"), &order));
+            }
+        }
+        selects.join("\nunion all\n")
+    }
+
+    fn search_source(&self, state: JobState, source: &RowSource, also: &str, order: &str) -> String {
+        let matches = format!("{}{}", self.state_matches(state), self.others_match(source));
+        // COALESCE keeps the order of the conditions, so that the payload comes last.
+        let rows = format!("{}{also} and coalesce({matches}, false)", self.rows(source));
+        self.select_found(&self.of_state(state), &rows, order)
+    }
+
+    /// All states that need no other table, in one scan.
+    fn search_table(&self, states: &[JobState], slice: &str, order: &str) -> String {
+        let by_state = |of: &dyn Fn(JobState) -> String, otherwise: &str| {
+            let mut cases = String::new();
+            for state in JobState::ALL.into_iter().filter(|state| self.has_state_in_table(*state)) {
+                cases += &format!("\n       when {} then {}", self.is_in_state(state), of(state));
+            }
+            if cases.is_empty() {
+                otherwise.to_owned()
+            } else {
+                format!("case{cases} else {otherwise} end")
+            }
+        };
+        let is_wanted =
+            |state| if states.contains(&state) { self.state_matches(state) } else { "false".to_owned() };
+        let has_joins = JobState::ALL.iter().flat_map(|it| self.l.sources(*it)).any(|it| it.from.is_some());
+        let in_no_state = match has_joins || !self.l.shows_other_states() {
+            true => "false",
+            false => {
+                "num_nonnulls($5::float8, $12::timestamptz, $13::timestamptz, $14::text) = 0 and not ($15::bool or $16::bool)"
+            }
+        };
+        let everywhere = RowSource { condition: "true".to_owned(), ..RowSource::default() };
+        let rows = format!(
+            "{} t where {slice} and coalesce({}{}\n       and {}, false)",
+            self.p.relation(),
+            self.is(&everywhere),
+            self.others_match(&everywhere),
+            by_state(&is_wanted, in_no_state),
+        );
+        let of = OfState {
+            word: by_state(&|state| self.of_state(state).word, "null::text"),
+            due: by_state(&|state| self.of_state(state).due, "null::timestamptz"),
+            ended: by_state(&|state| self.of_state(state).ended, "null::timestamptz"),
+        };
+        self.select_found(&of, &rows, order)
+    }
+
+    fn state_matches(&self, state: JobState) -> String {
+        let is_running = state == JobState::Running;
+        let is_expired = if is_running { self.is_expired() } else { "false".to_owned() };
+        format!("($7::bool or {is_expired}){}", self.matches_in(state, is_running))
+    }
+
+    /// A cause only rules out the jobs without an error. The caller compares the others.
+    fn others_match(&self, source: &RowSource) -> String {
+        let error = format!("({})::text", self.error());
+        format!(
+            "\n       and ($4::text is null or strpos(lower({error}), lower($4::text)) > 0) \
+             and (coalesce($6::text, '') = '' or {error} is not null){}",
+            self.matches_in_any_state(source)
+        )
+    }
+
+    fn of_state(&self, state: JobState) -> OfState {
+        let due = if state == JobState::Running { &self.l.lease.until } else { &self.l.job.run_at };
+        OfState {
+            word: format!("'{}'::text", state.word()),
+            due: self.finite(Some(due)),
+            ended: self.last_end(state),
+        }
+    }
+
+    fn select_found(&self, of: &OfState, rows: &str, order: &str) -> String {
+        let job = &self.l.job;
+        format!(
+            "(select b.state, b.id, {kind} as kind, b.due, b.attempts, b.most, b.holder, {error} as error, b.expiries,\n        \
+             b.ended, b.started, b.pgwake_recency as recency\n \
+             from (select {word} as state, {listed},\n       {ended} as ended, {started} as started,\n       \
+             coalesce({ended}, {added}, {run_at}) as pgwake_recency\n       from {rows}{order} limit $1) b)",
+            kind = self.types.excerpt("b.kind", NAME),
+            error = self.types.error_excerpt("b.error"),
+            word = of.word,
+            listed = self.listed(&self.kind(), &of.due, &format!("({})::text", self.error())),
+            ended = of.ended,
+            started = self.finite(job.started_at.as_ref().filter(|_| job.finished_at.is_some())),
+            added = self.finite(job.created_at.as_ref()),
+            run_at = self.finite(Some(&job.run_at)),
+        )
+    }
+}
+
+const NEWEST_FIRST: &str = " order by pgwake_recency desc nulls last";

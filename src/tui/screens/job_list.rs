@@ -1,0 +1,250 @@
+//! Lists of single jobs: those of a type, a cause or a search, and the latest of the selected type. They never show payloads.
+
+use chrono::{DateTime, TimeDelta, Utc};
+use ratatui::buffer::Buffer;
+use ratatui::layout::Rect;
+
+use crate::config::keys::Action;
+use crate::diagnosis::views::sums;
+use crate::model::{Holder, JobList, JobRow, JobState};
+use crate::text::{age, ago, clean, counted, fit, width};
+use crate::tui::paint::{self, Piece, shorten_middle};
+use crate::tui::state::JobsView;
+use crate::tui::state::lists::List;
+use crate::tui::state::table::Row;
+use crate::tui::widgets::grid::{self, Grid, Look, Wrapped, filter_title};
+use crate::tui::widgets::reading::{empty_list, whole_seconds};
+use crate::tui::{Role, Ui};
+
+const BAR: usize = 20;
+/// An older end is shown by its age.
+const CLOCK_WITHIN: TimeDelta = TimeDelta::hours(20);
+
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
+    let name = if view.title.is_empty() { "(no type)" } else { &view.title };
+    let what = match (&view.query.cause, &view.query.key) {
+        (Some(_), _) => "Failed: ",
+        (_, Some(_)) => "Jobs of ",
+        _ => "Jobs that match ",
+    };
+    let mut title = vec![ui.piece(format!("{what}{}", shorten_middle(name, 40)), Role::Title)];
+    title.extend(filter_title(ui, List::Jobs));
+    if let Some(pause) = ui.app.selected_pause() {
+        let lasted = pause.lasted(ui.app.server_now(ui.now));
+        let since = lasted.map_or_else(String::new, |lasted| format!(" {}", ago(lasted)));
+        let key = ui.app.keys().key_text(Action::Pause);
+        let resume = if pause.is_read_only { String::new() } else { format!(", {key} resumes") };
+        title.push(ui.piece(format!(" · paused{since}{}{resume}", pause.by_whom()), Role::Warn));
+    }
+    let mut empty = ("loading …".to_owned(), Role::Dim);
+    let mut notes = Vec::new();
+    if let Some((list, at)) = &view.list {
+        title.extend(count_title(ui, list));
+        if !list.progress.is_running {
+            let old = ui.now.mono.saturating_sub(*at).as_secs_f64();
+            title.push(ui.piece(format!(" · read {}", ago(old)), Role::Dim));
+        }
+        let none =
+            if list.progress.is_running { "none in the rows that were read" } else { "no job matches" };
+        empty = empty_list(Some(&list.jobs), none);
+        notes = self::notes(ui, view, list);
+    }
+    title.push(ui.piece(if view.is_searching() { " · Esc stops" } else { " · Esc back" }, Role::Dim));
+    let mut inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Focus);
+    for note in notes.iter().take(usize::from(inner.height.saturating_sub(3))) {
+        paint::draw_line(buf, inner.x + 1, inner.y, inner.width.saturating_sub(1), note);
+        inner = Rect { y: inner.y + 1, height: inner.height - 1, ..inner };
+    }
+    let grid = Grid { list: List::Jobs, columns: JobRow::COLUMNS, rows: ui.app.jobs(), empty };
+    let look = Look {
+        mark: Some(&|job| ui.app.job_mark(job)),
+        wrapped: Some(Wrapped {
+            column: JobRow::COLUMNS.len() - 1,
+            text: |job| job.error.as_deref().unwrap_or(""),
+            indent: 0,
+        }),
+    };
+    grid.draw_as(ui, buf, inner, look, |job, w| row(ui, job, w));
+}
+
+/// A list that couldn't be read has no number.
+fn count_title(ui: Ui<'_>, list: &JobList) -> Option<Piece> {
+    let (jobs, progress) = (list.jobs.value()?, &list.progress);
+    // Older recordings don't say whether a list is cut.
+    let is_full = jobs.chunk_by(|a, b| a.state == b.state).any(|of| of.len() as u64 >= list.limit);
+    let more = match progress.is_cut || is_full {
+        true => " shown, more match",
+        false if progress.is_running || progress.unread.is_some() => " so far",
+        false => "",
+    };
+    Some(ui.piece(format!(" · {}{more}", counted(jobs.len() as u64, "job")), Role::Dim))
+}
+
+/// The lines above the list: how the text was understood, how far the search is, and the sums.
+fn notes(ui: Ui<'_>, view: &JobsView, list: &JobList) -> Vec<Vec<Piece>> {
+    let progress = &list.progress;
+    let mut lines = Vec::from_iter(understood(ui, list).map(|text| vec![ui.piece(text, Role::Dim)]));
+    let share = progress.share.unwrap_or(1.0);
+    if progress.is_running {
+        let full = (share * BAR as f64) as usize;
+        let end = if view.is_stopped { ", and then you stopped the search" } else { "" };
+        lines.push(vec![
+            ui.piece("━".repeat(full), Role::Accent),
+            ui.piece("─".repeat(BAR.saturating_sub(full)), Role::Border),
+            ui.piece(format!(" {:.0}% of the table read{end}", (share * 100.0).floor()), Role::Text),
+        ]);
+    }
+    if let Some(why) = progress.unread.as_ref().filter(|_| list.jobs.value().is_some()) {
+        lines.push(vec![ui.piece(format!("not all jobs were searched: {why}"), Role::Unknown)]);
+    }
+    for text in progress.sums.iter().flat_map(sums::lines) {
+        lines.push(vec![ui.piece(text, Role::Text)]);
+    }
+    lines
+}
+
+fn understood(ui: Ui<'_>, list: &JobList) -> Option<String> {
+    let query = &list.query;
+    let mut parts = Vec::new();
+    match (query.field(), &query.text) {
+        (Some((name, value)), _) => {
+            let place = if list.progress.has_column { "column or payload field" } else { "payload field" };
+            parts.push(format!("the {place} {} is {}", clean(name), clean(value)));
+        }
+        (None, Some(text)) => {
+            let hint = if list.jobs.value().is_some_and(Vec::is_empty) {
+                "; for payloads, type name=value"
+            } else {
+                ""
+            };
+            parts.push(format!("{} is the id, or in the type or error{hint}", clean(text)));
+        }
+        (None, None) if query.cause.is_none() => {
+            parts.extend(query.state.map(|state| format!("the state is {}", state.word())))
+        }
+        (None, None) => {}
+    }
+    let clock = |at: DateTime<Utc>| match ui.app.live_server_now(ui.now) - at {
+        since if since > CLOCK_WITHIN => format!("{} ({})", ui.app.clock(at), ago(since.as_seconds_f64())),
+        _ => ui.app.clock(at),
+    };
+    parts.extend(match (query.ended_since.map(clock), query.ended_before.map(clock)) {
+        (Some(since), Some(before)) => Some(format!("ended from {since} to {before}")),
+        (Some(since), None) => Some(format!("ended since {since}")),
+        (None, Some(before)) => Some(format!("ended before {before}")),
+        (None, None) => None,
+    });
+    (!parts.is_empty()).then(|| parts.join(" · "))
+}
+
+/// The selected type's latest jobs. They have no cursor.
+pub(super) fn draw_latest(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
+    let name = if view.title.is_empty() { "(no type)" } else { &view.title };
+    let open = ui.app.keys().key_text(Action::Open);
+    let title = [
+        ui.piece(format!("Latest jobs of {}", shorten_middle(name, 40)), Role::Title),
+        ui.piece(format!(" · {open} lists more"), Role::Dim),
+    ];
+    let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
+    let list = view.list.as_ref().map(|(list, _)| list);
+    let mut jobs: Vec<&JobRow> = list.and_then(|list| list.jobs.value()).into_iter().flatten().collect();
+    JobRow::sort_by_recency(&mut jobs);
+    // Finished jobs get at least half of the lines.
+    let room = usize::from(inner.height);
+    let open_jobs = jobs.iter().take_while(|job| !job.state.is_some_and(JobState::is_finished)).count();
+    jobs.drain(open_jobs.min((room / 2).max(room.saturating_sub(jobs.len() - open_jobs)))..open_jobs);
+    let id_width = jobs.iter().map(|job| width(&job.id)).max().unwrap_or(0).min(36);
+    let mut lines: Vec<Vec<Piece>> = jobs.iter().map(|job| latest_line(ui, job, id_width)).collect();
+    if lines.is_empty() {
+        let none = match list.map(|list| &list.progress) {
+            Some(progress) if progress.is_running => "loading …",
+            Some(progress) if progress.share.is_some() => "none among the newest rows",
+            _ => "the table has none",
+        };
+        let (text, role) = empty_list(list.map(|list| &list.jobs), none);
+        lines.push(vec![ui.piece(text, role)]);
+    }
+    for (y, line) in (inner.y..inner.bottom()).zip(&lines) {
+        paint::draw_line(buf, inner.x + 3, y, inner.width.saturating_sub(3), line);
+    }
+}
+
+fn latest_line(ui: Ui<'_>, job: &JobRow, id_width: usize) -> Vec<Piece> {
+    let (state, style) = state_cell(ui, job, false);
+    let now = ui.app.live_server_now(ui.now);
+    let when = match (job.state, job.ended, job.due) {
+        (Some(state), Some(ended), _) if state.is_finished() => {
+            format!("ended {}", ago((now - ended).as_seconds_f64()))
+        }
+        (Some(JobState::Ready), _, Some(due)) => format!("due {}", ago((now - due).as_seconds_f64())),
+        (Some(JobState::Scheduled), _, Some(due)) => {
+            format!("due in {}", whole_seconds((due - now).as_seconds_f64().max(0.0)))
+        }
+        _ => String::new(),
+    };
+    let ran = job.ran_s.map_or_else(String::new, |seconds| format!("ran {}", age(seconds)));
+    vec![
+        ui.piece(format!("{}  ", fit(&job.id, id_width)), Role::Text),
+        (fit(&state, 13), style),
+        ui.piece(format!("{}{}", fit(&when, 15), fit(&ran, 12)), Role::Text),
+        ui.piece(job.error.clone().unwrap_or_default(), Role::Dim),
+    ]
+}
+
+/// `▶ running`, in the colour of the state.
+pub(in crate::tui) fn state_cell(ui: Ui<'_>, job: &JobRow, is_expired: bool) -> Piece {
+    let (mark, word, role) = match job.state {
+        Some(JobState::Running) if is_expired => ("✖", "expired", Role::Critical),
+        Some(JobState::Running) => ("▶", "running", grid::marked_role(ui, ui.app.job_mark(job), Role::Ok)),
+        Some(JobState::Ready) => ("●", "ready", Role::Text),
+        Some(JobState::Scheduled) => ("○", "scheduled", Role::Dim),
+        Some(JobState::Failed) => ("✖", "failed", Role::Warn),
+        Some(JobState::Done) => ("✔", "done", Role::Dim),
+        Some(JobState::Cancelled) => ("✖", "cancelled", Role::Dim),
+        Some(JobState::Blocked) => ("○", "blocked", Role::Text),
+        None => ("?", "unknown", Role::Unknown),
+    };
+    ui.piece(format!("{mark} {word}"), role)
+}
+
+fn row(ui: Ui<'_>, job: &JobRow, w: &[usize]) -> Vec<Vec<Piece>> {
+    let running = job.state == Some(JobState::Running);
+    // Workers renew leases, so compare expiries with the time the list was read, not with the current time.
+    let read_at = ui.app.jobs_view().and_then(|view| view.list.as_ref()).map(|(list, _)| list.taken_at);
+    let now = read_at.filter(|_| running).unwrap_or_else(|| ui.app.live_server_now(ui.now));
+    let left = job.due.map(|due| (due - now).as_seconds_f64());
+    let due = match (job.state, left) {
+        (Some(JobState::Failed | JobState::Done | JobState::Cancelled | JobState::Blocked), _) => {
+            "—".to_owned()
+        }
+        (_, None)
+            if ui.app.sample().is_some_and(|s| {
+                if running { s.ways.lacks_lease_ends } else { s.ways.lacks_due_times }
+            }) =>
+        {
+            "—".to_owned()
+        }
+        (_, None) => "never".to_owned(),
+        (_, Some(s)) if s > 0.0 && running => format!("{} left", whole_seconds(s)),
+        (_, Some(s)) if s > 0.0 => format!("in {}", whole_seconds(s)),
+        (_, Some(s)) => ago(-s),
+    };
+    let ended = match job.ended {
+        Some(at) if now - at > CLOCK_WITHIN => ago((now - at).as_seconds_f64()),
+        Some(at) => ui.app.clock(at),
+        None => String::new(),
+    };
+    let holder = job.holder.as_deref().filter(|name| Holder::is_name(name)).unwrap_or("");
+    let error = job.error.as_deref().unwrap_or("");
+    vec![
+        grid::text_cell(ui, &job.id, w[0], grid::marked_role(ui, ui.app.job_mark(job), Role::Text)),
+        grid::text_cell(ui, &job.job_type, w[1], Role::Text),
+        vec![state_cell(ui, job, running && left.is_some_and(|s| s <= 0.0))],
+        grid::right_cell(ui, &due, w[3], Role::Text),
+        grid::right_cell(ui, &ended, w[4], Role::Text),
+        grid::right_cell(ui, &job.ran_s.map(age).unwrap_or_default(), w[5], Role::Text),
+        grid::right_cell(ui, &job.runs_text(), w[6], Role::Text),
+        grid::text_cell(ui, holder, w[7], Role::Text),
+        vec![ui.piece(fit(error, w[8]), Role::Dim)],
+    ]
+}

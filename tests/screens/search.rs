@@ -1,0 +1,68 @@
+//! A search of the whole table, and the latest jobs of the selected type.
+
+use pgwake::config::keys::Key;
+use pgwake::model::{Event, Intent, JobList, JobQuery, Reading, SearchProgress, Trouble};
+use pgwake::tui::state::{App, Msg, update};
+
+use super::fixtures::*;
+use super::help::rows;
+use super::update::keys;
+
+fn search(text: &str) -> (App, JobQuery) {
+    let mut app = busy();
+    keys(&mut app, &format!("2/{text}"));
+    let asked = press(&mut app, Key::Enter);
+    let [Intent::Jobs { query, .. }] = &asked[..] else { panic!("{asked:?}") };
+    (app, query.clone())
+}
+
+fn answer(app: &mut App, list: JobList) -> String {
+    send(app, END as f64, Event::Jobs(Box::new(list)));
+    rows(app, 80, 24).join("\n")
+}
+
+#[test]
+fn a_search_shows_how_far_it_is_and_esc_stops_it_before_it_goes_back() {
+    let (mut app, query) = search("order=4711");
+    let progress =
+        SearchProgress { is_running: true, share: Some(0.4), has_column: true, ..Default::default() };
+    let screen = answer(&mut app, JobList { query, progress, ..jobs_of_mail(END) });
+    for text in
+        ["6 jobs so far", "40% of the table read", "the column or payload field order is 4711", "mail.send"]
+    {
+        assert!(screen.contains(text), "{text}\n{screen}");
+    }
+    assert_eq!(press(&mut app, Key::Esc), [Intent::StopSearch]);
+    assert!(rows(&app, 80, 24).join("\n").contains("you stopped the search"));
+    press(&mut app, Key::Esc);
+    assert!(app.jobs_view().is_none());
+}
+
+#[test]
+fn a_search_that_failed_has_no_number_of_jobs() {
+    let (mut app, query) = search("order=4711");
+    let screen =
+        answer(&mut app, JobList { query, jobs: Reading::unknown(Trouble::TimedOut), ..jobs_of_mail(END) });
+    assert!(!screen.contains("0 jobs") && !screen.contains("no job matches"), "{screen}");
+}
+
+#[test]
+fn a_range_of_times_finds_the_jobs_that_ended_then() {
+    let (_, query) = search("mail 2026-03-01T03:00Z..2026-03-01T03:15Z");
+    assert_eq!(query.text.as_deref(), Some("mail"));
+    let times = ["2026-03-01T03:00:00Z", "2026-03-01T03:15:00Z"].map(|text| text.parse().ok());
+    assert_eq!([query.ended_since, query.ended_before], times);
+}
+
+#[test]
+fn a_tall_terminal_has_the_latest_jobs_of_the_selected_type() {
+    let mut app = busy();
+    update(&mut app, Msg::Resize(140, 42), end());
+    let asked = keys(&mut app, "2");
+    let Some(Intent::Jobs { query, .. }) = asked.iter().find(|it| matches!(it, Intent::Jobs { .. })) else {
+        panic!("{asked:?}")
+    };
+    answer(&mut app, JobList { query: query.clone(), ..jobs_of_mail(END) });
+    let screen = rows(&app, 140, 42).join("\n");
+    assert!(screen.contains("Latest jobs of mail.send") && screen.contains("ran 3.2s"), "{screen}");
+}

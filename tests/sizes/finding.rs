@@ -1,0 +1,159 @@
+//! `pgwake job --list` finds what plain SQL does, anywhere in the table.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use pgwake::queue::profile::BUILTIN;
+
+use super::table::Reach::Whole;
+use super::table::{Table, json};
+use crate::sets::{Set, in_two_sets};
+use crate::support::queue::{ask, run};
+
+struct Kind {
+    name: &'static str,
+    table: &'static str,
+    payload: &'static str,
+    /// Makes a waiting job a done one.
+    finish: &'static str,
+    waits: &'static str,
+}
+
+const KINDS: [Kind; 3] = [
+    Kind {
+        name: "oban",
+        table: "oban_jobs",
+        payload: "args",
+        finish: "state = 'completed', attempt = 1, completed_at = now()",
+        waits: "state = 'available'",
+    },
+    Kind {
+        name: "pg-boss",
+        table: "pgboss.job",
+        payload: "data",
+        finish: "state = 'completed', completed_on = now()",
+        waits: "state = 'created'",
+    },
+    Kind {
+        name: "own-status",
+        table: "email_queue",
+        payload: "payload",
+        finish: "status = 'done'",
+        waits: "status = 'pending'",
+    },
+];
+
+fn ids(table: &Table, options: &[&str]) -> BTreeSet<String> {
+    let ran = table.run(Whole, &[&["job", "--list", "--ids"], options].concat());
+    assert!(ran.code == 0 && !ran.err.contains("cut"), "{ran:?}");
+    let ids: BTreeSet<String> = ran.out.lines().map(str::to_owned).collect();
+    assert_eq!(ids.len(), ran.out.lines().count(), "an id is listed twice");
+    ids
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_search_finds_what_sql_does_while_jobs_get_done() {
+    let mut random = fastrand::Rng::with_seed(88);
+    for Kind { name, table: relation, payload, finish, waits } in KINDS {
+        let table = Table::of(name).await;
+        table.add("done", 44_000, "'mail'").await;
+        table.add("failed", 500, "'report', 'no'").await;
+        table.add_late(3_000, "mail").await;
+        let mark = format!(
+            "select setseed(0.88); alter table {relation} add \"Shop's id\" int default floor(random() * 60),
+               alter {payload} type jsonb using jsonb_build_object('order', floor(random() * 900)); analyze"
+        );
+        table.sql(&mark).await;
+        let (worker, stops) = (table.db.connect().await, Arc::new(AtomicBool::new(false)));
+        let work = format!(
+            "update {relation} set {finish} where id in (select id from {relation} where {waits} limit 20)"
+        );
+        let has_stopped = stops.clone();
+        let working = tokio::spawn(async move {
+            while !has_stopped.load(Ordering::Relaxed) {
+                run(&worker, &work).await;
+                tokio::time::sleep(std::time::Duration::from_millis(30)).await;
+            }
+        });
+        for _ in 0..3 {
+            let (shop, order) = (random.u32(..60), random.u32(..900));
+            for (option, value, condition) in [
+                ("--column", format!("Shop's id={shop}"), format!("\"Shop's id\" = {shop}")),
+                ("--search", format!("order={order}"), format!("{payload} ->> 'order' = '{order}'")),
+            ] {
+                let by_sql = format!("select string_agg(id::text, ' ') from {relation} where {condition}");
+                let expected =
+                    ask(&table.client, &by_sql).await.unwrap().split(' ').map(str::to_owned).collect();
+                // pg-boss's key has the queue before the id.
+                let found: BTreeSet<String> = ids(&table, &[option, &value])
+                    .iter()
+                    .map(|id| id.rsplit('/').next().unwrap().to_owned())
+                    .collect();
+                assert_eq!(found, expected, "{name}: {value}");
+            }
+        }
+        stops.store(true, Ordering::Relaxed);
+        working.await.unwrap();
+    }
+}
+
+async fn every_profile_lists_the_jobs_of_each_state(set: Set) {
+    let libraries = BUILTIN.iter().map(|(name, _)| *name).filter(|name| *name != "solid-queue");
+    for name in set.share(1, ["solid-queue"].into_iter().chain(libraries)) {
+        let table = Table::of(name).await;
+        table.add_late(2, "report").await;
+        let mut expected = vec!["ready"; 2];
+        for (state, more) in [("running", "'mail'"), ("failed", "'mail', 'no'")] {
+            if table.has(state).await {
+                table.add(state, 1, more).await;
+                expected.push(state);
+            }
+        }
+        let listed = json(&table.run(Whole, &["job", "--list", "--json"]));
+        let mut states: Vec<&str> =
+            listed.as_array().unwrap().iter().map(|job| job["state"].as_str().unwrap()).collect();
+        states.sort_unstable();
+        expected.sort_unstable();
+        assert_eq!(states, expected, "{name}");
+    }
+}
+in_two_sets!(every_profile_lists_the_jobs_of_each_state);
+
+#[tokio::test]
+async fn a_list_has_what_an_action_takes_and_says_when_it_is_cut() {
+    let table = Table::of("oban").await;
+    table.add("failed", 5, "'mail', 'no'").await;
+    table.add("done", 3, "'report'").await;
+    table
+        .sql("update oban_jobs set priority = 2 where id in (select id from oban_jobs order by id limit 2)")
+        .await;
+    let listed = ids(&table, &["--column", "priority=2"]);
+    assert!(ids(&table, &["--search", "priority=2"]).is_empty(), "--search looks only in the payload");
+    let ran =
+        table.run(Whole, &["job", "--list", "--limit", "2", "--ended-since", "3h", "--ended-before", "1h"]);
+    assert!(ran.out.contains("8 jobs: 5 failed, 3 done") && ran.out.contains("causes: 5 no"), "{ran:?}");
+    assert!(ran.code == 0 && ran.err.contains("cut at 2 jobs"), "{ran:?}");
+    let ran = table.run(Whole, &["job", "--list", "--column", "priorty=2"]);
+    assert!(ran.code == 1 && ran.err.contains("no column priorty"), "{ran:?}");
+    assert_eq!(table.run(Whole, &["job", "retry", "--column", "priority=2", "--yes"]).code, 0);
+    assert_eq!((listed.len(), ids(&table, &["--state", "ready"])), (2, listed));
+}
+
+#[tokio::test]
+async fn a_type_with_only_finished_jobs_shows_its_latest() {
+    let table = Table::of("oban").await;
+    table.add("failed", 1, "'report', 'no'").await;
+    table.sql("select public.add_jobs(1, 'report', 'completed', now(), now(), now())").await;
+    assert_eq!(json(&table.run(Whole, &["job", "report", "--json"]))[0]["state"], "done");
+}
+
+#[tokio::test]
+async fn a_procrastinate_job_names_the_earlier_job_that_waits_for_its_lock() {
+    let table = Table::of("procrastinate").await;
+    table.add("scheduled", 1, "'mail'").await;
+    table.add_late(1, "mail").await;
+    table.sql("update procrastinate_jobs set lock = 'crm'").await;
+    let ran = table.run(Whole, &["job", "2"]);
+    assert!(ran.out.contains("the lock crm, which job 1 gets first"), "{ran:?}");
+}
