@@ -104,7 +104,17 @@ impl Entry {
                 return lines;
             }
         }
-        self.break_up(whole, room, columns, most)
+        let mut lines = self.break_up(whole, room, columns, most);
+        // A fact that doesn't fit is left out whole, if another one stays.
+        let last_room = if lines.len() == 1 { room } else { usize::from(columns - INDENT) };
+        let least = if lines.len() == 1 { self.head.len() + 1 } else { 1 };
+        if let Some(last) = lines.last_mut() {
+            let end = last_fitting(last, " · ", last_room);
+            if end >= least {
+                last.truncate(end);
+            }
+        }
+        lines
     }
 
     fn break_up(&self, whole: String, room: usize, columns: u16, most: usize) -> Vec<String> {
