@@ -242,13 +242,15 @@ impl App {
         self.screen == screen && !self.board.is_open
     }
 
-    /// Whether this message is worth a frame of its own. What comes with every job waits for the next sample's.
+    /// Whether this message is worth a frame of its own. What comes with every job waits for the next sample's, and so
+    /// do the slow figures, except on their own screen.
     pub(crate) fn needs_frame_for(&self, msg: &Msg) -> bool {
         let Msg::Event(event) = msg else { return true };
         match &**event {
             Event::Wake(_) | Event::Moments(_) | Event::Worker(WorkerEvent::Drained { .. }) => {
                 self.shows(Screen::WakeUps)
             }
+            Event::Backlog(_) => self.shows(Screen::Jobs) || self.backlog().is_none(),
             _ => true,
         }
     }
