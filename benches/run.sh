@@ -2,11 +2,11 @@
 # Runs the benchmarks of benches/RESULTS.md on throwaway servers.
 #   run.sh incidents [OPTION…]      grades the verdict on healthy and broken queues
 #   run.sh backlog NAME [OPTION…]   measures the dashboard on large backlogs
-#   run.sh peers [OPTION…]          compares the worker with other queues
-#   run.sh [quick] [PART…]          measures speed
+#   run.sh peers [OPTION…]          compares the worker with other queues, installed into target/peers
+#   run.sh figures                  measures the dashboard's speed and memory
+#   run.sh [quick] producers        measures the commits of producers
+#   run.sh worker_limits            reports each time limit of the worker as held or missed
 # The first three list their options with --help.
-# Parts: figures (the dashboard), drain (the worker), producers, worker_limits (time limits), peers (other queues,
-# installed into target/peers). All parts run by default. `quick` shortens drain, producers and peers.
 set -euo pipefail
 caller=$PWD
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
@@ -19,27 +19,29 @@ if [[ ${1:-} == incidents || ${1:-} == backlog ]]; then
     exec python3 -B -m benches "$caller" "$1.main" "${@:2}"
 fi
 
+list() {
+    sed -n '2,9s/^# //p' benches/run.sh
+    exit 0
+}
+
 quick=()
 parts=()
 for word in "$@"; do
     case $word in
     quick) quick=(quick) ;;
-    figures | drain | producers | worker_limits | peers) parts+=("$word") ;;
+    figures | producers | worker_limits | peers) parts+=("$word") ;;
     incidents | backlog)
         echo "run.sh: $word runs alone, so name it first: run.sh $word [OPTION…]" >&2
         exit 2
         ;;
-    -h | --help)
-        sed -n '2,9s/^# //p' benches/run.sh
-        exit 0
-        ;;
+    -h | --help) list ;;
     *)
         echo "run.sh: no benchmark is called '$word'; run.sh --help lists them" >&2
         exit 2
         ;;
     esac
 done
-((${#parts[@]})) || parts=(figures drain producers peers worker_limits)
+((${#parts[@]})) || list
 
 echo "$(uname -sm), $(nproc) cores, $(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo 2>/dev/null | head -1), $(date -u +%F)"
 for part in "${parts[@]}"; do

@@ -46,8 +46,8 @@ jobs:
     steps:
       - uses: actions/checkout@v6
       - run: rustup update stable && ./setup --ci
-      - run: tests/peers/run --million procrastinate pgqueuer graphile-worker pg-boss
-      - run: tests/peers/run --newest
+      - run: tests/libraries/run --million procrastinate pgqueuer graphile-worker pg-boss
+      - run: tests/libraries/run --newest
 
   time-limits:
     runs-on: ubuntu-latest

@@ -41,7 +41,7 @@ SETTINGS = {
     # All work stays in the backends whose processor time is read.
     "max_parallel_workers_per_gather": "0",
 }
-FIXTURES = ROOT / "tests/peers/fixtures"
+FIXTURES = ROOT / "tests/libraries/fixtures"
 
 
 @dataclass(frozen=True)

@@ -4,8 +4,9 @@ use std::time::{Duration, Instant};
 
 use tokio::process::Command;
 
+use crate::measures::{ms, quantile};
 use crate::site::{ROLES, Site, conninfo};
-use crate::{library, ms, program, quantile};
+use crate::{library, program};
 
 const ROUND_TRIP: Duration = Duration::from_millis(100);
 const RUNS: usize = 3;

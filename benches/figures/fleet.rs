@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use tokio::time::sleep;
 
+use crate::measures::{cpu, memory};
 use crate::relay::{SILENT, STOPS};
 use crate::site::{PASSWORD, ROLES, Site, conninfo};
 use crate::terminal::Running;
-use crate::{cpu, memory};
 
 const SERVERS: usize = 3;
 const SIZES: [usize; 2] = [20, 200];

@@ -10,7 +10,7 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
 use crate::fixtures::{self, END, end};
-use crate::{ms, quantile};
+use crate::measures::{ms, quantile};
 
 /// The number of frames to time for each screen.
 const FRAMES: usize = 200;

@@ -18,7 +18,7 @@ use ratatui::layout::Rect;
 use ratatui::{Terminal, TerminalOptions, Viewport};
 
 use crate::fixtures::{self, now_at};
-use crate::memory;
+use crate::measures::memory;
 use crate::terminal::Running;
 
 /// Environment variable with the load that the child process simulates.

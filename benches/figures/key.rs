@@ -3,9 +3,9 @@
 use std::process::Command;
 use std::time::Duration;
 
-use crate::server::backends;
+use crate::measures::{ms, quantile};
+use crate::sessions::backends;
 use crate::terminal::Running;
-use crate::{ms, quantile};
 
 /// Rounds through all the keys.
 const ROUNDS: usize = 8;

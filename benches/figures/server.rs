@@ -5,10 +5,11 @@ use std::time::{Duration, Instant};
 use pgwake::demo::{Options, Server};
 use pgwake::postgres::{self, Conninfo};
 use pgwake::sampler::{Sampler, Setup};
-use tokio_postgres::NoTls;
 
+use crate::measures::{cpu, memory, ms, quantile};
+use crate::sessions::{backends, connect};
 use crate::terminal::Running;
-use crate::{cpu, key, library, memory, ms, quantile};
+use crate::{key, library};
 
 /// The number of starts to take the median of.
 const STARTS: usize = 11;
@@ -75,12 +76,6 @@ pub fn all(wanted: Wanted, rows: &[u64]) {
     });
 }
 
-pub async fn connect(conninfo: &str) -> tokio_postgres::Client {
-    let (client, connection) = tokio_postgres::connect(conninfo, NoTls).await.unwrap();
-    tokio::spawn(connection);
-    client
-}
-
 /// Measures the time from exec to the first frame with data from the server: the diagnosis of an empty queue.
 fn first_frame(conninfo: &str) {
     let times = (0..STARTS)
@@ -97,12 +92,6 @@ fn first_frame(conninfo: &str) {
         quantile(&times, 0.5),
         quantile(&times, 1.0)
     );
-}
-
-/// The backends of the running dashboard.
-pub async fn backends(db: &tokio_postgres::Client) -> Vec<String> {
-    let sql = "select pid::text from pg_stat_activity where application_name like 'pgwake/%'";
-    db.query(sql, &[]).await.unwrap().iter().map(|r| r.get(0)).collect()
 }
 
 /// Measures an untouched dashboard on the queue's current contents: CPU, memory, server load and terminal output.

@@ -7,7 +7,7 @@ use pgwake::demo::{Options, Server};
 use tokio_postgres::Client;
 
 use crate::relay::Relay;
-use crate::server::connect;
+use crate::sessions::connect;
 
 pub const PASSWORD: &str = "of-a-throwaway-server";
 /// The superuser, and a role with only the rights to watch.

@@ -9,8 +9,9 @@ use tokio::process::Command;
 use tokio::time::sleep;
 use tokio_postgres::Client;
 
-use crate::server::connect;
-use crate::{ms, program, quantile};
+use crate::measures::{ms, quantile};
+use crate::program;
+use crate::sessions::connect;
 
 const START: Duration = Duration::from_secs(3);
 /// Two fallback scans, and six heartbeats.

@@ -4,7 +4,7 @@ import os
 import sys
 from pathlib import Path
 
-from tests.peers.install import run_step
+from tests.libraries.install import run_step
 
 ROOT = Path(__file__).resolve().parents[2]
 

@@ -1,11 +1,11 @@
-"""The queues: how to install each schema, add jobs and start a worker. Each has a folder in tests/peers."""
+"""The queues: how to install each schema, add jobs and start a worker. Each has a folder in tests/libraries."""
 
 import json
 from collections.abc import Iterator
 from dataclasses import asdict, dataclass
 from pathlib import Path
 
-from tests.peers.install import PEERS, Command, Runtime, language_of
+from tests.libraries.install import PEERS, Command, Runtime, language_of
 
 from .workload import Job, Worker
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from benches.peers.server import SUPERUSER, Server
-from tests.peers.install import Command
+from tests.libraries.install import Command
 
 #: The role of workers and producers. It owns the queue's tables.
 APPLICATION = "app"

@@ -6,7 +6,7 @@ import subprocess
 from pathlib import Path
 
 from benches.peers.server import Server
-from tests.peers.install import Java
+from tests.libraries.install import Java
 
 from .libraries import Library
 from .processes import APPLICATION, Processes

@@ -25,9 +25,9 @@ from pathlib import Path
 
 import asyncpg
 
-from . import table
+from . import table, wake_up
 from .options import arguments
-from .peers import Peer, all_peers
+from .peers import PLAIN_SQL, Peer, all_peers
 from .server import Server
 
 HERE = Path(__file__).resolve().parent
@@ -76,6 +76,7 @@ class Bench:
             "graphile-worker (npm)": [runtime, str(node / "graphile-worker.mjs")],
             "pg-boss": [runtime, str(node / "pg-boss.mjs")],
             "pgqueuer": [sys.executable, str(HERE / "python/drain.py")],
+            PLAIN_SQL: [sys.executable, str(HERE / "python/plain_sql.py")],
         }[peer.name]
 
     def command(self, peer: Peer) -> list[str]:
@@ -106,7 +107,7 @@ class Bench:
         await admin.execute(f'create database "{name}"')
         await admin.close()
         env = self.environment(name)
-        if peer.name.startswith("pgwake"):
+        if peer.table == "pgwake.jobs":
             program = str(peer.program or self.pgwake)
             check([program, "migrate", "--scratch"], env)
             lines = "{}\n" * jobs
@@ -276,6 +277,9 @@ async def measure(args: argparse.Namespace, server: Server, settings: dict[str, 
         rounds=args.rounds,
     )
     await db.close()
+    if args.wake_ups:
+        await wake_up.compare(bench, peers, args.wake_ups)
+        return
     print(head.text())
     rows = [table.Row(peer) for peer in peers]
     for turn in range(args.rounds):

@@ -17,6 +17,7 @@ def arguments() -> argparse.Namespace:
         metavar="PEER:KEY=VALUE,…",
         help="only this one, with other settings; repeatable, also for the same peer",
     )
+    parser.add_argument("--wake-ups", type=int, metavar="N", help="instead, time N jobs from commit to start")
     parser.add_argument("--fsync", choices=["on", "off"], default="on", help="[on, as initdb leaves it]")
     parser.add_argument("--synchronous-commit", choices=["on", "off"], default="on", help="[on, as initdb leaves it]")
     parser.add_argument("--set", action="append", default=[], metavar="NAME=VALUE", help="a server setting; repeatable")

@@ -2,6 +2,9 @@
 
 from dataclasses import dataclass, field, replace
 
+#: No queue, but the limit of one: statements that only claim and finish, on the table of pgwake.
+PLAIN_SQL = "plain SQL"
+
 
 @dataclass(frozen=True)
 class Peer:
@@ -109,6 +112,11 @@ def peers(versions: dict[str, str]) -> list[Peer]:
             "nothing",
             versions["pgwake"],
             {"batch": 500, "concurrency": 2000, "sessions": 2, "keep": 0},
+        ),
+        replace(
+            pgwake(PLAIN_SQL, "the row", "", {"batch": 1000, "sessions": 2}),
+            language="Python",
+            fenced="no",
         ),
         graphile(
             "graphile_worker (crate)",

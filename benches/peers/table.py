@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from importlib import metadata
 from pathlib import Path
 
-from .peers import Peer
+from .peers import PLAIN_SQL, Peer
 
 HERE = Path(__file__).resolve().parent
 #: Server settings that a drain depends on, as the server has them.
@@ -83,8 +83,9 @@ def ratios(rows: list[Row]) -> list[tuple[str, list[tuple[str, float]]]]:
     for row in filter(lambda row: row.rates and ours(row), rows):
         others = [other for other in alike(rows, row.peer.at_defaults) if other.rates and not ours(other)]
         pairs = [(other.title(), row.median / other.median) for other in others]
-        if others:
-            fastest = max(others, key=lambda other: other.median)
+        queues = [other for other in others if other.peer.name != PLAIN_SQL]
+        if queues:
+            fastest = max(queues, key=lambda other: other.median)
             pairs.append((f"the fastest ({fastest.peer.name})", row.median / fastest.median))
         result.append((row.title(), pairs))
     return result

@@ -113,7 +113,7 @@ async fn a_report_on_somebody_elses_table_creates_nothing() {
 }
 
 async fn the_last_hour_can_be_read_in_every_library(set: Set) {
-    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/peers/fixtures");
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/libraries/fixtures");
     let mut scenes = Vec::new();
     let mut files: Vec<_> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     files.sort();

@@ -12,12 +12,12 @@ use crate::support::one_sample::figures;
 use crate::support::queue::{run, session};
 use crate::support::{Db, database};
 
-const HANGFIRE: &str = include_str!("../peers/fixtures/hangfire.sql");
-const DB_SCHEDULER: &str = include_str!("../peers/fixtures/db-scheduler.sql");
-const JOBRUNR: &str = include_str!("../peers/fixtures/jobrunr.sql");
-const QUARTZ: &str = include_str!("../peers/fixtures/quartz.sql");
-const MODULITH: &str = include_str!("../peers/fixtures/spring-modulith.sql");
-const CAP: &str = include_str!("../peers/fixtures/cap.sql");
+const HANGFIRE: &str = include_str!("../libraries/fixtures/hangfire.sql");
+const DB_SCHEDULER: &str = include_str!("../libraries/fixtures/db-scheduler.sql");
+const JOBRUNR: &str = include_str!("../libraries/fixtures/jobrunr.sql");
+const QUARTZ: &str = include_str!("../libraries/fixtures/quartz.sql");
+const MODULITH: &str = include_str!("../libraries/fixtures/spring-modulith.sql");
+const CAP: &str = include_str!("../libraries/fixtures/cap.sql");
 
 /// The fixtures with UUIDs end them with one digit.
 fn uuid(n: u8) -> String {

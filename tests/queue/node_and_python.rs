@@ -1,4 +1,4 @@
-//! Tables of BullMQ, django-tasks and DBOS, each loaded from a fixture. `tests/peers` compares their actions.
+//! Tables of BullMQ, django-tasks and DBOS, each loaded from a fixture. `tests/libraries` compares their actions.
 
 use std::collections::BTreeSet;
 
@@ -13,9 +13,9 @@ use crate::support::library::{monitor, the_one};
 use crate::support::queue::run;
 use crate::support::{Db, database};
 
-const BULLMQ: &str = include_str!("../peers/fixtures/bullmq.sql");
-const DJANGO: &str = include_str!("../peers/fixtures/django-tasks.sql");
-const DBOS: &str = include_str!("../peers/fixtures/dbos.sql");
+const BULLMQ: &str = include_str!("../libraries/fixtures/bullmq.sql");
+const DJANGO: &str = include_str!("../libraries/fixtures/django-tasks.sql");
+const DBOS: &str = include_str!("../libraries/fixtures/dbos.sql");
 
 const RUNNING_TASK: &str = "00000000-0000-4000-8000-000000000001";
 const FAILED_TASK: &str = "00000000-0000-4000-8000-000000000002";

@@ -1,4 +1,4 @@
-//! The queues of Laravel, Symfony Messenger and delayed_job, each loaded from a fixture. `tests/peers` compares them with
+//! The queues of Laravel, Symfony Messenger and delayed_job, each loaded from a fixture. `tests/libraries` compares them with
 //! the real libraries.
 
 use pgwake::model::{JobFacts, JobState};

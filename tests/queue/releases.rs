@@ -1,5 +1,5 @@
 //! Older releases of libraries, releases that aren't supported, and profiles that are `like` a built-in one.
-//! `tests/peers` runs the real releases.
+//! `tests/libraries` runs the real releases.
 
 use pgwake::model::{JobAction, JobState};
 use pgwake::queue::profile::Profile;

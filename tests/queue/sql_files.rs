@@ -67,7 +67,7 @@ async fn the_statement_files_of_pgwakes_queues_are_current() {
 #[tokio::test]
 async fn the_statement_file_of_a_library_is_current() {
     let db = database().await;
-    run(&db.connect().await, include_str!("../peers/fixtures/river.sql")).await;
+    run(&db.connect().await, include_str!("../libraries/fixtures/river.sql")).await;
     let queues = open_all(&session(&db).await, &[builtin("river").unwrap().unwrap()]).await.unwrap();
     let title = "pgwake's statements on a table of River. src/queue/sql describes their parameters.";
     keep_current("river", title, &statements(&queues[0]), str::to_owned);

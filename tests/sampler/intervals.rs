@@ -107,7 +107,7 @@ async fn time_out_in_three_queues(sampling: Sampling, on_read: &str) {
 async fn an_index_added_while_sampling_replaces_the_survey() {
     let db = support::database().await;
     let client = db.connect().await;
-    run(&client, include_str!("../peers/fixtures/river.sql")).await;
+    run(&client, include_str!("../libraries/fixtures/river.sql")).await;
     run(
         &client,
         "drop index river_job_prioritized_fetching_index;

@@ -8,8 +8,8 @@ use crate::sets::{Set, in_two_sets};
 use crate::support::library::fixture;
 use crate::support::queue::{ask, migrated, run as sql};
 
-const HANGFIRE: &str = include_str!("../peers/fixtures/hangfire.sql");
-const JOBRUNR: &str = include_str!("../peers/fixtures/jobrunr.sql");
+const HANGFIRE: &str = include_str!("../libraries/fixtures/hangfire.sql");
+const JOBRUNR: &str = include_str!("../libraries/fixtures/jobrunr.sql");
 const FIRST_JOB: &str = "00000000-0000-4000-8000-000000000001";
 
 fn oldest_s(status: &Value) -> f64 {

@@ -3,7 +3,7 @@
 import { Logger, makeWorkerUtils, run, WorkerPreset } from "graphile-worker";
 import { endOnTerm, parts, words } from "./words.mjs";
 
-const asked = words({ jobs: 24, pool: 10, size: 2000, delay: 1 });
+const asked = words({ jobs: 24, pool: 10, size: 2000, delay: 1, tell: 0 });
 const logger = new Logger(() => () => {});
 
 if (asked.fill) {
@@ -14,7 +14,7 @@ if (asked.fill) {
   }
   await utils.release();
 } else {
-  const { jobs, pool, size, delay } = asked.drain;
+  const { jobs, pool, size, delay, tell } = asked.drain;
   let handled = 0;
   const runner = await run({
     preset: {
@@ -32,6 +32,7 @@ if (asked.fill) {
     taskList: {
       noop: async () => {
         handled += 1;
+        if (tell) console.log("started");
       },
     },
   });

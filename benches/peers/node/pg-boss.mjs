@@ -3,7 +3,7 @@
 import { PgBoss } from "pg-boss";
 import { endOnTerm, parts, words } from "./words.mjs";
 
-const asked = words({ batch: 1000, workers: 4, pool: 10, poll: 500 });
+const asked = words({ batch: 1000, workers: 4, pool: 10, poll: 500, tell: 0 });
 const { PGHOST: host, PGPORT: port, PGUSER: user, PGDATABASE: database } = process.env;
 const boss = new PgBoss({
   host,
@@ -14,6 +14,7 @@ const boss = new PgBoss({
   // The upkeep of other queues' rows is not part of a drain.
   supervise: false,
   schedule: false,
+  useListenNotify: Boolean(asked.drain?.tell),
 });
 boss.on("error", (error) => console.error(error));
 await boss.start();
@@ -25,7 +26,8 @@ if (asked.fill) {
   }
   await boss.stop({ graceful: false });
 } else {
-  const { batch, workers, poll } = asked.drain;
+  const { batch, workers, poll, tell } = asked.drain;
+  if (tell) await boss.updateQueue("noop", { notify: true });
   let handled = 0;
   const options = {
     batchSize: batch,
@@ -36,5 +38,6 @@ if (asked.fill) {
   endOnTerm(() => boss.stop({ graceful: true, timeout: 5_000 }), () => handled);
   await boss.work("noop", options, async (jobs) => {
     handled += jobs.length;
+    if (tell) console.log("started");
   });
 }

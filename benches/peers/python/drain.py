@@ -43,6 +43,8 @@ async def drain(settings: dict[str, int]) -> None:
         async def noop(_job: object) -> None:
             nonlocal handled
             handled += 1
+            if settings["tell"]:
+                print("started", flush=True)
 
         managers.append(manager)
 
@@ -63,7 +65,7 @@ def main(words: list[str]) -> None:
         case ["fill", jobs]:
             uvloop.run(fill(int(jobs)))
         case ["drain", *rest]:
-            settings = {"batch": 500, "managers": 1, "pool": 5, "tasks": 0}
+            settings = {"batch": 500, "managers": 1, "pool": 5, "tasks": 0, "tell": 0}
             for word in rest:
                 key, _, value = word.partition("=")
                 if key not in settings:

@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/absurd.sql
+-- tables: ../../libraries/fixtures/absurd.sql
 -- Absurd: the tasks and runs of the queue mail.
 -- args: --profile absurd
 -- types: mail/mail mail/report

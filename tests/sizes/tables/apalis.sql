@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/apalis.sql
+-- tables: ../../libraries/fixtures/apalis.sql
 -- Apalis 1.0.
 -- args: --profile apalis
 -- types: mail report

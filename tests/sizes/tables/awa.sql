@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/awa.sql
+-- tables: ../../libraries/fixtures/awa.sql
 -- awa 0.6, which keeps scheduled jobs in a second table.
 -- args: --profile awa
 -- types: default/mail default/report

@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/bullmq.sql
+-- tables: ../../libraries/fixtures/bullmq.sql
 -- BullMQ 6.9.
 -- args: --profile bullmq
 -- types: default/mail default/report

@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/cap.sql
+-- tables: ../../libraries/fixtures/cap.sql
 -- CAP's inbox.
 -- args: --profile cap-received
 -- types: default/mail default/report

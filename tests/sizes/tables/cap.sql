@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/cap.sql
+-- tables: ../../libraries/fixtures/cap.sql
 -- CAP's outbox.
 -- args: --profile cap
 -- types: mail report

@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/chancy.sql
+-- tables: ../../libraries/fixtures/chancy.sql
 -- Chancy 0.26.
 -- args: --profile chancy
 -- types: default/mail default/report

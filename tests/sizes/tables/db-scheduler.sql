@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/db-scheduler.sql
+-- tables: ../../libraries/fixtures/db-scheduler.sql
 -- db-scheduler, which keeps neither failed nor finished executions.
 -- args: --profile db-scheduler
 -- types: mail report

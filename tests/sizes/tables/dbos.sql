@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/dbos.sql
+-- tables: ../../libraries/fixtures/dbos.sql
 -- DBOS 3.9.
 -- args: --profile dbos
 -- types: default/mail default/report

@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/delayed-job.sql
+-- tables: ../../libraries/fixtures/delayed-job.sql
 -- delayed_job, which deletes the jobs that succeed.
 -- args: --profile delayed-job
 -- types: default/mail default/report

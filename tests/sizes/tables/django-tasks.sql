@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/django-tasks.sql
+-- tables: ../../libraries/fixtures/django-tasks.sql
 -- Django's tasks in the database, version 0.13.
 -- args: --profile django-tasks
 -- types: default/mail default/report

@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/good-job.sql
+-- tables: ../../libraries/fixtures/good-job.sql
 -- GoodJob 4.
 -- args: --profile good-job
 -- types: default/mail default/report

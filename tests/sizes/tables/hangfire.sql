@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/hangfire.sql
+-- tables: ../../libraries/fixtures/hangfire.sql
 -- Hangfire.PostgreSql, with a row in `state` for each step of a job.
 -- args: --profile hangfire
 -- types: default/Jobs.mail default/Jobs.report

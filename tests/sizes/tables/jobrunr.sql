@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/jobrunr.sql
+-- tables: ../../libraries/fixtures/jobrunr.sql
 -- JobRunr.
 -- args: --profile jobrunr
 -- types: Jobs.mail Jobs.report

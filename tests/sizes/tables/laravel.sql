@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/laravel.sql
+-- tables: ../../libraries/fixtures/laravel.sql
 -- Laravel, which deletes the jobs that succeed and moves failed ones to a second table.
 -- args: --profile laravel
 -- types: default/mail default/report

@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/oban.sql
+-- tables: ../../libraries/fixtures/oban.sql
 -- Oban for Elixir.
 -- args: --profile oban
 -- types: default/mail default/report

@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/pgmq.sql
+-- tables: ../../libraries/fixtures/pgmq.sql
 -- PGMQ: the queue orders. Messages have no type, and finished ones leave the table.
 -- args: --profile pgmq
 -- types: none

@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/quartz.sql
+-- tables: ../../libraries/fixtures/quartz.sql
 -- Quartz for Java: triggers that fire once. It stores no errors and deletes finished triggers.
 -- args: --profile quartz
 -- types: DEFAULT/mail DEFAULT/report

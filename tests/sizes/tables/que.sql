@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/que.sql
+-- tables: ../../libraries/fixtures/que.sql
 -- Que 2. Its running jobs are advisory locks, and it keeps finished ones only if they call `finish`.
 -- args: --profile que
 -- types: default/mail default/report

@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/river.sql
+-- tables: ../../libraries/fixtures/river.sql
 -- River.
 -- args: --profile river
 -- types: default/mail default/report

@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/solid-queue.sql
+-- tables: ../../libraries/fixtures/solid-queue.sql
 -- Solid Queue, with a table of executions for each state.
 -- args: --profile solid-queue
 -- types: default/mail default/report

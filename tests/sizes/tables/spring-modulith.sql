@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/spring-modulith.sql
+-- tables: ../../libraries/fixtures/spring-modulith.sql
 -- Spring Modulith, the second version of its schema. It stores no errors.
 -- args: --profile spring-modulith
 -- types: mail report

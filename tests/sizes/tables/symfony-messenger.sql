@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/symfony-messenger.sql
+-- tables: ../../libraries/fixtures/symfony-messenger.sql
 -- Symfony Messenger, which deletes handled messages and moves failed ones to the queue `failed`.
 -- args: --profile symfony-messenger
 -- types: default/mail default/report

@@ -1,4 +1,4 @@
--- tables: ../../peers/fixtures/underway.sql
+-- tables: ../../libraries/fixtures/underway.sql
 -- Underway 0.2, with a row for each attempt.
 -- args: --profile underway
 -- types: mail report

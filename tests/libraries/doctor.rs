@@ -14,7 +14,7 @@ const ROWS: &str = "30000";
 
 /// Asks `doctor` about the database at `conninfo`, after filling it unless it `is_full`.
 pub async fn ask(name: &str, conninfo: &str, is_full: bool) -> Result<Vec<String>, String> {
-    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/peers/{name}/million.sql"));
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/libraries/{name}/million.sql"));
     if !is_full && file.exists() {
         let sql = std::fs::read_to_string(file).map_err(|e| e.to_string())?;
         execute(conninfo, &sql.replace("1000000", ROWS)).await?;

@@ -2,7 +2,7 @@
 //! counts. Then pgwake releases a killed worker's job, and the library's worker must run it exactly once more.
 //! For some libraries, every action is also compared with the library's own operation.
 //! Last, the library must still work after every statement that `doctor` prints for its tables.
-//! Run them with `tests/peers/run [--million] [--newest] [NAME[@RELEASE]…]`.
+//! Run them with `tests/libraries/run [--million] [--newest] [NAME[@RELEASE]…]`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -61,7 +61,7 @@ fn main() -> ExitCode {
     let password = format!("{:032x}", fastrand::u128(..));
     let options = Options { password: Some(password.clone()), ..Options::default() };
     let server = Server::start(options).expect("a throwaway server");
-    let home = std::env::var_os("PEERS_HOME")
+    let home = std::env::var_os("LIBRARIES_HOME")
         .map_or_else(|| std::env::temp_dir().join("pgwake-peers"), PathBuf::from);
     // What was the newest release last time may not be so now.
     let fresh = wanted.newest.then(|| tempfile::tempdir().expect("a folder"));

@@ -63,7 +63,7 @@ pub fn has_registry(name: &str) -> bool {
 }
 
 fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/peers")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/libraries")
 }
 
 impl Driver {

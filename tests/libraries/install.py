@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any, ClassVar
 
 PEERS = Path(__file__).resolve().parent
-PEERS_HOME = Path(os.environ.get("PEERS_HOME") or Path(tempfile.gettempdir()) / "pgwake-peers").resolve()
+LIBRARIES_HOME = Path(os.environ.get("LIBRARIES_HOME") or Path(tempfile.gettempdir()) / "pgwake-peers").resolve()
 Command = list[str]
 
 
@@ -52,7 +52,7 @@ class Runtime:
     #: The library's folder here.
     name: str
     #: The folder of all installations.
-    homes: Path = PEERS_HOME
+    homes: Path = LIBRARIES_HOME
     #: Another release than the pinned one.
     release: str | None = None
     is_newest: bool = False

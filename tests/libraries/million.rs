@@ -27,7 +27,7 @@ pub async fn detected(conninfo: &str) -> Result<(Conninfo, Session, Vec<Queue>),
 
 /// Fills the table, checks the plan of every statement in a pass, and times the counts.
 pub async fn judge(name: &str, conninfo: &str) -> Result<String, String> {
-    let file = format!("{}/tests/peers/{name}/million.sql", env!("CARGO_MANIFEST_DIR"));
+    let file = format!("{}/tests/libraries/{name}/million.sql", env!("CARGO_MANIFEST_DIR"));
     let sql = std::fs::read_to_string(&file).map_err(|e| format!("{file}: {e}"))?;
     execute(conninfo, &sql).await?;
     let (_, session, queues) = detected(conninfo).await?;
