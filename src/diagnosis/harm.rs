@@ -53,7 +53,7 @@ impl Work {
     }
 }
 
-/// Times are seconds before the sample. Paused jobs and leftovers are in none of these figures.
+/// Times are seconds before the sample. Paused jobs and leftovers are in none of the queue's figures.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct WorkState {
     /// `None` for the whole queue.

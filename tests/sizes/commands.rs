@@ -172,6 +172,23 @@ async fn totals_are_counted_although_the_types_cannot_be_read() {
 }
 
 #[tokio::test]
+async fn a_dead_worker_leads_if_it_holds_all_that_runs_of_the_late_type_while_others_succeed() {
+    let table = Table::of("pgqueuer").await;
+    let jobs = "truncate pgqueuer, pgqueuer_log;
+        select public.add_jobs(2, 'export', 'picked', now() - interval '25 min', now() - interval '25 min');
+        select public.add_ready(150, 'export', '24 min');
+        insert into pgqueuer_log (created, job_id, status, entrypoint)
+        select now() - n * interval '1 s', 1000 + n, 'successful', 'mail' from generate_series(-60, 300) n; analyze";
+    table.sql(jobs).await;
+    let status = json(&table.run(Whole, &["status", "--json"]));
+    assert_eq!(
+        status["queues"][0]["problems"][0]["name"], "worker-gone",
+        "{}",
+        status["queues"][0]["problems"]
+    );
+}
+
+#[tokio::test]
 async fn a_key_that_is_held_is_the_cause_of_a_large_backlog_too() {
     let table = Table::of("procrastinate").await;
     table.add_late(SMALL + 2_000, "mail").await;

@@ -223,11 +223,15 @@ impl<'a> Facts<'a> {
         late.seconds > late.limit_s
     }
 
-    /// Whether these abandoned jobs are why work is owed. Their workers are gone, so they fill no worker's place, and a
-    /// release would start no other job.
+    /// Whether these abandoned jobs are why work is owed. Their workers are gone, so they fill no worker's place. But
+    /// while other jobs succeed, they may fill a limit of their type that the library counts in the table.
     pub(in crate::diagnosis) fn is_owed_for(&self, abandoned: &[&Lease]) -> bool {
         let is_nothing_else_owed = self.work().has(Harm::Stopped) && !self.is_any_late();
-        is_nothing_else_owed || self.hold_what_others_need(abandoned)
+        let queue = &self.work().queue;
+        let do_others_succeed = queue.last_success_s.is_some_and(|seconds| seconds <= queue.wait_limit_s);
+        let fill_limit_of_type =
+            self.is_any_late() && do_others_succeed && self.are_all_of_latest_type(abandoned);
+        is_nothing_else_owed || fill_limit_of_type || self.hold_what_others_need(abandoned)
     }
 
     /// Whether these long runs are why work is owed. They may fill all places that the latest type has, but only of a worker
