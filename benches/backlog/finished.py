@@ -7,11 +7,16 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from statistics import median
 
+from benches.incidents.processes import BrokenRun
+
 from .cost import OBAN, SETTINGS, Case, Table, fill
 from .harness import WATCHER, Cluster, Dashboard, Database, Row, print_table
 
 ROUNDS = 5
-TABLE = replace(OBAN, columns=OBAN.columns + ", args", values=OBAN.values + ", jsonb_build_object('order', n, 'to', md5(n::text))")
+PATIENCE_S = 5
+#: A search for a single digit would be slower, because most payloads contain it.
+FIRST_ORDER = 1_000_000
+TABLE = replace(OBAN, columns=OBAN.columns + ", args", values=OBAN.values + f", jsonb_build_object('order', {FIRST_ORDER} + n, 'to', md5(n::text))")
 RANDOM_IDS = """create table tasks as
     select gen_random_uuid() as id, worker as job_type, 'done' as status, args as payload, attempt as attempts,
            scheduled_at::timestamptz as run_at, completed_at::timestamptz as finished_at from oban_jobs order by oban_jobs.id"""
@@ -38,17 +43,39 @@ def time_command(database: Database, command: list[str]) -> Timed:
     return sorted(runs, key=lambda run: run.seconds)[ROUNDS // 2]
 
 
+def wait_for(dashboard: Dashboard, text: str) -> bool:
+    began = time.monotonic()
+    while text not in dashboard.ask_tmux("capture-pane", "-p"):
+        if time.monotonic() - began > PATIENCE_S:
+            return False
+        time.sleep(0.005)
+    return True
+
+
 def time_first_frame(cluster: Cluster, database: Database, program: Path, table: Table) -> float:
     """Until the dashboard shows a verdict."""
     times = []
     for _ in range(ROUNDS):
         began = time.monotonic()
         dashboard = Dashboard(cluster, database, program, *table.arguments)
-        while " ready" not in dashboard.ask_tmux("capture-pane", "-p") and time.monotonic() - began < 30:
-            time.sleep(0.005)
+        if not wait_for(dashboard, " ready"):
+            raise BrokenRun(f"{program} shows no figures: {dashboard.ask_tmux('capture-pane', '-p').strip()}")
         times.append(time.monotonic() - began)
         dashboard.close()
     return median(times)
+
+
+def time_search_on_screen(cluster: Cluster, database: Database, program: Path, table: Table, text: str) -> str:
+    """From Enter until the job is listed. The search goes on after that."""
+    dashboard = Dashboard(cluster, database, program, *table.arguments)
+    wait_for(dashboard, " ready")
+    dashboard.ask_tmux("send-keys", "2", "/", text)
+    wait_for(dashboard, text)
+    began = time.monotonic()
+    dashboard.ask_tmux("send-keys", "Enter")
+    shown = f"{time.monotonic() - began:.2f} s" if wait_for(dashboard, f"{text} · 1 job") else "—"
+    dashboard.close()
+    return shown
 
 
 def measure(cluster: Cluster, database: Database, program: Path, table: Table, jobs: int) -> Row:
@@ -66,10 +93,10 @@ def measure(cluster: Cluster, database: Database, program: Path, table: Table, j
         "program": str(program),
         "first frame": f"{time_first_frame(cluster, database, program, table):.2f} s",
         "check": "—" if table.arguments else str(time_command(database, [str(program), "check"])),
-        "a recent job": search("--search", f"order={jobs - 100}", "--limit", "1"),
-        "the oldest": search("--search", "order=1"),
-        "SQL with ->>": scan(f"{payload} ->> 'order' = '1'"),
-        "SQL with like": scan(f"""{payload}::text like '%"order": 1,%'"""),
+        "a recent job": time_search_on_screen(cluster, database, program, table, f"order={FIRST_ORDER + jobs - 100}"),
+        "the oldest": search("--search", f"order={FIRST_ORDER + 1}"),
+        "SQL with ->>": scan(f"{payload} ->> 'order' = '{FIRST_ORDER + 1}'"),
+        "SQL with like": scan(f"""{payload}::text like '%"order": {FIRST_ORDER + 1}%'"""),
     }
 
 
@@ -80,6 +107,7 @@ def run(options: Namespace) -> int:
         fill(numbered, Case("finished", TABLE, options.jobs, waiting_share=0))
         random = cluster.create_database("random", numbered.name)
         random.sql(RANDOM_IDS, "drop table oban_jobs", "alter table tasks add primary key (id)", "create index on tasks (finished_at)")
+        random.sql("alter table tasks alter status set default 'pending'", f"grant select on tasks to {WATCHER}")
         for database, table in ((numbered, TABLE), (random, WITH_RANDOM_IDS)):
             database.sql("vacuum analyze")
             rows += [measure(cluster, database, program, table, options.jobs) for program in options.program]

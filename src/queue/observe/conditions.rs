@@ -56,6 +56,7 @@ impl Queue {
     ) -> Result<Conditions, Error> {
         let query = only.search.as_deref().map(JobQuery::search).unwrap_or_default();
         let in_payload = query.field().map(|(field, value)| payload_pattern(field, value));
+        let value_in_payload = query.field().map(|(_, value)| value.to_owned());
         let now = Utc::now();
         let mut conditions = Conditions {
             only: only.clone(),
@@ -72,12 +73,17 @@ impl Queue {
         if !only.columns.is_empty() {
             self.add_columns(session, &mut conditions).await?;
         }
-        if conditions.in_payload.is_some() {
+        if let Some(value) = value_in_payload {
             let Some(payload) = &self.inner.library.job.payload else {
                 return Err(Error::NotApplicable("this table has no payload".to_owned()));
             };
-            conditions.additions.in_job_table.push(format!("({payload})::text ~ $11::text"));
-            conditions.additions.elsewhere.push(format!("({payload})::text ~ $11::text"));
+            // The regular expression is several times slower than a look for the value alone.
+            conditions.column_values.push(value);
+            let has_value =
+                format!("strpos(({payload})::text, ($17::text[])[{}]) > 0", conditions.column_values.len());
+            let matches = format!("case when {has_value} then ({payload})::text ~ $11::text end");
+            conditions.additions.in_job_table.push(matches.clone());
+            conditions.additions.elsewhere.push(matches);
         }
         Ok(conditions)
     }
