@@ -112,6 +112,7 @@ pub struct Connect {
 }
 
 #[derive(Debug, Subcommand)]
+#[allow(clippy::large_enum_variant, reason = "a process has one")]
 pub enum Command {
     /// Start a throwaway PostgreSQL with producers and workers, and watch it. Press F to inject faults.
     Demo(demo::DemoArgs),

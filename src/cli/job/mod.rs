@@ -46,6 +46,7 @@ const COMMANDS: &str = "pgwake help job lists the commands";
 
 /// A new command has no name at the top level, where it would hide a database of that name.
 #[derive(Debug, Subcommand)]
+#[allow(clippy::large_enum_variant, reason = "a process has one")]
 enum Below {
     #[command(flatten)]
     AlsoAtTop(JobCommand),
