@@ -60,8 +60,7 @@ pub use drain::*;
 pub use event::*;
 #[doc(hidden)]
 pub use evidence::*;
-#[doc(hidden)]
-pub use failure_times::{FailureTimes, TimeSpan};
+pub(crate) use failure_times::{FailureTimes, TimeSpan};
 #[doc(hidden)]
 pub use fault::*;
 #[doc(hidden)]
@@ -69,8 +68,10 @@ pub use fleet::*;
 #[doc(hidden)]
 pub use intent::*;
 #[doc(hidden)]
-pub use job_list::{JobList, JobQuery, SearchProgress, Sums};
-pub use job_match::{ColumnValue, JobMatch};
+pub use job_list::{JobList, JobQuery};
+pub(crate) use job_list::{SearchProgress, Sums};
+pub(crate) use job_match::ColumnValue;
+pub use job_match::JobMatch;
 pub(crate) use known_worker::{KnownWorker, WorkerRecord};
 #[doc(hidden)]
 pub use last_hour::*;
@@ -88,9 +89,9 @@ pub use moment::Moment;
 #[doc(hidden)]
 pub use operation::*;
 #[doc(hidden)]
-pub use past::{Deaths, EndedJobs, Past, Reach, Recurring, RunResult, TypeRecord};
-#[doc(hidden)]
-pub use proof::Proof;
+pub use past::Past;
+pub(crate) use past::{Deaths, EndedJobs, Reach, Recurring, RunResult, TypeRecord};
+pub(crate) use proof::Proof;
 #[doc(hidden)]
 pub use reading::*;
 #[doc(hidden)]

@@ -224,7 +224,8 @@ async fn describe_work(setup: &Setup, session: &Session, queues: &[Queue], types
 ///
 /// # Errors
 /// At the start: if it can't connect, if a queue doesn't fit, or if a practice handler gets real jobs. Later, if a
-/// constraint, trigger or policy refuses a result. And on a hand-written table, if that no longer fits, or if a job fails and the profile doesn't say what becomes of it.
+/// constraint, trigger or policy refuses a result. And on a hand-written table, if that no longer fits, or if a job
+/// fails and the profile doesn't say what becomes of it.
 pub async fn run(
     setup: Setup,
     handler: impl Handler,

@@ -1,4 +1,5 @@
-//! A type that the user expects hasn't succeeded in time, or a recurring job has missed its schedule. Its producer or scheduler may have died.
+//! A type that the user expects hasn't succeeded in time, or a recurring job has missed its schedule.
+//! Its producer or scheduler may have died.
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::state::jobs::schedules::Timing;
