@@ -211,15 +211,16 @@ impl Breaker {
         format!("a worker of {lasts:.1?}")
     }
 
-    /// Releases expired leases from the command line. The table may be locked, in which case the error must be one
-    /// line.
+    /// Releases expired leases from the command line. The table or a row may be locked, in which case the error must be
+    /// one line. The preview's warnings come before it.
     async fn release(&self) -> String {
         let conninfo = self.scene.conninfo.clone();
         let run = move || {
             program::run(&["release", "--expired", "--yes", "-d", &conninfo, "--profile", "jobs"], &[], "")
         };
         let ran = tokio::task::spawn_blocking(run).await.unwrap();
-        if ran.code > 1 || ran.err.lines().count() > 1 {
+        let errors = ran.err.lines().filter(|line| !line.starts_with("pgwake: warning: "));
+        if ran.code > 1 || errors.count() > 1 {
             self.trouble.add(format!("a release of what is expired: {ran:?}"));
         }
         format!("exit code {}, {}", ran.code, (ran.out + &ran.err).trim())
