@@ -38,9 +38,9 @@ pub(crate) use local_reports::{LocalReport, LocalReports};
 pub use mark::Mark;
 pub(crate) use observe::{
     ActivityPlan, AuditTrail, Bucket, Class, Connected, DeadPages, Detail, End, Ends, EndsOfType, Extent,
-    FirstJob, FoundJob, Group, Groups, HistoryPoint, HistoryWatch, IdGaps, LISTED_JOBS, LeaseLimits,
-    OpenJobs, Outcome, PageTally, Places, Question, Ranges, Rows, Scan, Share, Span, StatePlaces, Thinning,
-    Wanted, WorkerPast, read_pasts, sum_by_cause, sum_by_type, timings,
+    FirstInLine, FirstJob, FoundJob, Group, Groups, HistoryPoint, HistoryWatch, IdGaps, LISTED_JOBS,
+    LeaseLimits, OpenJobs, Outcome, PageTally, Places, Question, Ranges, Rows, Scan, Share, Span,
+    StatePlaces, Thinning, Wanted, WorkerPast, read_pasts, sum_by_cause, sum_by_type, timings,
 };
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};

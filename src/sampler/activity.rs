@@ -27,6 +27,8 @@ const EVERY: Duration = Duration::from_secs(3);
 const SHARE: u32 = 300;
 /// The same while a survey takes its part of that time.
 const SHARE_BESIDE_SURVEY: u32 = 500;
+/// The same while jobs are late, because the verdict then needs recent ends.
+const SHARE_WHILE_LATE: u32 = 100;
 const AT_LEAST_EVERY: Duration = Duration::from_secs(60);
 /// A table that has grown may need another statement.
 const PLAN_EVERY: Duration = Duration::from_secs(300);
@@ -94,6 +96,12 @@ impl ActivityWatch {
         self.0.values_mut().for_each(|watch| (watch.plan, watch.read_again_at) = (None, None));
     }
 
+    /// The server's time for the first jobs of these queues in the last pass. Without an index, it sorts all that wait.
+    pub(super) fn first_jobs_took(&self, queues: &[Queue]) -> Duration {
+        let watches = queues.iter().filter_map(|queue| self.0.get(queue.name()));
+        watches.map(|watch| watch.first_jobs.took()).sum()
+    }
+
     pub(super) async fn read(
         &mut self,
         context: Context<'_>,
@@ -113,7 +121,6 @@ impl ActivityWatch {
         };
         let due: Vec<bool> =
             watches.iter().zip(samples.iter()).map(|(w, sample)| is_due(w, sample)).collect();
-        let has_survey = samples.iter().any(|sample| sample.survey.is_some());
         let each = watches.iter_mut().zip(queues).zip(samples).zip(&due);
         let reads = join_all(each.map(|(((watch, queue), sample), is_due)| {
             Box::pin(watch.observe(context, queue, sample, *is_due))
@@ -121,7 +128,7 @@ impl ActivityWatch {
         let mut all = if due.contains(&true) {
             let (all, took_ms) =
                 server_figures::measure(context.session, context.sampling.probe_timeout, reads).await;
-            let share = if has_survey { SHARE_BESIDE_SURVEY } else { SHARE };
+            let share = share_of_time(samples);
             for (watch, _) in watches.iter_mut().zip(&due).filter(|(_, is_due)| **is_due) {
                 // One slow read may have planned its statements, or waited for a busy processor.
                 let usual_ms = std::mem::replace(&mut watch.took_ms, took_ms).min(took_ms);
@@ -158,6 +165,7 @@ impl Watch {
         let history = context.histories.get(queue.name());
         let mut reader = std::mem::take(&mut self.first_jobs);
         let first_jobs = async {
+            reader.begin_pass();
             if why_not_now(sample).is_some() || context.skips(sample) {
                 return None;
             }
@@ -217,16 +225,19 @@ impl Watch {
         }
     }
 
+    /// The statements go out together, because only those of the first round trip are timed.
     async fn read(&mut self, context: Context<'_>, queue: &Queue, sample: &Sample) -> Activity {
+        let (slow_claims, activity) = join!(
+            read_slow_claims(context, queue, sample),
+            Box::pin(self.read_tables(context, queue, sample))
+        );
+        Activity { slow_claims, ..activity }
+    }
+
+    async fn read_tables(&mut self, context: Context<'_>, queue: &Queue, sample: &Sample) -> Activity {
         let Context { session, sampling, .. } = context;
         let (at, counts) = (sample.taken_at, &sample.counts);
         let is_foreign = queue.ways().is_foreign;
-        let oldest = sample.vitals.oldest_ready.current().map(|oldest| oldest.unwrap_or(0.0));
-        // A claim may wait for a job on purpose, but not while one is due.
-        let may_be_slow =
-            oldest.is_none_or(|seconds| seconds >= SlowClaims::AFTER_S) && !context.is_standby;
-        let slow_claims =
-            if may_be_slow { optional(queue.slow_claims(session).await, at) } else { Reading::default() };
         let plan = match why_not_now(sample) {
             Some(why) => Err(why),
             None => self.plan(session, queue).await.map_err(|e| e.trouble()),
@@ -237,15 +248,15 @@ impl Watch {
             // Other sessions can be read, however slow the table is.
             Err(Trouble::Skipped(_)) if is_foreign && !context.is_standby => {
                 let sessions = self.follow(queue.worker_sessions(session).await.map(Some), at);
-                return Activity { sessions, slow_claims, ..Activity::default() };
+                return Activity { sessions, ..Activity::default() };
             }
-            Err(_) => return Activity { slow_claims, ..Activity::default() },
+            Err(_) => return Activity::default(),
         };
         let may_have = |count: &Reading<u64>| count.current() != Some(&0);
         let has_ready = may_have(&counts.ready);
         let has_blocked = counts.blocked.as_ref().is_some_and(may_have);
         let has_jobs = has_ready || may_have(&counts.scheduled) || may_have(&counts.running);
-        let oldest = oldest.unwrap_or(0.0);
+        let oldest = oldest_s(sample).unwrap_or(0.0);
         let has_arrivals = sample.flow.arrived.current().is_some_and(|rate| *rate > 0.0);
         let needs_sessions = is_foreign
             && (oldest >= WAITS || may_have(&counts.running) || has_arrivals && !context.is_one_of_many);
@@ -283,7 +294,6 @@ impl Watch {
         }
         self.ends = Some(ends.map_err(|e| why_unread(&e)));
         Activity {
-            slow_claims,
             held_back: optional(held_back, at),
             repeats: optional(repeats, at),
             overdue: optional(overdue, at),
@@ -348,6 +358,34 @@ impl Watch {
         self.ends_reader.restart();
         Ok(plan)
     }
+}
+
+/// How long the oldest job has waited: 0 if none does, and `None` if that's unknown.
+fn oldest_s(sample: &Sample) -> Option<f64> {
+    sample.vitals.oldest_ready.current().map(|oldest| oldest.unwrap_or(0.0))
+}
+
+fn may_have_late_jobs(sample: &Sample) -> bool {
+    oldest_s(sample).is_none_or(|seconds| seconds >= SlowClaims::AFTER_S)
+}
+
+/// The pause after a read, as a multiple of the server's time for it.
+fn share_of_time(samples: &[Sample]) -> u32 {
+    if samples.iter().any(may_have_late_jobs) {
+        SHARE_WHILE_LATE
+    } else if samples.iter().any(|sample| sample.survey.is_some()) {
+        SHARE_BESIDE_SURVEY
+    } else {
+        SHARE
+    }
+}
+
+async fn read_slow_claims(context: Context<'_>, queue: &Queue, sample: &Sample) -> Reading<SlowClaims> {
+    // A claim may wait for a job on purpose, but not while one is due.
+    if !may_have_late_jobs(sample) || context.is_standby {
+        return Reading::default();
+    }
+    optional(queue.slow_claims(context.session).await, sample.taken_at)
 }
 
 fn are_leases_cut(sample: &Sample, sampling: &Sampling) -> bool {

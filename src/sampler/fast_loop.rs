@@ -45,6 +45,8 @@ const WORKERS_RETURN: Duration = Duration::from_secs(15);
 const BEFORE_RECOUNT: Duration = Duration::from_millis(250);
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_INTERVAL: Duration = Duration::from_secs(30);
+/// The part of the budget that passes get. The rest is for the reads that have their own pace, such as that of the ends.
+const FOR_PASSES: f64 = 0.8;
 
 pub struct Sampler {
     setup: Setup,
@@ -607,7 +609,7 @@ fn error_details(error: &QueueError) -> ErrorDetails {
 /// pass doesn't slow down the screen, and a single fast pass restores the interval.
 fn stretch_interval(interval: Duration, recent_ms: [f64; 3], budget: f64) -> Duration {
     let took_ms = recent_ms.into_iter().fold(f64::MAX, f64::min);
-    let needed = Duration::from_secs_f64((took_ms / 1000.0 / budget).max(0.0));
+    let needed = Duration::from_secs_f64((took_ms / 1000.0 / (budget * FOR_PASSES)).max(0.0));
     interval.max(needed.min(MAX_INTERVAL))
 }
 
@@ -632,12 +634,12 @@ mod tests {
         let second = Duration::from_secs(1);
         for (recent_ms, interval) in [
             ([2.0; 3], second),
-            ([50.0; 3], second),
-            ([100.0; 3], second * 2),
+            ([40.0; 3], second),
+            ([80.0; 3], second * 2),
             ([60_000.0; 3], MAX_INTERVAL),
             ([8000.0, 8000.0, 3.0], second),
             ([3.0, 8000.0, 100.0], second),
-            ([8000.0, 100.0, 8000.0], second * 2),
+            ([8000.0, 80.0, 8000.0], second * 2),
         ] {
             assert_eq!(stretch_interval(second, recent_ms, 0.05), interval, "{recent_ms:?}");
         }

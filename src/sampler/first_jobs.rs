@@ -1,6 +1,7 @@
 //! Reads the first waiting jobs in each pass, and what has become of those of the pass before.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tokio::join;
@@ -9,7 +10,7 @@ use crate::estimate::FirstJobs;
 use crate::model::Sample;
 use crate::model::constants::{FORGOTTEN_AFTER, MOST_LEFTOVERS};
 use crate::postgres::Session;
-use crate::queue::{FirstJob, Queue};
+use crate::queue::{FirstInLine, Queue};
 
 /// One more than may be leftovers, so that the first job behind them is known.
 const LIMIT: i64 = MOST_LEFTOVERS as i64 + 1;
@@ -21,9 +22,19 @@ pub(super) struct FirstJobsReader {
     /// Whether the ids have an index. `None` until that's needed.
     can_find: Option<bool>,
     planned_at: DateTime<Utc>,
+    took: Duration,
 }
 
 impl FirstJobsReader {
+    pub(super) fn begin_pass(&mut self) {
+        self.took = Duration::ZERO;
+    }
+
+    /// The server's time for finding the first jobs in this pass.
+    pub(super) fn took(&self) -> Duration {
+        self.took
+    }
+
     /// `None` if the jobs can't be followed in this pass. The figures of the first round report why a table can't be read.
     pub(super) async fn read(
         &mut self,
@@ -48,14 +59,15 @@ impl FirstJobsReader {
             }
         };
         let (first, found) = join!(read_first(session, queue, sample), find);
-        let First { jobs, skips_forgotten } = first?;
-        Some(FirstJobs { jobs, skips_forgotten, found })
+        let First { line, skips_forgotten } = first?;
+        self.took = line.took;
+        Some(FirstJobs { jobs: line.jobs, skips_forgotten, found })
     }
 }
 
 #[derive(Default)]
 struct First {
-    jobs: Vec<FirstJob>,
+    line: FirstInLine,
     skips_forgotten: bool,
 }
 
@@ -67,13 +79,15 @@ async fn read_first(session: &Session, queue: &Queue, sample: &Sample) -> Option
     };
     let Some(oldest_s) = oldest_s else { return Some(First::default()) };
     let from = sample.taken_at.checked_sub_signed(TimeDelta::try_seconds((oldest_s + 2.0) as i64)?)?;
-    let mut jobs = queue.first_in_line(session, from, LIMIT).await.ok()??;
+    let mut line = queue.first_in_line(session, from, LIMIT).await.ok()??;
     let week_ago = sample.taken_at - FORGOTTEN_AFTER;
     let can_skip = queue.is_ordered_by_due() || sample.counts.ready.exact_value().is_some();
-    let skips_forgotten = can_skip && jobs.len() > MOST_LEFTOVERS && jobs[0].due < week_ago;
+    let skips_forgotten = can_skip && line.jobs.len() > MOST_LEFTOVERS && line.jobs[0].due < week_ago;
     if skips_forgotten {
-        jobs.retain(|job| job.due < week_ago);
-        jobs.extend(queue.first_in_line(session, week_ago, LIMIT).await.ok()??);
+        let newer = queue.first_in_line(session, week_ago, LIMIT).await.ok()??;
+        line.jobs.retain(|job| job.due < week_ago);
+        line.jobs.extend(newer.jobs);
+        line.took += newer.took;
     }
-    Some(First { jobs, skips_forgotten })
+    Some(First { line, skips_forgotten })
 }

@@ -107,7 +107,9 @@ impl Passes {
         };
         let queues: Vec<Queue> = queues.iter().map(|queue| self.surveys.queue(queue)).collect();
         let followed = Box::pin(self.activity.read(context, &queues, &samples)).await;
+        let first_jobs_ms = self.activity.first_jobs_took(&queues).as_secs_f64() * 1e3;
         for (sample, followed) in samples.iter_mut().zip(followed) {
+            sample.cost.pass_ms += first_jobs_ms;
             let history = self.histories.entry(sample.queue.clone()).or_default();
             history.estimator.follow(sample, followed, thresholds);
             history.glimpses.plan(history.estimator.wants_glimpses(sample), sample.taken_at);

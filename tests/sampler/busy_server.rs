@@ -51,6 +51,24 @@ async fn slow_readings_stay_exact_and_blame_no_transaction() {
 }
 
 #[tokio::test]
+async fn a_slow_read_of_the_ends_rests_while_jobs_are_late() {
+    let (db, client) = with_jobs(30).await;
+    run(&client, "update pgwake.jobs set run_at = now() - interval '1 h'").await;
+    let mut sampler = watch_view(&db, &client, "(select pg_sleep(0.07)) is not null").await;
+    // The first read plans its statements, and the second could be slow by chance.
+    let mut reads = Vec::new();
+    wait_until("three reads of the ends, and five seconds", DEADLINE, async || {
+        let sample = next(&mut sampler).await;
+        reads.extend(sample.activity.attempts.at());
+        reads.dedup();
+        (reads.len() >= 3 && (sample.taken_at - reads[2]).num_seconds() >= 5).then_some(())
+    })
+    .await;
+    // A read gets a hundredth of the time. A slow machine may have come as far as the fourth.
+    assert!(reads.get(3).is_none_or(|fourth| (*fourth - reads[2]).num_seconds() >= 5), "{reads:?}");
+}
+
+#[tokio::test]
 async fn the_last_count_stays_after_a_timeout_and_gives_way_only_after_the_third() {
     let (db, client) = with_jobs(12_000).await;
     run(

@@ -1,6 +1,7 @@
 //! Reads the jobs that are first in line, and looks up later what has become of them.
 
 use std::collections::HashMap;
+use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tokio_postgres::types::Type;
@@ -14,6 +15,13 @@ pub(crate) struct FirstJob {
     pub id: String,
     pub due: DateTime<Utc>,
     pub attempts: Option<i64>,
+}
+
+#[derive(Default)]
+pub(crate) struct FirstInLine {
+    pub jobs: Vec<FirstJob>,
+    /// The server's time for finding them.
+    pub took: Duration,
 }
 
 /// A job that's still in the table.
@@ -31,20 +39,21 @@ impl Queue {
         session: &Session,
         from: DateTime<Utc>,
         limit: i64,
-    ) -> Result<Option<Vec<FirstJob>>, Error> {
+    ) -> Result<Option<FirstInLine>, Error> {
         let sql = &self.inner.sql.activity.first_jobs;
         if sql.is_empty() {
             return Ok(None);
         }
         let from = from.timestamp() as f64;
-        let mut jobs = Vec::new();
+        let mut line = FirstInLine::default();
         for row in session.query(sql, &[(&limit, Type::INT8), (&from, Type::FLOAT8)]).await? {
             let due_ms = column::<f64>(&row, "due")? * 1e3;
             let Some(id) = column(&row, "id")? else { return Ok(None) };
             let Some(due) = DateTime::from_timestamp_millis(due_ms as i64) else { return Ok(None) };
-            jobs.push(FirstJob { id, due, attempts: column(&row, "attempts")? });
+            line.jobs.push(FirstJob { id, due, attempts: column(&row, "attempts")? });
+            line.took = Duration::try_from_secs_f64(column(&row, "took")?).unwrap_or_default();
         }
-        Ok(Some(jobs))
+        Ok(Some(line))
     }
 
     /// Whether [`Queue::first_in_line`] passes over earlier jobs without reading them.

@@ -48,7 +48,7 @@ pub(crate) use dead_rows::DeadPages;
 pub(crate) use ends::OpenJob;
 pub(crate) use ends::{End, Ends, EndsOfType, OpenJobs, Outcome, Span};
 pub use first_groups::{CappedCounts, Claimable};
-pub(crate) use first_jobs::{FirstJob, FoundJob};
+pub(crate) use first_jobs::{FirstInLine, FirstJob, FoundJob};
 pub(crate) use groups::{Bucket, Class, Group, Groups, PageTally};
 #[cfg(test)]
 pub(crate) use groups::{Errors, Kind};

@@ -968,7 +968,8 @@ select * from (
 
 -- first_jobs
 select case when length(f.id) <= 400 then f.id end as id, f.attempts,
-       date_part('epoch', now()) - date_part('epoch', now() - f.due) as due
+       date_part('epoch', now()) - date_part('epoch', now() - f.due) as due,
+       extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took
 from (
   (select (t."id")::text, (t."run_at"), (t."attempts"::int8)::int8 from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now())
    and (t."run_at") >= now() - make_interval(secs => date_part('epoch', now()) - $2::float8) order by (t."run_at") limit $1)

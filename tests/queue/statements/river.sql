@@ -511,7 +511,8 @@ select * from (
 
 -- first_jobs
 select case when length(f.id) <= 400 then f.id end as id, f.attempts,
-       date_part('epoch', now()) - date_part('epoch', now() - f.due) as due
+       date_part('epoch', now()) - date_part('epoch', now() - f.due) as due,
+       extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took
 from (
   (select (t.id)::text, (t.scheduled_at), (t.attempt)::int8 from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now())
    and (t.scheduled_at) >= now() - make_interval(secs => date_part('epoch', now()) - $2::float8) order by (t.scheduled_at) limit $1)

@@ -1,5 +1,6 @@
 //! Statements that follow the first waiting jobs by their ids.
 
+use super::library::TOOK;
 use crate::model::{JobState, Trouble};
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::sql::LibraryBuilder;
@@ -43,7 +44,8 @@ impl LibraryBuilder<'_> {
         });
         format!(
             "select case when length(f.id) <= {LONGEST_ID} then f.id end as id, f.attempts,\n       \
-             date_part('epoch', now()) - date_part('epoch', {now} - f.due) as due\n\
+             date_part('epoch', now()) - date_part('epoch', {now} - f.due) as due,\n       \
+             {TOOK}\n\
              from (\n  {sources}\n) f(id, due, attempts)\norder by f.due\nlimit $1"
         )
     }

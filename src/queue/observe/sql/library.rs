@@ -17,7 +17,8 @@ const UNORDERED_LEASES: i64 = 2_000;
 const ORDER_TRIAL: i64 = 100;
 
 /// The statement's execution time so far, in seconds. It follows the other columns, so it's evaluated after them.
-const TOOK: &str = "extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took";
+pub(super) const TOOK: &str =
+    "extract(epoch from clock_timestamp() - statement_timestamp())::float8 as took";
 
 impl LibraryBuilder<'_> {
     pub(in crate::queue) fn monitor_statements(&self, missing: &MissingFigures) -> Statements {
