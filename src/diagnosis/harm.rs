@@ -94,7 +94,8 @@ pub(crate) struct WorkState {
     #[serde(rename = "failure_gap_seconds")]
     pub failure_gap_s: Option<f64>,
     /// Of a type, from all that the table remembers: the jobs that have failed for good since its last success, and the
-    /// share of the last hour's if that loss goes on. They only warn.
+    /// share of the last hour's if that loss goes on. The queue has the share of the types that don't warn by themselves.
+    /// They only warn.
     pub deaths_in_a_row: Option<u64>,
     pub death_share_of_hour: Option<f64>,
     pub is_paused: bool,

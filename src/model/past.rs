@@ -12,6 +12,8 @@ pub struct Past {
     pub types: Vec<TypeRecord>,
     /// Whether more types have finished jobs than are kept.
     pub is_cut: bool,
+    /// Whether some types weren't even looked at. Otherwise those with deaths are kept first.
+    pub lacks_types: bool,
     pub reach: Reach,
     /// Whether pgwake is still going further back.
     pub is_reading: bool,
@@ -107,6 +109,13 @@ text_enum! {
         Running = "running",
         Succeeded = "succeeded",
         Failed = "failed",
+    }
+}
+
+impl Deaths {
+    /// Of all jobs that ended beside them.
+    pub(crate) fn share(self) -> f64 {
+        self.jobs as f64 / (self.jobs + self.successes) as f64
     }
 }
 

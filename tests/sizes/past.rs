@@ -66,3 +66,42 @@ async fn a_steady_loss_warns_and_a_healthy_line_names_a_few_deaths() {
     let ran = table.run(Whole, &["check"]);
     assert!(ran.code == 1 && ran.out.contains("jobs died"), "{ran:?}");
 }
+
+#[tokio::test]
+async fn a_loss_that_is_spread_over_many_types_warns() {
+    let table = Table::of("oban").await;
+    table
+        .sql(
+            "select public.add_jobs(1, 'type' || n % 20, case when n % 3 = 0 then 'discarded' else 'completed' end,
+                                    at, at, at + interval '1 s', case when n % 3 = 0 then 'no certificate' end)
+             from generate_series(720, 1, -1) n, lateral (select now() - n * interval '10 s') times(at)",
+        )
+        .await;
+    let ran = table.run(Whole, &["check"]);
+    assert!(ran.code == 1 && ran.out.contains("jobs died"), "{ran:?}");
+}
+
+#[tokio::test]
+async fn a_db_scheduler_task_warns_if_three_runs_have_failed_or_one_hangs() {
+    let table = Table::of("db-scheduler").await;
+    table
+        .sql(
+            "delete from scheduled_tasks;
+             insert into scheduled_tasks (task_name, task_instance, execution_time, picked, version,
+                                          last_success, last_failure, consecutive_failures)
+             values ('night', 'recurring', now() + interval '6 h', false, 1, now() - interval '90 h', now() - interval '18 h', 3)",
+        )
+        .await;
+    let ran = table.run(Whole, &["check"]);
+    assert!(ran.code == 1 && ran.out.contains("night"), "{ran:?}");
+    let all = json(&table.run(Whole, &["job", "--types", "--json"]));
+    assert_eq!(all[0]["recurring"][0]["result"], "failed", "{all}");
+    table
+        .sql(
+            "update scheduled_tasks set task_instance = 'shop-7', execution_time = now() - interval '5 h', picked = true,
+                    picked_by = 'node', last_heartbeat = now(), last_failure = null, consecutive_failures = 0",
+        )
+        .await;
+    let ran = table.run(Whole, &["check"]);
+    assert!(ran.code == 1 && ran.out.contains("night/shop-7"), "{ran:?}");
+}

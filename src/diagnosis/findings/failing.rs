@@ -13,7 +13,7 @@ finding! {
     name: "failing",
     title: "jobs fail",
     fires_when: "60 % of the last jobs of a type or of the queue failed, far more fail than before, \
-        a type's last three jobs died, or a fifth of its jobs of the last hour",
+        a type's last three jobs died, or a fifth of the last hour's jobs of a type or of the queue",
     gauge: Gauge::None,
     level: Level::Warn,
     lasts: Lasts::ConfirmedFact,

@@ -32,6 +32,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     let quality = Quality::of_list(held.more);
     let Some(first) = stuck.first() else {
         let blocked = held.blocked.iter().map(|group| group.jobs).sum();
+        if blocked == 0 && held.more {
+            return Judged::good("none among the first jobs");
+        }
         return Judged::good(format!("{} blocked", quality.count(blocked)));
     };
     let jobs = quality.counted(first.jobs, "job");

@@ -16,8 +16,8 @@ use super::jobs::{JobEnd, JobResult};
 use super::surge::Past;
 use crate::config::ignore::OF_FAILURES;
 use crate::model::constants::{
-    BROKEN_SHARE, FAILING_SHARE, FAILURES_ARE_OLD_S, FEW_FAILED, LAST_JOBS, MISSING_IDS, SHARE_MARGIN,
-    STOPPED_AFTER_S,
+    BROKEN_SHARE, DEATHS_IN_A_ROW, FAILING_SHARE, FAILURES_ARE_OLD_S, FEW_FAILED, LAST_JOBS, MISSING_IDS,
+    SHARE_MARGIN, STOPPED_AFTER_S,
 };
 use crate::model::{FailedJobs, JobShare, LastJobs, Sample};
 use crate::queue::LISTED_JOBS;
@@ -47,14 +47,16 @@ impl History {
                     .filter(|job| job.result == JobResult::Failed && job.ago_s <= surge.since_s);
                 surge.stands_out &= !of.job_type.is_empty() && surge.jobs * 3 >= of_all.count() as u64;
             }
-            let has_failures = failed.recent.failed >= FEW_FAILED || failed.surge.is_some();
+            let is_recurring = self.ends.record.only_last_runs && !of.logged.is_empty();
+            // Each failed run of a recurring task is a death.
+            let keeps_dying = is_recurring && failed.in_a_row.failed >= DEATHS_IN_A_ROW;
+            let has_failures = failed.recent.failed >= FEW_FAILED || failed.surge.is_some() || keeps_dying;
             if has_failures && !of.is_of_other_types() {
                 last.types.insert(of.job_type.clone(), failed);
             }
             let is_ignored = OF_FAILURES.iter().any(|name| sample.ways.ignores_type(name, &of.job_type));
             let is_paused =
                 sample.pauses.value().into_iter().flatten().any(|pause| pause.covers(&of.job_type));
-            let is_recurring = self.ends.record.only_last_runs && !of.logged.is_empty();
             if !is_ignored && !is_paused && !is_recurring {
                 all.extend(jobs);
             }

@@ -7,15 +7,19 @@
 //! Example: a round finds 60 successes of the last hour. Two overlapping reads of the ends both have the same 5 later ones. The
 //! day has 65.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 
 use super::PastRead;
 use super::record::{Knowledge, TypeEnds};
-use crate::estimate::times::{epoch_s, from_epoch_s};
-use crate::model::{Past, Reach};
+use crate::estimate::times::{epoch_s, from_epoch_s, latest};
+use crate::model::{Deaths, Past, Reach, TypeRecord};
 use crate::queue::{End, EndSums, Ends, EndsOfType, Times};
+
+/// The types that are summed up. Only [`Past::MOST_TYPES`] of them get a record.
+const MOST_SUMMED_TYPES: usize = 2_000;
 
 pub(super) struct Ledger {
     pub until: DateTime<Utc>,
@@ -112,7 +116,7 @@ impl Ledger {
     /// `None` if there's no room for another type.
     fn entry(&mut self, key: &str, job_type: &str, named_queue: Option<&String>) -> Option<&mut TypeEnds> {
         if !self.types.contains_key(key) {
-            if self.types.len() >= Past::MOST_TYPES {
+            if self.types.len() >= MOST_SUMMED_TYPES {
                 self.is_cut = true;
                 return None;
             }
@@ -123,7 +127,7 @@ impl Ledger {
 
     /// From when no success can be missing. Those before the oldest may have been pruned.
     pub(super) fn shows_successes_since(&self) -> Option<DateTime<Utc>> {
-        if self.is_cut {
+        if self.is_cut || self.types.len() > Past::MOST_TYPES {
             return None;
         }
         from_epoch_s(self.oldest_success?.max(self.read_since()?).max(self.missed_until))
@@ -147,8 +151,28 @@ impl Ledger {
             has_all_successes,
         };
         let mut types: Vec<_> = self.types.iter().map(|(key, ends)| ends.record(key, &knowledge)).collect();
+        let is_cut = self.is_cut || types.len() > Past::MOST_TYPES;
+        types.sort_by_key(|record| Reverse(urgency(record)));
+        types.truncate(Past::MOST_TYPES);
         types.sort_by(|a, b| a.job_type.cmp(&b.job_type));
-        Past { types, is_cut: self.is_cut, reach: self.reach, is_reading: self.is_reading }
+        Past { types, is_cut, lacks_types: self.is_cut, reach: self.reach, is_reading: self.is_reading }
+    }
+}
+
+/// Which types keep their record if there are too many. The first field counts most.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Urgency {
+    deaths: u64,
+    is_clockwork: bool,
+    last_end: DateTime<Utc>,
+}
+
+fn urgency(record: &TypeRecord) -> Urgency {
+    let jobs = |deaths: Option<Deaths>| deaths.map_or(0, |deaths| deaths.jobs);
+    Urgency {
+        deaths: jobs(record.deaths_in_a_row).max(jobs(record.recent_deaths)),
+        is_clockwork: record.is_clockwork,
+        last_end: latest([record.last_success, record.last_death]).unwrap_or_default(),
     }
 }
 

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use chrono::{DateTime, FixedOffset, TimeDelta, Utc};
+use croner::Cron;
 use croner::parser::{CronParser, Year};
 
 use super::record::rhythm;
@@ -26,6 +27,8 @@ const SEEN_GAPS: usize = 3;
 const PRUNED_WITHIN: TimeDelta = TimeDelta::seconds(70);
 /// A scheduler may add a job this much before its time.
 const EARLY: TimeDelta = TimeDelta::seconds(1);
+/// A turn that's due after this part of the usual gap belongs to another schedule.
+const EARLY_SHARE: f64 = 0.8;
 
 #[derive(Default)]
 pub(super) struct Schedules {
@@ -131,7 +134,10 @@ impl Known {
         };
         let is_under_way = open.is_some() && !has_own_runs;
         let after = known_since.filter(|_| !is_under_way).unwrap_or(sample.taken_at);
-        let stated = row.next_run.or_else(|| next_by_cron(row, after, sample.taken_at));
+        let mut stated = row.next_run.or_else(|| next_by_cron(row, after, sample.taken_at));
+        if row.next_run.is_none() && has_changed(last_run, stated, record, sample.taken_at) {
+            stated = next_by_cron(row, sample.taken_at, sample.taken_at);
+        }
         let gap_s = self.gap_s(record).filter(|_| stated.is_none());
         Recurring {
             name: row.name.clone(),
@@ -141,6 +147,8 @@ impl Known {
             last_run,
             result: match row.is_running {
                 Some(true) => Some(RunResult::Running),
+                // After a failure, the same row waits for its next turn.
+                Some(false) if row.next_run.is_some_and(|due| due > sample.taken_at) => own_result(row),
                 Some(false) => open.filter(|it| *it == RunResult::Waiting).or(own_result(row)),
                 None => open.or(own_result(row)).or(record.and_then(last_result)),
             },
@@ -160,6 +168,19 @@ impl Known {
             None => record.filter(|record| record.is_clockwork)?.gap_s,
         }
     }
+}
+
+/// Whether the schedule must be new: it would have been `due` far sooner than the type's jobs came, and their gap hasn't passed.
+fn has_changed(
+    last_run: Option<DateTime<Utc>>,
+    due: Option<DateTime<Utc>>,
+    record: Option<&TypeRecord>,
+    now: DateTime<Utc>,
+) -> bool {
+    let Some(record) = record.filter(|record| record.is_clockwork) else { return false };
+    let (Some(due), Some(last_run), Some(gap_s)) = (due, last_run, record.gap_s) else { return false };
+    let is_early = seconds_between(last_run, due) <= gap_s * EARLY_SHARE;
+    is_early && due < now && seconds_between(last_run, now) < gap_s
 }
 
 /// The type as the lists have it, with its queue.
@@ -210,14 +231,31 @@ fn next_by_cron(
 ) -> Option<DateTime<Utc>> {
     let expression = row.schedule.as_deref()?;
     let is_same_each_hour = expression.split_whitespace().rev().take(4).all(|field| field == "*");
-    let offset_s = row.offsets.first().copied().or(is_same_each_hour.then_some(0))?;
+    let parser =
+        CronParser::builder().year(Year::Disallowed).sloppy_ranges(true).dom_and_dow(row.needs_both_days);
+    let cron = parser.build().parse(expression).ok()?;
+    let offset_s = match row.offsets.first() {
+        Some(offset_s) => *offset_s,
+        None if is_same_each_hour => offset_within_hour(&cron, row.last_run),
+        None => return None,
+    };
     // Under today's offset, a run from before a change of the clocks would seem to be too early.
     let place = ZONE_AGES.iter().position(|days| now - TimeDelta::days(*days) <= after);
     if let Some(earlier_s) = place.and_then(|place| row.offsets.get(place)) {
         after += TimeDelta::seconds(i64::from(earlier_s - offset_s).max(0));
     }
-    let cron =
-        CronParser::builder().year(Year::Disallowed).sloppy_ranges(true).build().parse(expression).ok()?;
     let local = (after + EARLY).with_timezone(&FixedOffset::east_opt(offset_s)?);
     Some(cron.find_next_occurrence(&local, false).ok()?.to_utc())
+}
+
+/// Some zones are off by half an hour, or by 45 minutes. The last run shows that.
+fn offset_within_hour(cron: &Cron, last_run: Option<DateTime<Utc>>) -> i32 {
+    let Some(last_run) = last_run else { return 0 };
+    for offset_s in [0, 30 * 60, 45 * 60] {
+        let local = last_run + TimeDelta::seconds(offset_s.into());
+        if cron.is_time_matching(&local).unwrap_or(false) {
+            return offset_s;
+        }
+    }
+    0
 }

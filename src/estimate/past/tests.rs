@@ -91,8 +91,52 @@ fn the_example_of_a_record() {
     let deaths = found.deaths_in_a_row.unwrap();
     assert_eq!((deaths.jobs, deaths.since, deaths.or_earlier), (3, now() - TimeDelta::minutes(125), false));
 
-    let pruned = record(&mut remembering((0..3).map(|hours| (hours * 60 + 5, false)), 90));
-    assert_eq!(pruned.deaths_in_a_row.map(|deaths| (deaths.jobs, deaths.or_earlier)), Some((2, true)));
+    let pruned = record(&mut remembering((0..3).map(|hours| (hours * 60 + 5, false)), 30));
+    assert_eq!(pruned.deaths_in_a_row.map(|deaths| (deaths.jobs, deaths.or_earlier)), Some((1, true)));
+}
+
+#[test]
+fn deaths_before_the_oldest_success_count_if_they_fill_every_turn() {
+    const DAY: i64 = 24 * 60;
+    let deaths = |days: &[i64], kept_min: i64| {
+        let ends = days.iter().map(|days| (days * DAY + 60, false));
+        record(&mut remembering(ends, kept_min)).deaths_in_a_row.map(|deaths| deaths.jobs)
+    };
+    assert_eq!(deaths(&[0, 1, 2, 3], DAY), Some(4));
+    assert_eq!(deaths(&[0, 1, 2, 5, 6], DAY), Some(3));
+    assert_eq!(deaths(&[0, 1, 3, 4], DAY), Some(1));
+    assert_eq!(deaths(&[0, 7, 14, 21], DAY), Some(1), "it may run each day");
+}
+
+#[test]
+fn of_too_many_types_those_with_deaths_keep_their_record() {
+    let mut remembered = Remembered::default();
+    let at = epoch_s(now()) - 60.0;
+    let mut part = PastPart { oldest_success: Some(at - 3_600.0), ..PastPart::default() };
+    for number in 0..=250 {
+        let mut sums = EndSums { added: Times::one(at), ..EndSums::default() };
+        *(if number < 250 { &mut sums.successes } else { &mut sums.deaths }) = Times::one(at);
+        let key = format!("type {number:03}");
+        part.sums.push(TypeSums {
+            job_type: key.clone(),
+            key,
+            named_queue: None,
+            start: Some(at as i64),
+            sums,
+        });
+    }
+    let parts = vec![part];
+    remembered.add_past(Ok(PastRead {
+        until: now(),
+        parts,
+        reach: Reach::All,
+        is_over: true,
+        has_successes: true,
+    }));
+    let sample = sample(&mut remembered);
+    let past = sample.activity.past.current().unwrap();
+    assert_eq!((past.types.len(), past.is_cut, past.lacks_types), (200, true, false));
+    assert_eq!(past.of_type("type 250").unwrap().last_hour.deaths, Some(1));
 }
 
 #[test]
@@ -102,19 +146,56 @@ fn a_steady_loss_begins_with_its_first_death() {
     assert_eq!((deaths.jobs, deaths.since, deaths.or_earlier), (30, now() - TimeDelta::minutes(29), false));
 }
 
-fn next_run(schedule: &str, offsets: &[i32], last_run: &str) -> Option<DateTime<Utc>> {
-    let mut remembered = Remembered::default();
-    remembered.add_schedules(
-        Ok(vec![StoredSchedule {
-            schedule: Some(schedule.to_owned()),
-            offsets: offsets.to_vec(),
-            last_run: last_run.parse().ok(),
-            is_stored: true,
-            ..StoredSchedule::default()
-        }]),
-        now(),
-    );
+fn stored(schedule: &str, offsets: &[i32], last_run: &str) -> StoredSchedule {
+    StoredSchedule {
+        job_type: Some("bill".to_owned()),
+        schedule: Some(schedule.to_owned()),
+        offsets: offsets.to_vec(),
+        last_run: last_run.parse().ok(),
+        is_stored: true,
+        ..StoredSchedule::default()
+    }
+}
+
+fn next_run_in(mut remembered: Remembered, row: StoredSchedule) -> Option<DateTime<Utc>> {
+    remembered.add_schedules(Ok(vec![row]), now());
     sample(&mut remembered).activity.recurring.current().unwrap()[0].next_run
+}
+
+fn next_run(schedule: &str, offsets: &[i32], last_run: &str) -> Option<DateTime<Utc>> {
+    next_run_in(Remembered::default(), stored(schedule, offsets, last_run))
+}
+
+#[test]
+fn a_library_may_need_both_the_day_of_the_month_and_the_weekday() {
+    let first_monday = stored("0 0 1-7 * MON", &[0; 6], "2026-10-05T00:00:00Z");
+    let next = |needs_both_days| {
+        next_run_in(Remembered::default(), StoredSchedule { needs_both_days, ..first_monday.clone() })
+    };
+    assert_eq!(next(true), "2026-11-02T00:00:00Z".parse().ok());
+    assert_eq!(next(false), "2026-10-06T00:00:00Z".parse().ok());
+}
+
+#[test]
+fn the_last_run_of_an_hourly_schedule_shows_a_zone_that_is_off_by_half_an_hour() {
+    assert_eq!(next_run("0 * * * *", &[], "2026-10-25T00:30:00Z"), "2026-10-25T01:30:00Z".parse().ok());
+    assert_eq!(next_run("0 * * * *", &[], "2026-10-25T01:15:00Z"), "2026-10-25T02:15:00Z".parse().ok());
+}
+
+#[test]
+fn a_schedule_that_was_just_changed_has_missed_nothing() {
+    let daily =
+        |last_min: i64| remembering((0..6).map(move |days| (days * 24 * 60 + last_min, true)), 9_000);
+    let hourly = |last_run| stored("0 * * * *", &[0; 6], last_run);
+    assert_eq!(
+        next_run_in(daily(330), hourly("2026-10-24T20:00:00Z")),
+        "2026-10-25T02:00:00Z".parse().ok()
+    );
+    // Under either schedule, this one would have run again.
+    assert_eq!(
+        next_run_in(daily(1_530), hourly("2026-10-24T00:00:00Z")),
+        "2026-10-24T01:00:00Z".parse().ok()
+    );
 }
 
 #[test]

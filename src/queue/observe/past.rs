@@ -82,6 +82,7 @@ pub(crate) struct StoredSchedule {
     /// From when a run would show.
     pub known_since: Option<DateTime<Utc>>,
     pub is_stored: bool,
+    pub needs_both_days: bool,
 }
 
 impl Queue {
@@ -179,6 +180,7 @@ impl Queue {
                 is_running: column(&row, "is_running")?,
                 known_since: column(&row, "known_since")?,
                 is_stored: recurring.is_stored,
+                needs_both_days: recurring.needs_both_days,
             });
         }
         Ok(Some(all))

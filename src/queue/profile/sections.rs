@@ -32,6 +32,9 @@ pub(in crate::queue) struct RecurringSql {
     /// Whether the library has a row for each schedule. If not, `select` finds them among the newest `$1` jobs.
     #[serde(default)]
     pub is_stored: bool,
+    /// Whether a cron expression needs both its day of the month and its weekday. Usually either will do.
+    #[serde(default)]
+    pub needs_both_days: bool,
     /// Selects the columns name, queue, type, schedule, zone, last_run, has_failed, next_run, is_running and known_since.
     pub select: String,
 }

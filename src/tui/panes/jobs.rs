@@ -2,7 +2,7 @@
 
 use super::page::Page;
 use super::{events, workers};
-use crate::diagnosis::views::remembered::{ended_jobs, time_ago};
+use crate::diagnosis::views::remembered::{UNKNOWN, ended_jobs, time_ago};
 use crate::diagnosis::{Culprit, Schedule, Timing};
 use crate::model::{Backlog, Cause, EndedJobs, Holder, JobRow, JobState, Percentiles, Quality};
 use crate::text::{age, ago, count, counted, fit_apart, millis, pad_left};
@@ -34,13 +34,10 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
     }
     if let Some(record) = &line.record {
         let now = ui.app.server_now(ui.now);
-        let ended = |span: EndedJobs| {
-            format!("{} done, {} died", ended_jobs(span.successes, span), ended_jobs(span.deaths, span))
-        };
         page.fields([
             ("died", record.last_death.map(|at| time_ago(Some(at), now)).unwrap_or_default()),
-            ("last hour", ended(record.last_hour)),
-            ("last day", ended(record.last_day)),
+            ("last hour", describe_ends(record.last_hour)),
+            ("last day", describe_ends(record.last_day)),
             (
                 "usual run",
                 record.usual_run_s.map(|seconds| millis(Some(seconds * 1e3))).unwrap_or_default(),
@@ -231,4 +228,16 @@ pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
     });
     workers::add_worker(page, job.holder.as_deref().filter(|_| is_running));
     "Job".to_owned()
+}
+
+/// `120 done, 3 died`. A figure that's unknown is left out.
+fn describe_ends(span: EndedJobs) -> String {
+    let mut parts = Vec::new();
+    for (jobs, word) in [(span.successes, "done"), (span.deaths, "died")] {
+        let figure = ended_jobs(jobs, span);
+        if figure != UNKNOWN {
+            parts.push(format!("{figure} {word}"));
+        }
+    }
+    parts.join(", ")
 }

@@ -3,7 +3,9 @@
 use chrono::{DateTime, Utc};
 
 use crate::diagnosis::state::facts::Facts;
-use crate::model::constants::{FAILURES_ARE_OLD_S, LAST_JOBS, SLOWER, STOPPED_AFTER_S};
+use crate::model::constants::{
+    DEATHS_IN_A_ROW, FAILURES_ARE_OLD_S, LAST_JOBS, LOSS_SHARE, SLOWER, STOPPED_AFTER_S,
+};
 use crate::model::{Deaths, Quality, TypeRecord};
 use crate::text::age;
 
@@ -29,15 +31,43 @@ impl<'a> Facts<'a> {
     /// The deaths of the last hour, if they came over minutes and haven't stopped. One bad batch is no steady loss.
     pub(in crate::diagnosis) fn steady_deaths(&self, record: &TypeRecord) -> Option<Deaths> {
         let deaths = record.recent_deaths?;
-        let is_spread = (record.last_death? - deaths.since).as_seconds_f64() >= STOPPED_AFTER_S * 2.0;
-        let successes_since = self.outcomes(Some(&record.job_type)).map_or(0, |of| of.successes_in_a_row);
+        self.is_steady(deaths, record.last_death?, Some(&record.job_type)).then_some(deaths)
+    }
+
+    fn is_steady(&self, deaths: Deaths, last_death: DateTime<Utc>, job_type: Option<&str>) -> bool {
+        let is_spread = (last_death - deaths.since).as_seconds_f64() >= STOPPED_AFTER_S * 2.0;
+        let successes_since = self.outcomes(job_type).map_or(0, |of| of.successes_in_a_row);
         // At the lowest share that warns, so many successes in a row are hardly chance.
-        (is_spread && successes_since < LAST_JOBS * 2).then_some(deaths)
+        is_spread && successes_since < LAST_JOBS * 2
     }
 
     pub(in crate::diagnosis) fn death_share(&self, record: &TypeRecord) -> Option<f64> {
-        let deaths = self.steady_deaths(record).filter(|deaths| deaths.jobs >= LAST_JOBS)?;
-        Some(deaths.jobs as f64 / (deaths.jobs + deaths.successes) as f64)
+        self.steady_deaths(record).filter(|deaths| deaths.jobs >= LAST_JOBS).map(Deaths::share)
+    }
+
+    /// The last hour's deaths of the types that don't warn by themselves, beside the successes of all.
+    pub(in crate::diagnosis) fn spread_deaths(&self) -> Option<Deaths> {
+        let past = self.sample.activity.past.current().filter(|past| !past.is_cut)?;
+        let mut all = Deaths { since: self.sample.taken_at, or_earlier: true, ..Deaths::default() };
+        let mut last_death = DateTime::UNIX_EPOCH;
+        for record in &past.types {
+            all.successes += record.last_hour.successes.unwrap_or(0);
+            let is_own_loss = self.death_share(record).is_some_and(|share| share >= LOSS_SHARE);
+            let do_all_die = self.deaths_in_a_row(record).is_some_and(|it| it.jobs >= DEATHS_IN_A_ROW);
+            if let Some(deaths) = record.recent_deaths.filter(|_| !is_own_loss && !do_all_die) {
+                all.jobs += deaths.jobs;
+                all.since = all.since.min(deaths.since);
+                last_death = last_death.max(record.last_death?);
+            }
+        }
+        (all.jobs >= LAST_JOBS && self.is_steady(all, last_death, None)).then_some(all)
+    }
+
+    /// The runs of a recurring task that have failed since its last success, where the table keeps only that number.
+    pub(in crate::diagnosis) fn failed_runs_in_a_row(&self, job_type: &str) -> Option<u64> {
+        let attempts = self.sample.activity.attempts.current()?;
+        let runs = self.failed_jobs(Some(job_type))?.in_a_row;
+        (attempts.only_last_runs && runs.since_s > STOPPED_AFTER_S).then_some(runs.failed)
     }
 
     /// `3 died in the last hour`.
@@ -47,7 +77,9 @@ impl<'a> Facts<'a> {
         let is_bound = records.iter().any(|of| of.last_hour.deaths.is_none())
             || self.sample.activity.past.current().is_some_and(|past| past.is_cut || past.is_reading);
         let has_undated = records.iter().any(|of| of.undated_deaths > 0);
+        let lacks_types = self.sample.activity.past.current().is_some_and(|past| past.lacks_types);
         match jobs {
+            0 if lacks_types => Some("can't see the deaths of all types".to_owned()),
             0 => has_undated.then(|| "can't see when jobs died".to_owned()),
             _ => Some(format!("{} died in the last hour", Quality::of_list(is_bound).count(jobs))),
         }

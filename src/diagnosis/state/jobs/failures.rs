@@ -7,7 +7,7 @@ use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{
     DEATHS_IN_A_ROW, FAILING_SHARE, FEW_FAILED, PROBABLE_SHARE, STOPPED_AFTER_S,
 };
-use crate::model::{Attempts, FailedJobs, JobShare, LastJobs, Outcomes, Quality, Surge, Trouble};
+use crate::model::{Attempts, Deaths, FailedJobs, JobShare, LastJobs, Outcomes, Quality, Surge, Trouble};
 use crate::text::{age, ago, count};
 
 #[derive(Clone, Debug)]
@@ -93,8 +93,10 @@ impl<'a> Facts<'a> {
         let weight = work.weight_of_failures()?;
         let of_last_minutes =
             WorkState { deaths_in_a_row: None, death_share_of_hour: None, ..work.clone() };
-        if of_last_minutes.weight_of_failures().is_none_or(|own| own < weight) {
-            return self.describe_deaths(work, weight);
+        if of_last_minutes.weight_of_failures().is_none_or(|own| own < weight)
+            && let Some(deaths) = self.describe_deaths(work, weight)
+        {
+            return Some(deaths);
         }
         let work = &of_last_minutes;
         let last = self.sample.activity.last_jobs.current()?;
@@ -118,28 +120,32 @@ impl<'a> Facts<'a> {
     }
 
     fn describe_deaths(&self, work: &WorkState, weight: Weight) -> Option<Failures<'a>> {
-        let record = self.record_of(work.job_type.as_deref()?)?;
-        let job_type = Some(record.job_type.as_str());
-        let in_a_row = self.deaths_in_a_row(record).filter(|deaths| deaths.jobs >= DEATHS_IN_A_ROW);
-        let deaths = in_a_row.or(self.steady_deaths(record))?;
-        let (jobs, kind) = (count(deaths.jobs), kind(job_type));
-        let evidence = match (in_a_row, record.last_success) {
-            (Some(_), Some(at)) => {
-                format!("the last {jobs} {kind}jobs died, last success {}", ago(self.ago_s(at)))
-            }
-            (Some(_), None) => format!("the last {jobs} {kind}jobs died"),
-            (None, _) => {
-                format!("{jobs} of the last {} {kind}jobs died", count(deaths.jobs + deaths.successes))
-            }
+        let Some(name) = &work.job_type else {
+            return Some(self.describe_loss(None, self.spread_deaths()?, weight));
         };
-        Some(Failures {
+        let record = self.record_of(name)?;
+        let job_type = Some(record.job_type.as_str());
+        let Some(deaths) = self.deaths_in_a_row(record).filter(|deaths| deaths.jobs >= DEATHS_IN_A_ROW)
+        else {
+            return Some(self.describe_loss(job_type, self.steady_deaths(record)?, weight));
+        };
+        let mut evidence = format!("the last {} {}jobs died", count(deaths.jobs), kind(job_type));
+        if let Some(at) = record.last_success {
+            evidence += &format!(", last success {}", ago(self.ago_s(at)));
+        }
+        Some(Failures { evidence, does_none_succeed: true, ..self.describe_loss(job_type, deaths, weight) })
+    }
+
+    fn describe_loss(&self, job_type: Option<&'a str>, deaths: Deaths, weight: Weight) -> Failures<'a> {
+        let all = count(deaths.jobs + deaths.successes);
+        Failures {
             job_type,
             weight,
-            evidence,
+            evidence: format!("{} of the last {all} {}jobs died", count(deaths.jobs), kind(job_type)),
             since_s: self.ago_s(deaths.since),
             or_earlier: deaths.or_earlier,
-            does_none_succeed: in_a_row.is_some(),
-        })
+            does_none_succeed: false,
+        }
     }
 
     fn surges(&self) -> impl Iterator<Item = Surge> {

@@ -14,7 +14,7 @@ use crate::model::constants::{
     FEW_FAILED, FORGOTTEN_AFTER, FRESH_ATTEMPTS, JUST_NOW_S, LAST_JOBS, MANY_STUCK, MOST_LEFTOVERS,
     STOPPED_AFTER_S,
 };
-use crate::model::{JobShare, Lease, Rescuer};
+use crate::model::{Deaths, JobShare, Lease, Rescuer};
 
 impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn work(&self) -> Arc<Work> {
@@ -52,6 +52,7 @@ impl<'a> Facts<'a> {
             last_success_s: self.last_work().map(|at| self.seconds_since(at)),
             proof: self.sample.activity.pace.as_ref().and_then(|pace| pace.proof),
             has_usual_long_run,
+            death_share_of_hour: self.spread_deaths().map(Deaths::share),
             ..self.failing_work(None)
         };
         // The rates are those of the ready jobs, and may be from before a stop.
@@ -92,9 +93,10 @@ impl<'a> Facts<'a> {
             let last_success = self.sample.activity.successes.by_type.get(name);
             let record = self.record_of(name);
             records.push(WorkState {
-                deaths_in_a_row: record
-                    .and_then(|record| self.deaths_in_a_row(record))
-                    .map(|deaths| deaths.jobs),
+                deaths_in_a_row: match record {
+                    Some(record) => self.deaths_in_a_row(record).map(|deaths| deaths.jobs),
+                    None => self.failed_runs_in_a_row(name),
+                },
                 death_share_of_hour: record.and_then(|record| self.death_share(record)),
                 oldest_due_s,
                 owed_for_s: oldest_due_s,
