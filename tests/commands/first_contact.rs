@@ -60,6 +60,18 @@ async fn beside_a_known_queue_a_guess_is_only_mentioned() {
 }
 
 #[tokio::test]
+async fn a_table_of_statistics_is_not_mentioned() {
+    let own = Own { db: migrated().await };
+    own.execute(
+        "create type outcome as enum ('queued', 'picked', 'successful', 'exception', 'canceled', 'deleted', 'failed');
+         create table pgqueuer_statistics (id serial primary key, created timestamptz not null default now(),
+           count bigint not null, priority int not null, status outcome not null, entrypoint text not null)",
+    )
+    .await;
+    assert_eq!(own.run(&["status"]).err, "");
+}
+
+#[tokio::test]
 async fn beside_a_known_queue_scripts_change_a_frameworks_table_only_by_name() {
     let delayed_job = "
 create table delayed_jobs (

@@ -17,7 +17,7 @@ pub(super) const TELLING_TABLES: &str = "job|queue|outbox|inbox|task|work|messag
 const RECORDS: &str = "order$ invitation$ invite$ ticket$ payment$ user$ account$ subscription$ invoice$ booking$ \
                        application$ session$ token$ verification$ otp$ code$ migration$ log$+!backlog audit$ \
                        deadletter$ dlq$ attempt$ posting$ listing$ post$ transaction$ reset$ challenge$ \
-                       lock$ setting$ config$ definition$ schedule$ result$ stat$ metric$ template$ \
+                       lock$ setting$ config$ definition$ schedule$ result$ stat$ statistic$ metric$ template$ \
                        ^failed ^dead ^completed";
 /// Columns that people fill in or read.
 const FOR_PEOPLE: &str = "^title$ assignee assignedto reporter salary company price amount currency password \
