@@ -22,7 +22,9 @@ pub(crate) struct Listed {
 pub(crate) fn ids(all: &[Listed]) -> String {
     let mut out = String::new();
     for job in all.iter().flat_map(|listed| &listed.jobs) {
-        let _ = writeln!(out, "{}", job.id);
+        // An action reads a JSON string as one id, whatever it contains.
+        let is_plain = !job.id.contains(char::is_whitespace) && !job.id.starts_with(['"', '#']);
+        let _ = if is_plain { writeln!(out, "{}", job.id) } else { writeln!(out, "{}", json!(job.id)) };
     }
     out
 }

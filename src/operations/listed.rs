@@ -21,7 +21,7 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
     let mut seen = HashSet::new();
     for (at, id) in ids.iter().enumerate() {
         let Some(job) = named.found.remove(&at) else {
-            let row = Err(scene.why_absent(named.malformed.contains(&at)));
+            let row = Err(scene.why_absent(&named, at));
             preview.listed.push(ListedJob {
                 id: id.clone(),
                 target: format!("job {}", clean(id)),

@@ -5,6 +5,7 @@ use chrono::{DateTime, Utc};
 use super::batches::Tally;
 use crate::model::{JobAction, JobFacts, JobState, Preview};
 use crate::postgres::{Error, Session};
+use crate::queue::ById;
 use crate::queue::{Fate, LeaseDoubt, Queue};
 use crate::text::{age, ago, clean, job_name};
 
@@ -27,9 +28,11 @@ impl Scene<'_> {
     }
 
     /// Why no job was found.
-    pub(super) fn why_absent(self, is_malformed: bool) -> String {
+    pub(super) fn why_absent<T>(self, named: &ById<T>, at: usize) -> String {
         let name = self.queue.name();
-        if is_malformed {
+        if named.shared.contains(&at) {
+            format!("several jobs of queue {name} have this id; choose them by type or with --column")
+        } else if named.malformed.contains(&at) {
             format!("queue {name} has no ids of this form")
         } else {
             format!("not in queue {name}")
@@ -85,7 +88,7 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, id: &str) -
     let mut named = scene.queue.named_jobs(scene.session, &[id.to_owned()]).await?;
     let Some(job) = named.found.remove(&0) else {
         preview.target = format!("job {}", clean(id));
-        preview.refusal = Some(scene.why_absent(!named.malformed.is_empty()));
+        preview.refusal = Some(scene.why_absent(&named, 0));
         return Ok(());
     };
     let facts = job.facts;

@@ -20,7 +20,7 @@ use std::sync::Arc;
 #[doc(hidden)]
 pub use act::{Audit, Change, Changed, Outcomes};
 pub(crate) use act::{
-    Exceptions, Fate, FoundJobs, Matched, Restorable, SavedBatch, Saver, Spared, TableIdentity,
+    ById, Exceptions, Fate, FoundJobs, Matched, Restorable, SavedBatch, Saver, Spared, TableIdentity,
     UndoColumns, UndoPlan, by_case,
 };
 pub(crate) use discover::{
@@ -40,7 +40,8 @@ pub(crate) use observe::{
     ActivityPlan, AuditTrail, Bucket, Class, Connected, DeadPages, Detail, End, Ends, EndsOfType, Extent,
     FirstInLine, FirstJob, FoundJob, Group, Groups, HistoryPoint, HistoryWatch, IdGaps, LISTED_JOBS,
     LeaseLimits, OpenJobs, Outcome, PageTally, Places, Question, Ranges, Rows, Scan, Share, Span,
-    StatePlaces, Thinning, Wanted, WorkerPast, read_pasts, sum_by_cause, sum_by_type, timings,
+    StatePlaces, Thinning, Wanted, WorkerPast, numbers_in_ends, read_pasts, sum_by_cause, sum_by_type,
+    timings,
 };
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};

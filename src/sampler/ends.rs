@@ -70,6 +70,7 @@ impl EndsReader {
         let Some(mut read) = self.read_ends(session, queue, plan, sample, limits).await? else {
             return Ok(None);
         };
+        releases.look_up(session, queue.name()).await?;
         releases.take_out(queue.name(), &mut read);
         if read.span.newer_than_s.is_none() {
             self.failed_lately = failed_lately(&read);

@@ -7,11 +7,14 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 
 use crate::model::ShownJob;
-use crate::queue::{End, Ends};
+use crate::postgres::{Error, Session};
+use crate::queue::{End, Ends, numbers_in_ends};
 
 /// The newest releases are kept for this long.
 const KEPT: Duration = Duration::from_secs(3600);
 const MOST: usize = 100;
+/// Of a larger release, the other jobs count as failed.
+const MOST_JOBS: usize = 10_000;
 /// The server's time of a release is known only this well.
 const SLACK_S: f64 = 1.0;
 
@@ -20,6 +23,9 @@ pub(crate) struct OwnReleases(Arc<Mutex<Vec<Release>>>);
 
 struct Release {
     queue: String,
+    /// The ids that weren't looked up yet.
+    ids: Vec<String>,
+    /// The others, as the ends number them.
     jobs: HashSet<i64>,
     began: Instant,
     /// `None` while it runs.
@@ -27,18 +33,45 @@ struct Release {
 }
 
 impl OwnReleases {
-    /// Ids that aren't numbers are left out, because the ends have only their hashes.
     pub(crate) fn begin(&self, queue: &str, jobs: &[ShownJob]) {
-        let jobs = jobs.iter().filter_map(|job| job.id.parse().ok()).collect();
+        let release = Release {
+            queue: queue.to_owned(),
+            ids: jobs.iter().take(MOST_JOBS).map(|job| job.id.clone()).collect(),
+            jobs: HashSet::new(),
+            began: Instant::now(),
+            ended: None,
+        };
         let mut all = self.0.lock();
         all.retain(|release| release.began.elapsed() < KEPT);
-        all.insert(0, Release { queue: queue.to_owned(), jobs, began: Instant::now(), ended: None });
+        all.insert(0, release);
         all.truncate(MOST);
     }
 
     pub(crate) fn end(&self) {
         for release in self.0.lock().iter_mut() {
             release.ended.get_or_insert_with(Instant::now);
+        }
+    }
+
+    /// Asks the server for the numbers of the newly released jobs, because only it can hash an id as the ends do.
+    pub(super) async fn look_up(&self, session: &Session, queue: &str) -> Result<(), Error> {
+        while let Some(ids) = self.new_ids(queue) {
+            let numbers = numbers_in_ends(session, &ids).await?;
+            self.note_numbers(&ids, &numbers);
+        }
+        Ok(())
+    }
+
+    fn new_ids(&self, queue: &str) -> Option<Vec<String>> {
+        let all = self.0.lock();
+        let release = all.iter().find(|release| release.queue == queue && !release.ids.is_empty())?;
+        Some(release.ids.clone())
+    }
+
+    fn note_numbers(&self, ids: &[String], numbers: &[i64]) {
+        for release in self.0.lock().iter_mut().filter(|release| release.ids == ids) {
+            release.ids.clear();
+            release.jobs.extend(numbers);
         }
     }
 
@@ -71,6 +104,8 @@ mod tests {
         let job = ShownJob { id: "7".into(), place: String::new(), version: String::new(), state: None };
         releases.begin("jobs", &[job]);
         releases.end();
+        releases.note_numbers(&releases.new_ids("jobs").unwrap(), &[7]);
+        assert_eq!(releases.new_ids("jobs"), None);
         let failed = |job, at| End { job, outcome: Outcome::Failed, at: Some(at), ..End::default() };
         let of_type = EndsOfType {
             logged: vec![failed(7, 1000.0), failed(8, 1000.0), failed(7, 100.0)],

@@ -35,6 +35,7 @@ mod own_profiles;
 pub mod own_table;
 mod partner_tables;
 mod pauses;
+mod piped_ids;
 mod profile;
 mod quiet_guest;
 pub(crate) mod repeating;

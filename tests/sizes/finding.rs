@@ -157,3 +157,16 @@ async fn a_procrastinate_job_names_the_earlier_job_that_waits_for_its_lock() {
     let ran = table.run(Whole, &["job", "2"]);
     assert!(ran.out.contains("the lock crm, which job 1 gets first"), "{ran:?}");
 }
+
+#[tokio::test]
+async fn a_list_takes_a_column_of_another_table_and_says_that_done_jobs_are_gone() {
+    let table = Table::of("laravel").await;
+    table.add("failed", 2, "'mail', 'no'").await;
+    table
+        .sql("update failed_jobs set connection = 'redis' where id = (select max(id) from failed_jobs)")
+        .await;
+    let found = table.run(Whole, &["job", "--list", "--ids", "--column", "connection=redis"]);
+    assert_eq!((found.code, found.out.lines().count(), found.err.as_str()), (0, 1, ""), "{found:?}");
+    let none = table.run(Whole, &["job", "--list", "--search", "order=4711"]);
+    assert!(none.code == 0 && none.err.contains("done jobs are deleted or archived"), "{none:?}");
+}

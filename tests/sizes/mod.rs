@@ -8,6 +8,7 @@ mod finding;
 mod grants;
 mod library_advice;
 mod many_types;
+mod own_release;
 mod past;
 mod recurring;
 mod table;

@@ -6,7 +6,7 @@ use super::arguments::Choice;
 use super::queue_of_jobs::{CHOOSE, queue_names};
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, open_queues, print, print_warnings};
 use crate::export::job_list::{self, Listed};
-use crate::model::{JobMatch, JobRow};
+use crate::model::{JobMatch, JobRow, JobState};
 use crate::postgres::Session;
 use crate::queue::{Queue, Reach, SearchLimits, server_now};
 use crate::text::{count, counted};
@@ -14,6 +14,7 @@ use crate::text::{count, counted};
 const USUAL_LIMIT: u32 = 100;
 /// As many as an action reads from standard input.
 const MOST: u32 = 100_000;
+const DONE_JOBS_UNSEARCHED: &str = "done jobs are deleted or archived, so they weren't searched";
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Options of lists")]
@@ -35,6 +36,10 @@ pub(super) struct ListArgs {
 }
 
 impl ListArgs {
+    fn may_list_done_jobs(&self) -> bool {
+        !self.expired && self.choice.jobs().state.is_none_or(|state| state == JobState::Done)
+    }
+
     pub(super) fn has_options(&self) -> bool {
         self.list
             || self.expired
@@ -85,6 +90,11 @@ pub(super) async fn run(connect: &Connect, args: &ListArgs, json: bool) -> Outco
         )));
     }
     print_warnings(&unfit);
+    if with_jobs.is_empty() && args.may_list_done_jobs() {
+        let forgetful = queues.iter().filter(|queue| !queue.has_state(JobState::Done));
+        let lines = forgetful.map(|queue| format!("{}: {DONE_JOBS_UNSEARCHED}", queue.name()));
+        print_warnings(&lines.collect::<Vec<_>>());
+    }
     print(&match (args.ids, json) {
         (true, _) => job_list::ids(&all),
         (_, true) => format!("{:#}\n", job_list::json(&all)),
@@ -113,7 +123,7 @@ async fn search(
     let mut only = args.choice.jobs();
     only.fix_times(now);
     if args.expired {
-        only.state = only.state.or(Some(crate::model::JobState::Running));
+        only.state = only.state.or(Some(JobState::Running));
     }
     let limit = args.limit.unwrap_or(if args.ids { MOST } else { USUAL_LIMIT }) as usize;
     let has_sums = only.goes_by_time_ended() && !args.ids;

@@ -6,7 +6,8 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use crate::model::{JobFacts, JobState, ShownJob};
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Fields, Session, column};
+use crate::queue::profile::ROW_ADDRESS;
 use crate::queue::{Queue, shown_id};
 use crate::text::replace_first_parameter;
 
@@ -19,6 +20,8 @@ pub(crate) struct ById<T> {
     pub found: HashMap<usize, T>,
     /// Ids that this table can't have, such as a word where ids are numbers.
     pub malformed: HashSet<usize>,
+    /// Ids that several jobs have. None of those is found.
+    pub shared: HashSet<usize>,
 }
 
 /// A job, and the version of its row that an action may change.
@@ -59,15 +62,19 @@ impl Queue {
         ids: &[String],
     ) -> Result<ById<NamedJob>, Error> {
         // The versions come first. If a job changes before its details are read, the action won't apply.
-        let read_version = |row: &Row| read_shown_job(row, None);
-        let ById { found: mut versions, mut malformed } =
+        let read_version = |row: &Row| match column(row, "is_shared")? {
+            true => Ok(None),
+            false => read_shown_job(row, None).map(Some),
+        };
+        let ById { found: mut versions, mut malformed, mut shared } =
             look_up(session, &self.inner.sql.find_to_change, ids, read_version).await?;
+        shared.extend(versions.iter().filter(|(_, version)| version.is_none()).map(|(at, _)| *at));
         let mut found = HashMap::new();
         if !versions.is_empty() {
             let details = look_up(session, &self.inner.sql.job, ids, |row| self.read_job(row)).await?;
             malformed.extend(details.malformed);
             for (at, facts) in details.found {
-                if let Some(shown) = versions.remove(&at) {
+                if let Some(shown) = versions.remove(&at).flatten() {
                     found.insert(
                         at,
                         NamedJob { shown: ShownJob { state: facts.row.state, ..shown }, facts },
@@ -75,7 +82,12 @@ impl Queue {
                 }
             }
         }
-        Ok(ById { found, malformed })
+        Ok(ById { found, malformed, shared })
+    }
+
+    /// Whether the table has no key, so that a job's id is the address of its row.
+    pub(crate) fn has_addresses_as_ids(&self) -> bool {
+        self.inner.library.job.id == ROW_ADDRESS
     }
 
     /// The indexes of the ids that a job has.
@@ -100,7 +112,7 @@ async fn look_up<T>(
          cross join lateral (\n{}\n) found",
         replace_first_parameter(of_one, "wanted.pgwake_id")
     );
-    let mut all = ById { found: HashMap::new(), malformed: HashSet::new() };
+    let mut all = ById { found: HashMap::new(), malformed: HashSet::new(), shared: HashSet::new() };
     let mut unreadable: HashSet<Form> = HashSet::new();
     let indexes: Vec<usize> = (0..ids.len()).collect();
     let mut left: Vec<&[usize]> = indexes.chunks(AT_ONCE).collect();

@@ -11,6 +11,7 @@ mod sql;
 mod undo;
 mod undo_sql;
 
+pub(crate) use by_id::ById;
 pub use job_actions::{Audit, Change, Changed, Outcomes};
 pub(crate) use job_actions::{Exceptions, Fate, FoundJobs, by_case};
 pub(crate) use matching::{Matched, Spared};

@@ -251,17 +251,19 @@ impl LibraryBuilder<'_> {
         let id = self.types.excerpt(&self.id(), ID);
         let shown = shown_job(&id, &self.version());
         let relation = self.p.relation();
-        let select = |source: &RowSource| {
-            format!(
-                "(select {shown} from {} where {} limit 1)",
-                self.from(source),
-                self.by_id_in(source, "$1")
-            )
-        };
+        let rows =
+            |source: &RowSource| format!("{} where {}", self.from(source), self.by_id_in(source, "$1"));
         // Some libraries keep the jobs of a state in a table of their own.
         let sources = JobState::ALL.iter().flat_map(|state| self.l.sources(*state));
         let others = sources.filter(|source| !self.from(source).contains(&relation));
-        let all: Vec<String> = others.chain([&RowSource::default()]).map(select).collect();
+        let mut all: Vec<String> = others
+            .map(|source| format!("(select {shown}, false as is_shared from {} limit 1)", rows(source)))
+            .collect();
+        // An id needn't be unique: partitions and child tables have their own keys, and a key's parts may contain a slash.
+        all.push(format!(
+            "(select two.*, count(*) over () > 1 as is_shared from (select {shown} from {} limit 2) two limit 1)",
+            rows(&RowSource::default())
+        ));
         format!("select * from (\n{}\n) one limit 1", all.join("\nunion all\n"))
     }
 

@@ -13,8 +13,34 @@ use crate::text::error::has_cause;
 use crate::text::{clean, did_you_mean, quote_ident, quote_literal};
 
 const COLUMNS: &str = "\
-select attname::text as name from pg_attribute
-where attrelid = $1::text::regclass and attnum > 0 and not attisdropped order by attnum limit 1600";
+select a.attname::text as name, exists (
+         select from pg_type y join pg_cast c on c.castsource in (y.oid, y.typbasetype)
+         where y.oid = a.atttypid and c.casttarget = 'text'::regtype and c.castmethod = 'f') as has_two_forms
+from pg_attribute a
+where a.attrelid = $1::text::regclass and a.attnum > 0 and not a.attisdropped order by a.attnum limit 1600";
+
+/// A column that jobs can be chosen by.
+pub(super) struct Column {
+    pub name: String,
+    /// If not, only another table of the library has it, such as that of the failed jobs.
+    is_in_job_table: bool,
+    /// Whether psql prints it in another way than a cast does, such as `t` for `true`.
+    has_two_forms: bool,
+}
+
+impl Column {
+    /// Whether the row `t` of the job table has the text `value` here.
+    fn is(&self, value: &str) -> String {
+        let column = format!("t.{}", quote_ident(&self.name));
+        if !self.is_in_job_table {
+            "false".to_owned()
+        } else if self.has_two_forms {
+            format!("({column} is not null and {value} in ({column}::text, format('%s', {column})))")
+        } else {
+            format!("{column}::text = {value}")
+        }
+    }
+}
 
 #[derive(Clone, Debug)]
 pub(in crate::queue) struct Conditions {
@@ -44,9 +70,28 @@ impl Queue {
         Err(Error::NotApplicable(why.to_owned()))
     }
 
-    pub(super) async fn column_names(&self, session: &Session) -> Result<Vec<String>, Error> {
-        let rows = session.query(COLUMNS, &[(&self.profile().relation(), Type::TEXT)]).await?;
-        rows.iter().map(|row| column(row, "name")).collect()
+    /// Those of the job table come first.
+    pub(super) async fn columns_to_choose_by(&self, session: &Session) -> Result<Vec<Column>, Error> {
+        let mut all = Vec::new();
+        for row in session.query(COLUMNS, &[(&self.profile().relation(), Type::TEXT)]).await? {
+            let (name, has_two_forms) = (column(&row, "name")?, column(&row, "has_two_forms")?);
+            all.push(Column { name, is_in_job_table: true, has_two_forms });
+        }
+        for sql in self.builder().columns_elsewhere() {
+            let rows = match session.query(&sql, &[]).await {
+                Err(e) if e.is_session_lost() => return Err(e),
+                // The search itself reports a table that it can't read.
+                rows => rows.unwrap_or_default(),
+            };
+            for row in rows {
+                all.push(Column {
+                    name: column(&row, "name")?,
+                    is_in_job_table: false,
+                    has_two_forms: false,
+                });
+            }
+        }
+        Ok(all)
     }
 
     pub(in crate::queue) async fn conditions(
@@ -89,17 +134,17 @@ impl Queue {
     }
 
     async fn add_columns(&self, session: &Session, conditions: &mut Conditions) -> Result<(), Error> {
-        let names = self.column_names(session).await?;
+        let columns = self.columns_to_choose_by(session).await?;
         for wanted in &conditions.only.columns {
-            if !names.contains(&wanted.name) {
-                let near = did_you_mean(&wanted.name, names.iter().map(String::as_str));
+            let Some(column) = columns.iter().find(|column| column.name == wanted.name) else {
+                let near = did_you_mean(&wanted.name, columns.iter().map(|column| column.name.as_str()));
                 let advice =
                     if near.is_empty() { "; --search NAME=VALUE looks in the payload" } else { &near };
                 return Err(Error::NotApplicable(format!(
                     "this table has no column {}{advice}",
                     clean(&wanted.name)
                 )));
-            }
+            };
             let values = &mut conditions.column_values;
             values.extend([wanted.value.clone(), payload_pattern(&wanted.name, &wanted.value)]);
             let (value, pattern) = (values.len() - 1, values.len());
@@ -108,12 +153,10 @@ impl Queue {
                 Some(payload) => format!(" or ({payload})::text ~ ($17::text[])[{pattern}]"),
                 None => String::new(),
             };
-            let is = |column: String| format!("({column} = ($17::text[])[{value}]{or_payload})");
-            conditions.additions.in_job_table.push(is(format!("t.{}::text", quote_ident(&wanted.name))));
-            conditions
-                .additions
-                .elsewhere
-                .push(is(format!("to_jsonb(t) ->> {}", quote_literal(&wanted.name))));
+            let value = format!("($17::text[])[{value}]");
+            let name = quote_literal(&wanted.name);
+            conditions.additions.in_job_table.push(format!("({}{or_payload})", column.is(&value)));
+            conditions.additions.elsewhere.push(format!("(to_jsonb(t) ->> {name} = {value}{or_payload})"));
         }
         Ok(())
     }

@@ -6,7 +6,7 @@ use tokio_postgres::types::Type;
 use super::activity::chosen;
 use super::activity_plan::ActivityPlan;
 use super::id_gaps::IdGaps;
-use super::sql::{LISTED_JOBS, Record};
+use super::sql::{HASH, LISTED_JOBS, NUMBER, Record};
 use crate::model::{Attempts, JobState};
 use crate::postgres::{Error, Param, Session, column, text_column, texts_column};
 use crate::queue::Queue;
@@ -195,6 +195,13 @@ impl Queue {
         open.is_cut |= ready >= limit;
         Ok(open)
     }
+}
+
+/// What [`End::job`] is for each of these ids.
+pub(crate) async fn numbers_in_ends(session: &Session, ids: &[String]) -> Result<Vec<i64>, Error> {
+    let sql = format!("select coalesce({NUMBER}, {HASH}) as number from unnest($1::text[]) job");
+    let rows = session.query(&sql, &[(&ids, Type::TEXT_ARRAY)]).await?;
+    rows.iter().map(|row| column(row, "number")).collect()
 }
 
 /// `None` for an infinite time.

@@ -46,7 +46,7 @@ pub(crate) use audit_trail::AuditTrail;
 pub(crate) use dead_rows::DeadPages;
 #[cfg(test)]
 pub(crate) use ends::OpenJob;
-pub(crate) use ends::{End, Ends, EndsOfType, OpenJobs, Outcome, Span};
+pub(crate) use ends::{End, Ends, EndsOfType, OpenJobs, Outcome, Span, numbers_in_ends};
 pub use first_groups::{CappedCounts, Claimable};
 pub(crate) use first_jobs::{FirstInLine, FirstJob, FoundJob};
 pub(crate) use groups::{Bucket, Class, Group, Groups, PageTally};

@@ -101,7 +101,9 @@ impl Queue {
         limits: SearchLimits,
     ) -> Result<Search, Error> {
         let has_column = match query.field() {
-            Some((name, _)) => self.column_names(session).await?.iter().any(|column| column == name),
+            Some((name, _)) => {
+                self.columns_to_choose_by(session).await?.iter().any(|column| column.name == name)
+            }
             None => false,
         };
         let search = self.search(session, &JobMatch::of_query(query, has_column), limits).await?;

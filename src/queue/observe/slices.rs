@@ -187,8 +187,15 @@ impl Slicer {
     pub(super) fn condition(&self, first: usize) -> String {
         let (cast, second) = (self.cast, first + 1);
         let key = match &self.order {
-            Order::Ids(key) | Order::Time(key) => key,
+            Order::Ids(key) => key,
             Order::Pages => "t.ctid",
+            // The first slice ends at infinity, which a row may have, too.
+            Order::Time(key) => {
+                let (low, high) = (format!("${first}::text::{cast}"), format!("${second}::text::{cast}"));
+                return format!(
+                    "{key} >= {low} and {key} <= {high} and ({key} <> {high} or {high} = 'infinity')"
+                );
+            }
             Order::None => return format!("${first}::text <> ${second}::text"),
         };
         format!("{key} >= ${first}::text::{cast} and {key} < ${second}::text::{cast}")

@@ -963,7 +963,7 @@ union all select (-f.place)::text, false from held f where f.place::text not in 
 
 -- find_to_change
 select * from (
-(select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version from "pgwake"."jobs" t where (t."id" = $1::text::bigint) limit 1)
+(select two.*, count(*) over () > 1 as is_shared from (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version from "pgwake"."jobs" t where (t."id" = $1::text::bigint) limit 2) two limit 1)
 ) one limit 1;
 
 -- first_jobs

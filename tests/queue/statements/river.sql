@@ -506,7 +506,7 @@ order by t.place;
 
 -- find_to_change
 select * from (
-(select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version from "public"."river_job" t where (t.id = $1::text::bigint) limit 1)
+(select two.*, count(*) over () > 1 as is_shared from (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version from "public"."river_job" t where (t.id = $1::text::bigint) limit 2) two limit 1)
 ) one limit 1;
 
 -- first_jobs

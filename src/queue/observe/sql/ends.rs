@@ -9,10 +9,10 @@ use crate::queue::sql::{LibraryBuilder, NAME};
 const ENDS: &str = include_str!("activity/ends.sql");
 const NO_ROWS: &str = "select null::text, null::text, null::text, null::text, null::float8, null::float8, null::float8, \
                        null::int8, null::text where false";
-pub(super) const NUMBER: &str =
+pub(in crate::queue) const NUMBER: &str =
     "case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end";
 /// Stands in for an id that's no number.
-pub(super) const HASH: &str = "hashtextextended(job, 0) | (1::int8 << 63)";
+pub(in crate::queue) const HASH: &str = "hashtextextended(job, 0) | (1::int8 << 63)";
 
 /// What a source of ends can show.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

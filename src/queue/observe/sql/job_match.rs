@@ -14,6 +14,8 @@
 //! | $15, $16 | whether their last attempt must have failed; whether they must be unclaimable |
 //! | $17 | for each column its value, and a pattern for the payload |
 
+use std::collections::BTreeSet;
+
 use crate::model::JobState;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::LibraryBuilder;
@@ -48,6 +50,18 @@ impl LibraryBuilder<'_> {
         let table = format!("{} t", self.p.relation());
         let from = self.from(source);
         from.split(&table).skip(1).any(|rest| !rest.starts_with(|c: char| c.is_alphanumeric() || c == '_'))
+    }
+
+    /// For each other table with jobs, a statement that lists its columns if it has a row.
+    pub(in crate::queue) fn columns_elsewhere(&self) -> BTreeSet<String> {
+        let mut all = BTreeSet::new();
+        for source in JobState::ALL.into_iter().flat_map(|state| self.l.sources(state)) {
+            if !self.is_in_job_table(source) {
+                let row = format!("select to_jsonb(t) from {} limit 1", self.from(source));
+                all.insert(format!("select jsonb_object_keys(({row})) as name limit 1600"));
+            }
+        }
+        all
     }
 
     /// The conditions that are the same in each state. Each begins with `and`.

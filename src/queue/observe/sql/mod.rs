@@ -15,8 +15,8 @@ mod plain_figures;
 mod search;
 
 pub(in crate::queue) use activity::{ActivityStatements, HeldBackSource};
-pub(in crate::queue) use ends::HistorySource;
 pub(crate) use ends::Record;
+pub(in crate::queue) use ends::{HASH, HistorySource, NUMBER};
 pub(crate) use failing_jobs::LISTED_JOBS;
 pub(super) use groups::{GroupsOf, GroupsSql};
 pub(in crate::queue) use job_match::Additions;

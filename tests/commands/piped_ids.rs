@@ -1,0 +1,110 @@
+//! A list chooses jobs in a hand-written table, and an action gets their ids.
+
+use super::own_table::Own;
+use crate::program::{self, Ran};
+
+const COLUMNS: &str = "
+job_type text not null default 'flood', run_at timestamptz not null default now(), finished_at timestamptz, last_error text,
+status text not null default 'ready' check (status in ('ready', 'running', 'done', 'failed', 'cancelled'))";
+
+struct Jobs {
+    own: Own,
+    profile: String,
+}
+
+impl Jobs {
+    /// `sql` makes the table `tasks`.
+    async fn new(sql: &str) -> Self {
+        let own = Own::new(&sql.replace("{columns}", COLUMNS)).await;
+        let profile = own.profile(&own.ok(&["profile", "suggest", "tasks"]));
+        Self { own, profile }
+    }
+
+    fn job(&self, args: &[&str], input: &str) -> Ran {
+        program::run(
+            &[&["job"], args, &["-d", self.own.db.conninfo(), "--profile", &self.profile]].concat(),
+            &[],
+            input,
+        )
+    }
+
+    fn ids(&self, options: &[&str]) -> String {
+        let listed = self.job(&[&["--list", "--ids"], options].concat(), "");
+        assert_eq!(listed.code, 0, "{listed:?}");
+        listed.out
+    }
+
+    fn give_up_the_flood(&self) -> Ran {
+        self.job(&["give-up", "-", "--yes"], &self.ids(&["--type", "flood"]))
+    }
+
+    async fn given_up(&self) -> String {
+        self.own
+            .text("select coalesce(string_agg(job_type, ' '), '') from tasks where status <> 'ready'")
+            .await
+    }
+}
+
+#[tokio::test]
+async fn an_id_that_two_jobs_have_changes_neither() {
+    for sql in [
+        "create table tasks ({columns}) partition by list (job_type);
+         create table pay partition of tasks for values in ('pay'); create table rest partition of tasks default;
+         insert into tasks (job_type) values ('pay'), ('flood')",
+        "create table tasks (shop text, name text, {columns}, primary key (shop, name));
+         insert into tasks (shop, name, job_type) values ('a', 'b/c', 'pay'), ('a/b', 'c', 'flood')",
+        "create table tasks (id int primary key, {columns}); create table child () inherits (tasks);
+         insert into tasks (id, job_type) values (1, 'pay'); insert into child (id) values (1)",
+    ] {
+        let jobs = Jobs::new(sql).await;
+        let ran = jobs.give_up_the_flood();
+        assert!(ran.code == 1 && ran.err.contains("several jobs"), "{sql}: {ran:?}");
+        assert_eq!(jobs.given_up().await, "", "{sql}");
+    }
+}
+
+#[tokio::test]
+async fn ids_with_spaces_reach_the_action() {
+    let jobs = Jobs::new(
+        "create table tasks (id serial, created_at timestamptz default now(), {columns}, primary key (id, created_at));
+         insert into tasks (job_type) values ('pay'), ('flood'), ('flood')",
+    )
+    .await;
+    let ran = jobs.give_up_the_flood();
+    assert_eq!((ran.code, jobs.given_up().await.as_str()), (0, "flood flood"), "{ran:?}");
+}
+
+#[tokio::test]
+async fn an_action_warns_that_the_address_of_a_row_may_name_another_job() {
+    let jobs =
+        Jobs::new("create table tasks ({columns}); insert into tasks (job_type) values ('pay'), ('flood')")
+            .await;
+    let ran = jobs.give_up_the_flood();
+    assert!(ran.err.contains("the id may name another job"), "{ran:?}");
+    assert_eq!(jobs.given_up().await, "flood");
+}
+
+#[tokio::test]
+async fn a_column_takes_its_value_as_psql_prints_it() {
+    let jobs = Jobs::new(
+        "create table tasks (id serial primary key, {columns}, urgent bool, host inet);
+         insert into tasks (urgent, host) values (true, '10.0.0.1'), (false, '10.0.0.2'), (null, null)",
+    )
+    .await;
+    for (column, ids) in [("urgent=t", "1\n"), ("urgent=false", "2\n"), ("host=10.0.0.2", "2\n")] {
+        assert_eq!(jobs.ids(&["--column", column]), ids, "{column}");
+    }
+}
+
+#[tokio::test]
+async fn a_job_that_ended_at_infinity_is_listed() {
+    let jobs = Jobs::new(
+        "create table base (id uuid primary key default gen_random_uuid(), {columns}); create index on base (finished_at);
+         create view tasks as select * from base;
+         insert into base (status, finished_at)
+         select 'done', case when n = 1 then 'infinity' else now() - n * interval '1 s' end from generate_series(1, 2000) n;
+         analyze base",
+    )
+    .await;
+    assert_eq!(jobs.ids(&[]).lines().count(), 2000);
+}
