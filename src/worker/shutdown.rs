@@ -27,8 +27,9 @@ impl Run {
         self.handler.wait_for_leftovers().await;
         given_back += self.give_back_all().await;
         let ended = (0..self.served.len()).flat_map(|at| self.inflight.in_queue(at));
-        let ended: Vec<String> =
+        let mut ended: Vec<String> =
             ended.filter(|(_, job)| job.stage.has_ended()).map(|(id, _)| id.to_owned()).collect();
+        ended.extend_from_slice(self.unfinished.given_back());
         if !ended.is_empty() {
             self.note(
                 true,
@@ -181,6 +182,11 @@ impl Run {
             let is_kept = |id: &String| {
                 outcome.busy.contains(id) || outcome.refused.iter().any(|(other, _)| other == id)
             };
+            for id in &outcome.recorded {
+                if self.inflight.get(&(at, id.clone())).is_some_and(|job| job.stage.has_ended()) {
+                    self.unfinished.note_given_back(id);
+                }
+            }
             for job in rest.into_iter().filter(|job| !is_kept(&job.id)) {
                 self.inflight.remove(&(at, job.id));
             }

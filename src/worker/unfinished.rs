@@ -9,6 +9,8 @@ const MOST: usize = 100;
 pub(super) struct Unfinished {
     /// Jobs whose result the table has refused.
     refused: Vec<String>,
+    /// Jobs that were given back at the end, because their result couldn't be recorded in time.
+    given_back: Vec<String>,
     /// The last jobs whose lease was lost, with their queues. Most of them end in another worker's hands.
     lost: Vec<(usize, String)>,
 }
@@ -16,6 +18,14 @@ pub(super) struct Unfinished {
 impl Unfinished {
     pub(super) fn note_refused(&mut self, id: &str) {
         self.refused.push(id.to_owned());
+    }
+
+    pub(super) fn note_given_back(&mut self, id: &str) {
+        self.given_back.push(id.to_owned());
+    }
+
+    pub(super) fn given_back(&self) -> &[String] {
+        &self.given_back
     }
 
     pub(super) fn note_lost(&mut self, queue: usize, id: &str) {

@@ -233,6 +233,22 @@ async fn a_refused_result_stops_the_worker_which_names_the_jobs_that_ran() {
 }
 
 #[tokio::test]
+async fn a_job_that_ran_is_named_if_a_stop_gives_it_back() {
+    let own = Own::new(&format!(
+        "{BARE} insert into tasks default values;
+         create function busy() returns trigger language plpgsql as $$ begin raise configuration_limit_exceeded; end $$;
+         create trigger busy before update on tasks for each row when (new.status = 'ok') execute function busy()"
+    ))
+    .await;
+    let path = own.profile(&format!("table = 'tasks'\n{WORDS}"));
+    let args = ["work", "-d", own.db.conninfo(), "--profile", &path, "--grace", "1s", "--", "true"];
+    let mut screen = program::Screen::start(&args, &[], (200, 60));
+    screen.wait_for("trying again");
+    screen.press("\u{3}");
+    screen.wait_for("could not record the results of 1 job (1)");
+}
+
+#[tokio::test]
 async fn a_job_that_stays_running_is_named_and_a_deleted_one_is_not() {
     for (change, code) in [("update tasks set status = status", 3), ("delete from tasks", 0)] {
         let own = Own::new(&format!("{BARE} insert into tasks default values")).await;
