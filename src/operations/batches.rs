@@ -31,6 +31,7 @@ pub(super) struct Saving {
     pub file: UndoWriter,
     /// The jobs that were saved and committed.
     pub jobs: u64,
+    pub kept_open: u64,
     /// Whether it writes a time that may have only whole seconds.
     pub has_coarse_time: bool,
 }
@@ -62,8 +63,8 @@ impl Batches<'_> {
         let Self { session, queue, .. } = self;
         match writer {
             Writer::Plain => queue.change_batch(session, change, jobs, None).await,
-            Writer::Saving(Saving { plan, file, jobs: saved, .. }) => {
-                let saver = Saver { plan, save: &mut |batch| file.add(batch), jobs: saved };
+            Writer::Saving(Saving { plan, file, jobs: saved, kept_open, .. }) => {
+                let saver = Saver { plan, save: &mut |batch| file.add(batch), jobs: saved, kept_open };
                 queue.change_batch(session, change, jobs, Some(saver)).await
             }
             Writer::Restoring(plan, all) => {

@@ -54,7 +54,7 @@ impl Operator {
                 last_added = matching::preview(scene, &mut preview, &surely_expired(only, &doubt)?).await?;
             }
         }
-        if queue.has_addresses_as_ids() && !matches!(which, Which::All(_)) {
+        if queue.has_no_key() && !matches!(which, Which::All(_)) {
             preview.warnings.push(
                 "Without a key, an id is a row's address. If that row has changed, the id may name another job.".to_owned(),
             );

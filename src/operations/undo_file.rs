@@ -156,7 +156,16 @@ impl UndoReader {
                     return None;
                 }
             };
-            match serde_json::from_slice::<SavedBatch>(&line) {
+            let mut parsed = serde_json::from_slice::<SavedBatch>(&line);
+            if parsed.is_err()
+                && !line.ends_with(b"\n")
+                && self.header.jobs.is_none_or(|jobs| jobs > self.jobs)
+                && let Some(start) = whole_jobs_of(&line)
+            {
+                self.note("is cut off");
+                parsed = Ok(start);
+            }
+            match parsed {
                 Ok(batch) if self.jobs + batch.jobs.len() as u64 > MAX_JOBS as u64 => {
                     self.note(&format!(
                         "goes beyond the {} jobs that a give-up can have",
@@ -210,6 +219,15 @@ impl UndoReader {
         };
         Some(format!("{what}; run the undo again with a whole copy"))
     }
+}
+
+/// The jobs before the place where a line is cut off.
+fn whole_jobs_of(line: &[u8]) -> Option<SavedBatch> {
+    /// The saved values of a job may look like the start of the next one, but hardly this often.
+    const TRIES: usize = 10;
+    const NEXT_JOB: &[u8] = b",{\"id\":";
+    let ends = (0..line.len()).rev().filter(|at| line[*at..].starts_with(NEXT_JOB));
+    ends.take(TRIES).find_map(|end| serde_json::from_slice(&[&line[..end], b"]}"].concat()).ok())
 }
 
 /// The error continues a sentence that begins with the file's name.

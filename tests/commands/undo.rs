@@ -229,6 +229,34 @@ async fn what_can_be_read_of_a_cut_file_is_restored_and_the_exit_code_tells_of_t
 }
 
 #[tokio::test]
+async fn the_whole_jobs_of_a_line_that_is_cut_off_are_restored() {
+    let scene = Scene::with_jobs(4).await;
+    scene.job("give-up --queue jobs --all --yes");
+    let whole = std::fs::read_to_string(scene.file()).unwrap();
+    std::fs::write(scene.file(), &whole[..whole.len() - 30]).unwrap();
+    let ran = scene.undo_first("--yes");
+    assert!(
+        ran.code == 1 && ran.err.contains("3 jobs restored") && ran.err.contains("lacks 1 job"),
+        "{ran:?}"
+    );
+    assert_eq!(scene.failed().await.split(' ').count(), 1);
+}
+
+#[tokio::test]
+async fn a_state_that_a_trigger_keeps_is_no_success() {
+    let scene = Scene::with_jobs(3).await;
+    let keep = "create function public.keep() returns trigger language plpgsql as 'begin return old; end';
+        create trigger keep before update on pgwake.jobs for each row when (old.id = 1 or old.id = 2 and old.status = 'failed')
+        execute function public.keep()";
+    run(&scene.client, keep).await;
+    let ran = scene.job("give-up --queue jobs --all --yes");
+    assert!(ran.code == 1 && ran.err.contains("a trigger has kept 1 job open"), "{ran:?}");
+    let ran = scene.undo_first("--yes");
+    assert!(ran.code == 1 && ran.err.contains("1 job restored"), "{ran:?}");
+    assert_eq!(scene.failed().await, "2");
+}
+
+#[tokio::test]
 async fn a_rewritten_table_keeps_its_undo_and_a_finished_job_with_the_same_version_stays() {
     let scene = Scene::with_jobs(3).await;
     scene.job("give-up --queue jobs --all --yes");

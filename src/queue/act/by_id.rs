@@ -7,7 +7,6 @@ use tokio_postgres::types::Type;
 
 use crate::model::{JobFacts, JobState, ShownJob};
 use crate::postgres::{Error, Fields, Session, column};
-use crate::queue::profile::ROW_ADDRESS;
 use crate::queue::{Queue, shown_id};
 use crate::text::replace_first_parameter;
 
@@ -83,11 +82,6 @@ impl Queue {
             }
         }
         Ok(ById { found, malformed, shared })
-    }
-
-    /// Whether the table has no key, so that a job's id is the address of its row.
-    pub(crate) fn has_addresses_as_ids(&self) -> bool {
-        self.inner.library.job.id == ROW_ADDRESS
     }
 
     /// The indexes of the ids that a job has.

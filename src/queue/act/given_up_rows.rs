@@ -42,25 +42,34 @@ impl Rows {
     }
 }
 
-/// Completes the marks of a batch that isn't committed yet. A job whose row a trigger has removed is dropped.
+/// Completes the marks of a batch that isn't committed yet. A job whose row a trigger has removed is dropped, and so
+/// is one that it has kept open. Returns the number of the latter.
 pub(super) async fn mark_rows(
     transaction: &Transaction<'_>,
     lookups: &[String],
     batch: &mut SavedBatch,
-) -> Result<(), Error> {
+) -> Result<u64, Error> {
     transaction.run_deferred_triggers().await?;
     let mut found = Rows::of(batch);
+    let mut open = HashSet::new();
     for sql in lookups {
         if !found.is_complete() {
             let rows = transaction.query(sql, &[(&Json(&batch.jobs), Type::JSONB)]).await?;
             found.add(&rows, |row| row.is_given_up)?;
+            for row in &rows {
+                let row = read_candidate(row)?;
+                if !row.is_given_up {
+                    open.insert(row.of_job);
+                }
+            }
         }
     }
+    open.retain(|job| found.of_jobs[*job].is_none());
     for (job, row) in batch.jobs.iter_mut().zip(found.of_jobs) {
         job.left = row.map(|row| row.mark);
     }
     batch.jobs.retain(|job| job.left.is_some());
-    Ok(())
+    Ok(open.len() as u64)
 }
 
 fn read_candidate(row: &Row) -> Result<Candidate, Error> {

@@ -123,6 +123,8 @@ pub(crate) struct Saver<'a> {
     pub save: &'a mut (dyn FnMut(&SavedBatch) -> Result<(), Error> + Send),
     /// Counts the jobs that were saved and committed.
     pub jobs: &'a mut u64,
+    /// Counts those that a trigger has kept open.
+    pub kept_open: &'a mut u64,
 }
 
 #[cfg(test)]

@@ -44,7 +44,8 @@ impl Queue {
         (!self.writes_time(ActionCase::GiveUp)).then_some("a give-up leaves no time in it")
     }
 
-    fn has_no_key(&self) -> bool {
+    /// Then a job's id is the address of its row.
+    pub(crate) fn has_no_key(&self) -> bool {
         columns_of_row(&self.inner.library.job.id) == ["ctid"]
     }
 
@@ -162,13 +163,14 @@ impl Queue {
         let Json::<SavedBatch>(mut batch) = column(&row, "saved")?;
         let is_only_a_date = |column: &SavedColumn| column.type_name == "date";
         batch.has_time = self.writes_time(case) && !saver.plan.written.iter().any(is_only_a_date);
-        let mut saved = mark_rows(&transaction, &lookups, &mut batch).await;
-        if saved.is_ok() && !batch.jobs.is_empty() {
-            saved = (saver.save)(&batch);
+        let marked = mark_rows(&transaction, &lookups, &mut batch).await;
+        let kept_open = marked.map_err(|e| transaction.after_change(e))?;
+        if !batch.jobs.is_empty() {
+            (saver.save)(&batch).map_err(|e| transaction.after_change(e))?;
         }
-        saved.map_err(|e| transaction.after_change(e))?;
         transaction.commit().await?;
         *saver.jobs += batch.jobs.len() as u64;
+        *saver.kept_open += kept_open;
         Ok(row)
     }
 

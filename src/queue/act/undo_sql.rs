@@ -115,7 +115,8 @@ impl LibraryBuilder<'_> {
         format!("{VERSION} || ' ' || {}.xmin::text", self.written_row())
     }
 
-    fn is_still_given_up(&self) -> String {
+    /// `None` if the profile has no state for such jobs.
+    fn is_still_given_up(&self) -> Option<String> {
         let mut conditions = Vec::new();
         for source in
             [JobState::Failed, JobState::Cancelled].iter().flat_map(|state| self.l.sources(*state))
@@ -124,11 +125,7 @@ impl LibraryBuilder<'_> {
                 conditions.push(self.is(source));
             }
         }
-        if conditions.is_empty() {
-            "true".to_owned()
-        } else {
-            format!("coalesce({}, false)", conditions.join(" or "))
-        }
+        (!conditions.is_empty()).then(|| format!("coalesce({}, false)", conditions.join(" or ")))
     }
 
     /// The hash of a [`super::saved::RowMark`]. It doesn't depend on the session's time zone.
@@ -170,7 +167,7 @@ impl LibraryBuilder<'_> {
                from {from}\n  where {is_job}{fence}\n) pgwake_row limit {MOST_CANDIDATES}",
             written = self.written_row(),
             values = self.values_hash(plan),
-            is_given_up = self.is_still_given_up(),
+            is_given_up = self.is_still_given_up().unwrap_or_else(|| "true".to_owned()),
             version = self.given_up_version(),
             from = self.from(&source),
             is_job = is_job.join(" and "),
@@ -182,12 +179,18 @@ impl LibraryBuilder<'_> {
     pub(super) fn restore(&self, plan: &UndoPlan) -> String {
         let mut action = ActionSql::default();
         let mut locked = "t".to_owned();
+        let (mut returning, mut changed, mut restored) = (String::new(), "freed", "target");
         if let Some(undo) = self.moving_undo() {
             action.with_list = Some(undo.with_list.clone());
             locked.extend(undo.locks.iter().map(|other| format!(", {other}")));
         } else {
             let items: Vec<String> = plan.written.iter().map(|column| self.restoring(column)).collect();
             action.set = Some(items.join(",\n    "));
+            // A trigger may skip the update, or keep the state.
+            let is_kept = self.is_still_given_up().unwrap_or_else(|| "false".to_owned());
+            returning = format!(", g.pgwake_n, {is_kept} as is_kept");
+            changed = "freed where not is_kept";
+            restored = changed;
         }
         // An outcome keeps the wake-up from naming a job that isn't due.
         format!(
@@ -198,12 +201,12 @@ impl LibraryBuilder<'_> {
                  where t.ctid = (pgwake_job ->> 'place')::tid and {version} = pgwake_job ->> 'version'\n    \
                  for update of {locked} skip locked) pgwake_row\n\
              ), {apply}{note}, {woke}\n\
-             select (select count(*) from freed), (select count(*) from target), (select count(*) from woke),\n       \
-                    array(select pgwake_n from target) as numbers\nwhere {path}",
+             select (select count(*) from {changed}), (select count(*) from target), (select count(*) from woke),\n       \
+                    array(select pgwake_n from {restored}) as numbers\nwhere {path}",
             columns = self.target_columns(),
             from = self.from(&self.given_up_source()),
             version = self.given_up_version(),
-            apply = self.apply(&action, ""),
+            apply = self.apply(&action, &returning),
             note = self.note(ActionCase::Retry, &action),
             woke = self.wake_ups(JobAction::Retry),
             path = self.library_path(),

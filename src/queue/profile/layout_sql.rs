@@ -429,14 +429,11 @@ impl<'a> LayoutSql<'a> {
     }
 }
 
-/// The id of a job in a table without a key.
-pub(in crate::queue) const ROW_ADDRESS: &str = "(t.ctid)::text";
-
 /// A job's id and the condition that finds the job by it. Without a key, the row's place has to do.
 pub(in crate::queue) fn identity(shape: &Shape, key: &[String]) -> (String, String) {
     let columns: Vec<&Column> = key.iter().filter_map(|name| shape.column(name)).collect();
     let (id, first) = match columns.as_slice() {
-        [] => return (ROW_ADDRESS.to_owned(), format!("t.ctid = {JOB_ID}::tid")),
+        [] => return ("(t.ctid)::text".to_owned(), format!("t.ctid = {JOB_ID}::tid")),
         [one] => return (one.sql(), format!("{} = {JOB_ID}::{}", one.sql(), one.type_name)),
         [first, ..] => (columns.iter().map(|column| column.sql()).collect::<Vec<_>>(), first),
     };

@@ -52,7 +52,7 @@ pub use layout::AttemptsCount;
 #[doc(hidden)]
 pub use layout::Layout;
 pub(in crate::queue) use layout::{Clock, Doubt, Role, STATES, UNITS, toml_text};
-pub(in crate::queue) use layout_sql::{Basis, Clocks, LayoutSql, ROW_ADDRESS, Rule, identity};
+pub(in crate::queue) use layout_sql::{Basis, Clocks, LayoutSql, Rule, identity};
 pub(in crate::queue) use layout_work::WorkSql;
 #[doc(hidden)]
 pub use library::{JobSql, LeaseSql, Library, PausesSql, RowSource};
