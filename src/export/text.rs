@@ -97,6 +97,12 @@ fn value_text(row: &Row, s: &Sample, tracker: &Watch) -> String {
     let or_none = |reading: Reading<Option<f64>>, text: fn(f64) -> String| {
         figure(&reading, |value| value.map_or_else(|| row.none.to_owned(), text))
     };
+    if row.key == Some("claim_success_rate")
+        && !s.vitals.claim_success.is_current()
+        && let Some(Some(share)) = s.clients.claim_success.current()
+    {
+        return format!("~{} (from pg_stat_statements)", percent(*share));
+    }
     match row.source {
         Source::Jobs(read) => {
             read(s).map(|jobs| figure(jobs, |n| jobs.quality().digits(*n))).unwrap_or_default()
@@ -132,10 +138,7 @@ fn list_clients(out: &mut String, s: &Sample) {
         let per_second = figure(claims, |c| format!("{:.1}", c.per_second));
         let jobs = claims.current().and_then(|c| c.jobs_per_claim);
         let jobs = jobs.map_or_else(|| "-".to_owned(), |jobs| format!("~{jobs:.1}"));
-        let success = s.clients.claim_success.current().copied().flatten();
-        let success = success.map_or_else(String::new, |share| format!("  ~{:.0}% succeed", share * 100.0));
-        let _ =
-            writeln!(out, "  claims per second {}  jobs per claim {jobs}{success}", fit(&per_second, 18));
+        let _ = writeln!(out, "  claims per second {}  jobs per claim {jobs}", fit(&per_second, 18));
     } else if s.workers.value().is_none() && !claims.is_unread() {
         let _ = writeln!(out, "  claims per second {}", figure(claims, |_| String::new()));
     }

@@ -11,6 +11,9 @@ pub struct Ways {
     pub library: Option<String>,
     /// Whether the table is somebody else's, so that workers may never report to pgwake.
     pub is_foreign: bool,
+    /// Whether the user's application made the table.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_hand_written: bool,
     /// Whether each new job that is due sends a wake-up.
     pub always_wakes: bool,
     pub rescue: Option<Rescue>,

@@ -6,7 +6,7 @@ use tokio::time::Instant;
 
 use super::own_releases::OwnReleases;
 use crate::estimate::History;
-use crate::model::constants::{FAILURES_ARE_OLD_S, FEW_FAILED, LAST_JOBS};
+use crate::model::constants::{FAILURES_ARE_OLD_S, FEW_FAILED, LAST_JOBS, STOPPED_AFTER_S};
 use crate::model::{JobState, Limits, Sample};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, Ends, LISTED_JOBS, Queue, Span};
@@ -15,6 +15,8 @@ use crate::queue::{ActivityPlan, Ends, LISTED_JOBS, Queue, Span};
 const DEPTHS: [i64; 3] = [1_000, 6_000, 30_000];
 /// The history remembers what such a read found.
 const FURTHER_EVERY: Duration = Duration::from_secs(300);
+/// One that has failed is tried again sooner, because the level may depend on it.
+const FURTHER_AFTER_ERROR: Duration = Duration::from_secs(30);
 /// An end may be committed this long after the time that it records. A later one waits for the next whole read.
 const COMMIT_S: f64 = 10.0;
 const WHOLE_EVERY: Duration = Duration::from_secs(60);
@@ -28,6 +30,7 @@ const MANY_WAITING: i64 = 20_000;
 #[derive(Default)]
 pub(super) struct EndsReader {
     last: Option<LastRead>,
+    /// No further read happens before this time.
     further_at: Option<Instant>,
     /// By the last whole read.
     failed_lately: usize,
@@ -111,14 +114,14 @@ impl EndsReader {
             self.last = Some(LastRead { at: now, has_few_rows, ..last });
             return Ok(Some(read));
         }
-        if read.record.has_successes && self.further_at.is_none_or(|at| at.elapsed() >= FURTHER_EVERY) {
-            for rows in DEPTHS[1..].iter().copied() {
+        if read.record.has_successes && self.further_at.is_none_or(|at| at <= now) {
+            for rows in further_depths(read.oldest_at.map(|at| read.now - at)) {
                 if !History::new(read.clone()).may_show_more() {
                     break;
                 }
                 // Reading further back costs little if there's nothing more, and may then be repeated.
                 if read.is_cut {
-                    self.further_at = Some(now);
+                    self.further_at = Some(now + FURTHER_EVERY);
                 }
                 match queue
                     .ends(session, plan, Span { rows, newer_than_s: None, ..span }, &named_types)
@@ -127,7 +130,7 @@ impl EndsReader {
                     Ok(further) => read = further.unwrap_or(read),
                     Err(e) if e.is_session_lost() => return Err(e),
                     Err(_) => {
-                        self.further_at = Some(now);
+                        self.further_at = Some(now + FURTHER_AFTER_ERROR);
                         break;
                     }
                 }
@@ -136,6 +139,17 @@ impl EndsReader {
         self.last = Some(LastRead { at: now, whole_at: now, failed, has_few_rows });
         Ok(Some(read))
     }
+}
+
+/// The first read has gone back `reach_s`. The second should cover the minutes that make failures a page, because on a busy
+/// server the deepest one may time out.
+fn further_depths(reach_s: Option<f64>) -> Vec<i64> {
+    const MARGIN: f64 = 1.25;
+    let [first, second, deepest] = DEPTHS;
+    let needed = reach_s.map_or(0.0, |seconds| first as f64 * STOPPED_AFTER_S * MARGIN / seconds.max(1.0));
+    let mut depths = vec![(needed as i64).clamp(second, deepest), deepest];
+    depths.dedup();
+    depths
 }
 
 /// The jobs that have failed for good within a day.
@@ -153,4 +167,17 @@ fn waiting_jobs_to_read(sample: &Sample) -> i64 {
         }
     }
     if retrying >= FEW_FAILED { MANY_WAITING } else { LISTED_JOBS as i64 }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_second_read_covers_five_minutes() {
+        // 25 ends a second are 7,500 in five minutes.
+        assert_eq!(further_depths(Some(40.0)), [9_375, 30_000]);
+        assert_eq!(further_depths(Some(3_600.0)), [6_000, 30_000]);
+        assert_eq!(further_depths(Some(2.0)), [30_000]);
+    }
 }

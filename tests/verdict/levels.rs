@@ -217,3 +217,29 @@ async fn check_names_a_pause_with_its_due_jobs() {
         "{page}"
     );
 }
+
+const TASKS: &str = "
+create table tasks (id serial primary key, status text not null default 'pending', attempts int not null default 0,
+  run_at timestamptz not null default now(), started_at timestamptz, finished_at timestamptz, locked_by text, last_error text);
+insert into tasks (status, attempts, run_at, started_at, finished_at)
+select 'done', 1, t, t, t + '1 s' from generate_series(now() - interval '1 h', now() - interval '40 min', '10 s') t;";
+
+#[tokio::test]
+async fn a_crash_loop_pages_although_its_reaper_lets_no_run_get_long() {
+    let own = Own::new(&format!(
+        "{TASKS} insert into tasks (status, attempts, started_at, locked_by) select 'running', 200, now(), 'w' from generate_series(1, 6)"
+    ))
+    .await;
+    let ran = own.run(&["check", "--table", "tasks"]);
+    assert!(ran.code == 2 && ran.out.contains("work has stopped"), "{ran:?}");
+}
+
+#[tokio::test]
+async fn check_names_a_standstill_once() {
+    let own = Own::new(&format!(
+        "{TASKS} insert into tasks (run_at) select now() - interval '30 min' from generate_series(1, 40)"
+    ))
+    .await;
+    let ran = own.run(&["check", "--table", "tasks"]);
+    assert!(ran.code == 2 && ran.out.contains("work has stopped") && !ran.out.contains(" late"), "{ran:?}");
+}

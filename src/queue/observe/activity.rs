@@ -29,6 +29,7 @@ impl Queue {
         Ways {
             library: self.profile().library_name().map(str::to_owned),
             is_foreign,
+            is_hand_written: self.profile().is_hand_written(),
             always_wakes: library.always_wakes,
             retry_adds_row: library.retry_adds_row || on_failure == Some(OnFailure::Replaces),
             lacks_attempts: !self.profile().is_guessed()

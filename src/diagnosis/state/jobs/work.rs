@@ -14,7 +14,10 @@ use crate::model::constants::{
     FEW_FAILED, FORGOTTEN_AFTER, FRESH_ATTEMPTS, JUST_NOW_S, LAST_JOBS, MANY_STUCK, MOST_LEFTOVERS,
     STOPPED_AFTER_S,
 };
-use crate::model::{Deaths, JobShare, Lease, Rescuer};
+use crate::model::{Deaths, JobShare, Lease, Repeater, Rescuer};
+
+/// Nothing takes a job from its worker sooner.
+const QUICKEST_REAPER_S: f64 = 2.0;
 
 impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn work(&self) -> Arc<Work> {
@@ -171,6 +174,7 @@ impl<'a> Facts<'a> {
             match judge.standing(lease) {
                 Standing::Long(run) => stuck_s.push(run.seconds - run.limit.seconds),
                 Standing::Expired | Standing::Orphaned(_) => stuck_s.extend(expired_s),
+                Standing::Normal if self.comes_back_at_once(lease) => {}
                 Standing::Normal | Standing::Undated => continue,
             }
             if lease.attempts.is_some_and(|runs| runs > FRESH_ATTEMPTS) {
@@ -182,11 +186,23 @@ impl<'a> Facts<'a> {
         owed.into_iter().flatten().max_by(f64::total_cmp)
     }
 
+    /// Whether a job is handed out again and again, without a back-off. An application's own reaper may do that before
+    /// a run counts as long. A library's is slower, and its jobs may count their snoozes as attempts.
+    fn comes_back_at_once(&self, lease: &Lease) -> bool {
+        let has_many_attempts = lease.attempts.is_some_and(|runs| runs >= Repeater::ATTEMPTS);
+        let Some(scheduled) = self.backlog.and_then(|backlog| backlog.scheduled.current()) else {
+            return false;
+        };
+        let may_back_off = scheduled.more
+            || scheduled.types.iter().any(|of| of.job_type == lease.job_type && of.retrying > 0);
+        has_many_attempts && !may_back_off && self.sample.ways.is_hand_written
+    }
+
     /// For how long several jobs have been stuck again and again. Whatever hands them out anew leaves them alone for at least
     /// as long as the longest has run now, so each earlier run took that long, too.
     fn owed_across_restarts_s(&self, restarted: &[&Lease]) -> Option<f64> {
         let runs_s = restarted.iter().filter_map(|lease| lease.known_run_s(self.sample.taken_at));
-        let longest_s = runs_s.max_by(f64::total_cmp)?;
+        let longest_s = runs_s.max_by(f64::total_cmp)?.max(QUICKEST_REAPER_S);
         let mut attempts: Vec<i64> = restarted.iter().filter_map(|lease| lease.attempts).collect();
         attempts.sort_by(|a, b| b.cmp(a));
         Some((attempts.get(FEW_FAILED as usize - 1)? - 1) as f64 * longest_s)
