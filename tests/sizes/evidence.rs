@@ -62,7 +62,7 @@ async fn a_recurring_task_fails_by_its_own_row() {
     table
         .sql(
             "insert into scheduled_tasks (task_name, task_instance, execution_time, picked, last_success, last_failure, consecutive_failures)
-             select name, 'recurring', now() + '21 h', false, now() - interval '4 days 3 h', now() - interval '3 h', 4
+             select name, 'recurring', now() + '21 h', false, now() - interval '2 days 3 h', now() - interval '3 h', 2
              from unnest(array['invoices', 'reports', 'backup']) name",
         )
         .await;

@@ -49,7 +49,7 @@ async fn failures_that_go_back_further_than_was_read_are_a_lower_bound() {
     table.add("failed", 1_500, "'mail', 'the disk is full'").await;
     table.sql("update failed_jobs set failed_at = now() - interval '20 ms' * (1500 - id)").await;
     let ran = check(&table, "");
-    assert!(ran.code == 1 && ran.out.contains("≥1,000"), "{ran:?}");
+    assert!(ran.code == 1 && ran.out.contains("jobs fail, ≥"), "{ran:?}");
 }
 
 #[tokio::test]

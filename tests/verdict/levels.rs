@@ -233,13 +233,3 @@ async fn a_crash_loop_pages_although_its_reaper_lets_no_run_get_long() {
     let ran = own.run(&["check", "--table", "tasks"]);
     assert!(ran.code == 2 && ran.out.contains("work has stopped"), "{ran:?}");
 }
-
-#[tokio::test]
-async fn check_names_a_standstill_once() {
-    let own = Own::new(&format!(
-        "{TASKS} insert into tasks (run_at) select now() - interval '30 min' from generate_series(1, 40)"
-    ))
-    .await;
-    let ran = own.run(&["check", "--table", "tasks"]);
-    assert!(ran.code == 2 && ran.out.contains("work has stopped") && !ran.out.contains(" late"), "{ran:?}");
-}

@@ -9,8 +9,8 @@ use crate::diagnosis::assessment::alerts::QueueAlerts;
 use crate::diagnosis::assessment::headline::describe_pauses;
 use crate::diagnosis::assessment::health::Answer;
 use crate::diagnosis::assessment::ranking::rank;
+use crate::diagnosis::findings::oldest_ready;
 use crate::diagnosis::findings::{is_of_all_databases, is_server_wide};
-use crate::diagnosis::findings::{nothing_starts, oldest_ready, very_late};
 use crate::diagnosis::rule::figures::{CLAIM_P99, FIGURES, Figure, OLDEST, UNATTENDED, Unit, WORKERS};
 use crate::diagnosis::rule::finding::{Finding, Gap, Gauge, Judged, Level, Needs, Verdict};
 use crate::diagnosis::rule::range::Range;
@@ -19,9 +19,6 @@ use crate::diagnosis::watch::Watch;
 use crate::diagnosis::{Culprit, Problem};
 use crate::model::{Clients, Quality, Reading, Sample, Trouble};
 use crate::text::without_secrets;
-
-/// After another consequence, these would only say once more that jobs wait.
-const RESTATE_LATENESS: [Finding; 3] = [very_late::FINDING, nothing_starts::FINDING, oldest_ready::FINDING];
 
 /// Ranges that replace the defaults. If a figure has several, the last one counts.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -68,9 +65,6 @@ impl Problems {
         };
         let (worst, text) = &mut self.all[cause.at];
         *worst = level.max(*worst);
-        if cause.has_effects && RESTATE_LATENESS.contains(finding) {
-            return true;
-        }
         *text += match (cause.has_effects, row.is_proven_cause()) {
             (true, _) => " and ",
             (false, true) => "; as a result, ",

@@ -1,12 +1,11 @@
 //! What do the sums of one type say?
 //!
-//! 1. Deaths count only from when a success would show, because libraries prune successes first. Older ones count if they fill
-//!    every turn of a type that hasn't succeeded for a whole turn, because no success can have been between them.
+//! 1. Deaths count only from when a success would show, because libraries prune successes first.
 //! 2. The usual run time is the median over all sums, and the present one the mean of the last five runs or more.
 //! 3. The usual gap is the median time between the jobs of two sums. A type comes like clockwork if three in four gaps are that long.
 //!
 //! Example: a job ran each hour. Ten succeeded, and the last three have died. So it comes like clockwork, with a gap of
-//! 3,600 s, and has three deaths in a row. If the table's oldest success were 30 minutes old, only one would count.
+//! 3,600 s, and has three deaths in a row. If the table's oldest success were 90 minutes old, only two would count.
 
 use std::collections::BTreeMap;
 
@@ -108,10 +107,8 @@ impl TypeEnds {
             last_success: last(successes),
             last_death: last(self.total(|sums| sums.deaths)),
             last_added: last(self.total(|sums| sums.added)),
-            deaths_in_a_row: shown_since.and_then(|since| {
-                let since = self.dead_turns_since(since, known.now).unwrap_or(since);
-                self.deaths_in_a_row(since.max(known.missed_until))
-            }),
+            deaths_in_a_row: shown_since
+                .and_then(|since| self.deaths_in_a_row(since.max(known.missed_until))),
             recent_deaths: shown_since.and_then(|since| self.recent_deaths(since, known.now)),
             last_hour: self.ended(HOUR_S, oldest_success, known),
             last_day: self.ended(DAY_S, oldest_success, known),
@@ -132,21 +129,6 @@ impl TypeEnds {
             deaths: (self.undated_deaths == 0).then(|| self.after(from, |sums| sums.deaths)),
             is_bound: !is_read || may_be_pruned,
         }
-    }
-
-    /// The time before the deaths that came one in each turn, if that's before `shown_since`.
-    fn dead_turns_since(&self, shown_since: f64, now: f64) -> Option<f64> {
-        if self.last_success().is_some() {
-            return None;
-        }
-        let turns: Vec<&EndSums> = self.sums.values().rev().collect();
-        let gaps_s: Vec<f64> =
-            turns.windows(2).map(|pair| pair[0].added.first - pair[1].added.last).collect();
-        let gap_s = *gaps_s.first()?;
-        let even_gaps = gaps_s.iter().take_while(|other_s| is_same_gap(**other_s, gap_s)).count();
-        let is_turn_shown = now - shown_since >= gap_s * (1.0 - SAME_GAP);
-        let since = turns[even_gaps].deaths.first - 1.0;
-        (even_gaps >= 2 && is_turn_shown && since < shown_since).then_some(since)
     }
 
     fn deaths_in_a_row(&self, shown_since: f64) -> Option<Deaths> {
@@ -225,17 +207,13 @@ impl TypeEnds {
     }
 }
 
-fn is_same_gap(other_s: f64, gap_s: f64) -> bool {
-    (other_s - gap_s).abs() <= (gap_s * SAME_GAP).max(DELAY_S)
-}
-
 pub(super) fn rhythm(mut gaps_s: Vec<f64>, fewest: usize) -> Option<Rhythm> {
     if gaps_s.len() < fewest {
         return None;
     }
     gaps_s.sort_by(f64::total_cmp);
     let gap_s = gaps_s[gaps_s.len() / 2];
-    let same = gaps_s.iter().filter(|other| is_same_gap(**other, gap_s));
+    let same = gaps_s.iter().filter(|other| (*other - gap_s).abs() <= (gap_s * SAME_GAP).max(DELAY_S));
     let are_most_the_same = same.count() as f64 >= gaps_s.len() as f64 * MOST_GAPS;
     Some(Rhythm { gap_s, is_clockwork: are_most_the_same && gap_s >= SHORTEST_GAP_S })
 }

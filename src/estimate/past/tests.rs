@@ -91,21 +91,8 @@ fn the_example_of_a_record() {
     let deaths = found.deaths_in_a_row.unwrap();
     assert_eq!((deaths.jobs, deaths.since, deaths.or_earlier), (3, now() - TimeDelta::minutes(125), false));
 
-    let pruned = record(&mut remembering((0..3).map(|hours| (hours * 60 + 5, false)), 30));
-    assert_eq!(pruned.deaths_in_a_row.map(|deaths| (deaths.jobs, deaths.or_earlier)), Some((1, true)));
-}
-
-#[test]
-fn deaths_before_the_oldest_success_count_if_they_fill_every_turn() {
-    const DAY: i64 = 24 * 60;
-    let deaths = |days: &[i64], kept_min: i64| {
-        let ends = days.iter().map(|days| (days * DAY + 60, false));
-        record(&mut remembering(ends, kept_min)).deaths_in_a_row.map(|deaths| deaths.jobs)
-    };
-    assert_eq!(deaths(&[0, 1, 2, 3], DAY), Some(4));
-    assert_eq!(deaths(&[0, 1, 2, 5, 6], DAY), Some(3));
-    assert_eq!(deaths(&[0, 1, 3, 4], DAY), Some(1));
-    assert_eq!(deaths(&[0, 7, 14, 21], DAY), Some(1), "it may run each day");
+    let pruned = record(&mut remembering((0..3).map(|hours| (hours * 60 + 5, false)), 90));
+    assert_eq!(pruned.deaths_in_a_row.map(|deaths| (deaths.jobs, deaths.or_earlier)), Some((2, true)));
 }
 
 #[test]
