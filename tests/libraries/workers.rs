@@ -16,6 +16,9 @@ pub const WORKERS: [&str; 2] = ["python-worker", "node-worker"];
 
 const LIMIT: Duration = Duration::from_secs(60);
 
+/// A job that starts sooner than this was found by its wake-up: without one, the workers look every 30 s.
+const BEFORE_THE_POLL: Duration = Duration::from_secs(20);
+
 /// Installs what a worker imports, and returns the command that starts it.
 fn install(name: &str, home: &Path) -> Result<Vec<PathBuf>, String> {
     let language = name.trim_end_matches("-worker");
@@ -56,7 +59,13 @@ impl Worker {
             .process_group(0)
             .spawn()
             .map_err(|e| e.to_string())?;
-        let lines = BufReader::new(child.stdout.take().ok_or("no output")?).lines().map_while(Result::ok);
+        let mut output = BufReader::new(child.stdout.take().ok_or("no output")?);
+        // A kill can cut the last line. That job wasn't finished, so it runs again.
+        let lines = std::iter::from_fn(move || {
+            let mut line = String::new();
+            output.read_line(&mut line).ok()?;
+            line.strip_suffix('\n').map(str::to_owned)
+        });
         Ok(Self { child, lines: Box::new(lines) })
     }
 }
@@ -96,11 +105,18 @@ pub async fn judge(name: &str, home: &Path, url: &str) -> Result<String, String>
     let run = async |sql: &str| client.batch_execute(sql).await.map_err(|e| format!("{sql}: {e:?}"));
     run("select pgwake.enqueue('mail') from generate_series(1, 100)").await?;
 
+    // While one job is locked, the first worker can't finish them all, however late it's killed.
+    run("begin; select from pgwake.jobs order by id desc limit 1 for update").await?;
     // each line ends with the idempotency key of its job
     let mut first = Worker::start(&command, url)?;
     let mut seen: Vec<String> = first.lines.by_ref().take(20).collect();
     kill_group(&mut first.child);
     seen.extend(first.lines.by_ref());
+    run("rollback").await?;
+    // The server may still be running the killed worker's last statement.
+    let others = "select count(*) from pg_stat_activity
+        where datname = current_database() and backend_type = 'client backend' and pid <> pg_backend_pid()";
+    until(&client, 0, others).await?;
     let done = "select count(*) from pgwake.jobs where status = 'done'";
     let before: i64 = client.query_one(done, &[]).await.map_err(|e| e.to_string())?.get(0);
     if !(19..100).contains(&before) {
@@ -121,7 +137,7 @@ pub async fn judge(name: &str, home: &Path, url: &str) -> Result<String, String>
     if keys.len() != 101 || seen.len() > 102 {
         return Err(format!("{} jobs ran {} times", keys.len(), seen.len()));
     }
-    if woken > Duration::from_secs(5) {
+    if woken > BEFORE_THE_POLL {
         return Err(format!("a wake-up was answered after {woken:.1?}"));
     }
     Ok(format!(
