@@ -16,6 +16,7 @@ pub(crate) struct Listed {
     pub jobs: Vec<JobRow>,
     pub is_cut: bool,
     pub unread: Option<Trouble>,
+    pub lacks_done_jobs: bool,
     pub sums: Option<Sums>,
 }
 

@@ -86,7 +86,15 @@ pub struct SearchProgress {
     pub took_s: f64,
     /// Whether the name in `name=value` is that of a column.
     pub has_column: bool,
+    /// Whether done jobs could have matched, but the table doesn't keep them.
+    pub lacks_done_jobs: bool,
     pub sums: Option<Sums>,
+}
+
+impl SearchProgress {
+    /// Shown if nothing matches and `lacks_done_jobs` is set.
+    pub(crate) const DONE_JOBS_UNSEARCHED: &str =
+        "done jobs are deleted or archived, so they weren't searched";
 }
 
 /// All jobs that matched, also those that aren't listed.

@@ -47,6 +47,18 @@ fn a_search_that_failed_has_no_number_of_jobs() {
 }
 
 #[test]
+fn a_search_that_finds_nothing_says_if_done_jobs_are_gone() {
+    for lacks_done_jobs in [true, false] {
+        let (mut app, query) = search("order=4711");
+        let progress = SearchProgress { lacks_done_jobs, ..Default::default() };
+        let jobs = Reading::exact(Vec::new(), server_time(END));
+        let screen = answer(&mut app, JobList { query, progress, jobs, ..jobs_of_mail(END) });
+        assert!(screen.contains("no job matches"), "{screen}");
+        assert_eq!(screen.contains("done jobs are deleted or archived"), lacks_done_jobs, "{screen}");
+    }
+}
+
+#[test]
 fn a_range_of_times_finds_the_jobs_that_ended_then() {
     let (_, query) = search("mail 2026-03-01T03:00Z..2026-03-01T03:15Z");
     assert_eq!(query.text.as_deref(), Some("mail"));

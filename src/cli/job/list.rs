@@ -6,7 +6,7 @@ use super::arguments::Choice;
 use super::queue_of_jobs::{CHOOSE, queue_names};
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, open_queues, print, print_warnings};
 use crate::export::job_list::{self, Listed};
-use crate::model::{JobMatch, JobRow, JobState};
+use crate::model::{JobMatch, JobRow, JobState, SearchProgress};
 use crate::postgres::Session;
 use crate::queue::{Queue, Reach, SearchLimits, server_now};
 use crate::text::{count, counted};
@@ -14,7 +14,6 @@ use crate::text::{count, counted};
 const USUAL_LIMIT: u32 = 100;
 /// As many as an action reads from standard input.
 const MOST: u32 = 100_000;
-const DONE_JOBS_UNSEARCHED: &str = "done jobs are deleted or archived, so they weren't searched";
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Options of lists")]
@@ -36,10 +35,6 @@ pub(super) struct ListArgs {
 }
 
 impl ListArgs {
-    fn may_list_done_jobs(&self) -> bool {
-        !self.expired && self.choice.jobs().state.is_none_or(|state| state == JobState::Done)
-    }
-
     pub(super) fn has_options(&self) -> bool {
         self.list
             || self.expired
@@ -90,9 +85,9 @@ pub(super) async fn run(connect: &Connect, args: &ListArgs, json: bool) -> Outco
         )));
     }
     print_warnings(&unfit);
-    if with_jobs.is_empty() && args.may_list_done_jobs() {
-        let forgetful = queues.iter().filter(|queue| !queue.has_state(JobState::Done));
-        let lines = forgetful.map(|queue| format!("{}: {DONE_JOBS_UNSEARCHED}", queue.name()));
+    if with_jobs.is_empty() {
+        let forgetful = all.iter().filter(|listed| listed.lacks_done_jobs);
+        let lines = forgetful.map(|it| format!("{}: {}", it.queue, SearchProgress::DONE_JOBS_UNSEARCHED));
         print_warnings(&lines.collect::<Vec<_>>());
     }
     print(&match (args.ids, json) {
@@ -138,6 +133,7 @@ async fn search(
         is_cut: progress.is_cut || jobs.len() > limit,
         jobs: jobs.into_iter().take(limit).cloned().collect(),
         unread: progress.unread,
+        lacks_done_jobs: progress.lacks_done_jobs,
         sums: progress.sums,
     })
 }

@@ -182,6 +182,7 @@ impl Search {
             unread: self.error.as_ref().map(Error::trouble),
             took_s: self.took.as_secs_f64(),
             has_column: self.has_column,
+            lacks_done_jobs: self.conditions.wants(JobState::Done) && !self.queue.has_state(JobState::Done),
             sums: self.found.sums.clone(),
         }
     }

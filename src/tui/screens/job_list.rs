@@ -6,7 +6,7 @@ use ratatui::layout::Rect;
 
 use crate::config::keys::Action;
 use crate::diagnosis::views::sums;
-use crate::model::{Holder, JobList, JobRow, JobState};
+use crate::model::{Holder, JobList, JobRow, JobState, SearchProgress};
 use crate::text::{age, ago, clean, counted, fit, width};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::JobsView;
@@ -96,6 +96,9 @@ fn notes(ui: Ui<'_>, view: &JobsView, list: &JobList) -> Vec<Vec<Piece>> {
     }
     if let Some(why) = progress.unread.as_ref().filter(|_| list.jobs.value().is_some()) {
         lines.push(vec![ui.piece(format!("not all jobs were searched: {why}"), Role::Unknown)]);
+    }
+    if progress.lacks_done_jobs && list.jobs.value().is_some_and(Vec::is_empty) {
+        lines.push(vec![ui.piece(SearchProgress::DONE_JOBS_UNSEARCHED, Role::Unknown)]);
     }
     for text in progress.sums.iter().flat_map(sums::lines) {
         lines.push(vec![ui.piece(text, Role::Text)]);
