@@ -31,6 +31,7 @@ mod library_pauses;
 pub(crate) mod library_scene;
 mod like_the_application;
 mod migrated_tables;
+mod null_times;
 mod own_profiles;
 pub mod own_table;
 mod partner_tables;

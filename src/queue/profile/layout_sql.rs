@@ -324,7 +324,10 @@ impl<'a> LayoutSql<'a> {
             Clock::Native => format!("({sql}::timestamptz)"),
             Clock::Zone(zone) => format!("({sql} at time zone {})", quote_literal(zone)),
             // Applications write the largest number for "never", which is beyond the server's last time.
-            Clock::Epoch(units) => format!("to_timestamp(nullif(least({sql} / {units}.0, 1e11), 0))"),
+            // `least` skips a null, so it must not get one.
+            Clock::Epoch(units) => {
+                format!("to_timestamp(case when {sql} <> 0 then least({sql} / {units}.0, 1e11) end)")
+            }
             Clock::Unknown => return Err(Trouble::Skipped(unclear_clock(column))),
         };
         Ok(match self.zone() {
