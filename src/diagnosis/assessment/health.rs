@@ -120,7 +120,16 @@ impl Facts<'_> {
         if self.awaited_ready()? == 0 || self.quiet_s().is_some_and(|quiet| quiet <= STOPPED_AFTER_S) {
             return None;
         }
+        if self.are_due_times_null() {
+            return Some(Trouble::NotApplicable("the waiting jobs have no due time".to_owned()));
+        }
         self.sample.vitals.oldest_ready.trouble().cloned()
+    }
+
+    fn are_due_times_null(self) -> bool {
+        self.sample.ways.is_hand_written
+            && self.sample.counts.ready.exact_value().is_some_and(|jobs| *jobs > 0)
+            && self.sample.vitals.oldest_ready.current() == Some(&None)
     }
 }
 
@@ -150,7 +159,7 @@ fn starts(facts: Facts<'_>) -> Answer {
     if facts.awaited_ready() == Some(0) {
         return Answer::Idle;
     }
-    if !sample.vitals.oldest_ready.is_current() {
+    if !sample.vitals.oldest_ready.is_current() || facts.are_due_times_null() {
         if let Some(why) = facts.why_wait_is_unknown() {
             return Answer::NotGot { what: OLDEST, why: why.to_string() };
         }

@@ -55,9 +55,8 @@ impl<'a> LayoutSql<'a> {
         library.known_rows = Some(any(rules.iter().map(|rule| rule.condition.clone())));
         library.unknown = self.unknown_states(&rules);
         for rule in rules.iter().flat_map(|rule| self.split_by_time(rule)) {
-            let source = RowSource { condition: rule.condition, ..RowSource::default() };
             if !library.unknown.contains_key(&rule.state) {
-                library.states.entry(rule.state).or_default().push(source);
+                library.states.entry(rule.state).or_default().extend(self.sources(&rule));
             }
         }
         if library.sources(JobState::Running).is_empty()
@@ -340,6 +339,30 @@ impl<'a> LayoutSql<'a> {
         self.time_of(self.column(role)?).ok()
     }
 
+    /// The column that counts while the due time is null.
+    pub(super) fn due_substitute(self) -> Option<&'a Column> {
+        self.column(Role::RunAtUnset).or(self.column(Role::CreatedAt))
+    }
+
+    /// A due time with a default is seldom null. Such rows are read apart, so that its index still orders the others.
+    fn sources(self, rule: &Rule) -> Vec<RowSource> {
+        let source = |condition, due| RowSource { condition, due, ..RowSource::default() };
+        if matches!(rule.state, JobState::Ready | JobState::Scheduled)
+            && let [due] = self.columns(Role::RunAt).collect::<Vec<_>>()[..]
+            && due.kind.is_time()
+            && !due.not_null
+            && due.default.is_some()
+            && self.due_substitute().is_some_and(|other| other != due)
+        {
+            let with = |test| format!("{} and {} {test}", rule.condition, due.sql());
+            return vec![
+                source(with("is not null"), self.time_of(due).ok()),
+                source(with("is null"), None),
+            ];
+        }
+        vec![source(rule.condition.clone(), None)]
+    }
+
     /// When a job became due, or why that's unknown.
     pub(super) fn due(self) -> Result<String, Trouble> {
         let columns = self.layout.all(Role::RunAt).iter().filter_map(|name| self.shape.column(name));
@@ -350,11 +373,13 @@ impl<'a> LayoutSql<'a> {
             [one] => Some(one.clone()),
             all => Some(format!("greatest({})", all.join(", "))),
         };
-        let is_always_set =
-            |column: &&Column| (column.not_null || column.default.is_some()) && !column.kind.is_number();
-        let instead = self.column(Role::RunAtUnset).or(self.column(Role::CreatedAt));
+        let is_always_set = |column: &&Column| column.not_null && !column.kind.is_number();
+        let is_usually_set = |column: &&Column| column.default.is_some() && !column.kind.is_number();
+        let instead = self.due_substitute();
+        let has_substitute = instead.is_some_and(|column| self.time_of(column).is_ok());
         match (latest, instead) {
             (Some(latest), _) if columns.iter().any(is_always_set) => Ok(latest),
+            (Some(latest), _) if !has_substitute && columns.iter().any(is_usually_set) => Ok(latest),
             (Some(latest), Some(instead)) if columns == [instead] => Ok(latest),
             (Some(latest), Some(instead)) => Ok(format!("coalesce({latest}, {})", self.time_of(instead)?)),
             (Some(latest), None) if columns.iter().any(|column| column.not_null) => Ok(latest),

@@ -158,9 +158,12 @@ impl LayoutSql<'_> {
     /// By a bare column where possible, so that the application's index fits.
     fn due_order(self, library: &Library) -> String {
         let id = &library.job.id;
+        let is_only_time = |time| self.due_substitute().is_none_or(|other| other == time);
         match self.column(Role::RunAt).or(self.column(Role::CreatedAt)) {
             None => id.clone(),
-            Some(time) if time.not_null || time.default.is_some() => format!("{}, {id}", time.sql()),
+            Some(time) if time.not_null || time.default.is_some() && is_only_time(time) => {
+                format!("{}, {id}", time.sql())
+            }
             Some(time) if time.kind.is_time() && library.unknown_times.due.is_none() => {
                 format!("{}, {id}", library.job.run_at)
             }
