@@ -240,3 +240,39 @@ async fn a_saved_guess_counts_the_jobs_that_the_guess_counted() {
     let status: serde_json::Value = serde_json::from_str(&status.out).expect(&status.err);
     assert_eq!(status["queues"][0]["guessed"], true);
 }
+
+async fn an_answer_about_one_zone_settles_all_that_were_assumed(set: Set) {
+    for created in set.share(1, ["now() at time zone 'Asia/Seoul'", "now() at time zone 'UTC'"]) {
+        let db = support::database().await;
+        let sql = format!(
+            "alter database {} set timezone = 'UTC'; {}
+             delete from outbox_message;
+             insert into outbox_message (status, created_at, sent_at)
+             select 'SENT', {created}, now() at time zone 'Asia/Seoul' from generate_series(1, 9)",
+            db.name,
+            OUTBOX.replace("timestamptz", "timestamp")
+        );
+        let scene = Scene::new(db, &sql).await;
+        let mut screen = scene.screen();
+        screen.wait_for("(guessed, watching only)");
+        screen.press("e");
+        screen.wait_for("the times in");
+        screen.press("\r");
+        screen.wait_for("In which time zone");
+        screen.press("Asia/Seoul\r");
+        screen.wait_for("next_attempt_at is in Asia/Seoul");
+        save(&mut screen);
+        let stuck = format!(
+            "insert into outbox_message (status, created_at, lease_until) values
+             ('PROCESSING', {created}, now() at time zone 'Asia/Seoul' - interval '2 min'), ('PENDING', {created}, null)"
+        );
+        scene.db.connect().await.batch_execute(&stuck).await.unwrap();
+        let home = [("HOME", scene.home.to_str().unwrap())];
+        let status = program::run(&["status", "--json", scene.db.conninfo()], &home, "");
+        let status: serde_json::Value = serde_json::from_str(&status.out).expect(&status.err);
+        let queue = &status["queues"][0];
+        assert_eq!(queue["expired"]["value"], 1);
+        assert!(queue["oldest_ready_job_age_seconds"]["value"].as_f64().unwrap() < 3600.0);
+    }
+}
+in_two_sets!(an_answer_about_one_zone_settles_all_that_were_assumed, flavor = "multi_thread");

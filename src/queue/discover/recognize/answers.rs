@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::channel_finder::{fitness, may_wake};
+use super::clocks::shows_own_zone;
 use super::draft::Draft;
 use super::names::{fits, may_take_rows_out};
-use super::sample::{Group, latest_of};
+use super::sample::{Group, Sample, latest_of};
 use crate::model::{JobState, Question};
 use crate::queue::discover::zone::offsets;
 use crate::queue::profile::{Clock, Column, Kind, Role, STATES, UNITS, literals, spell_like, usual_state};
@@ -231,9 +232,15 @@ impl Draft {
         Meaning::State(JobState::Failed)
     }
 
+    /// The zone or unit that the profile gives a column.
+    pub(super) fn stated_clock(&self, name: &str) -> Option<&String> {
+        let own = self.layout().times.get(name);
+        if self.is_zoneless(name) { own.or(self.layout().zone.as_ref()) } else { own }
+    }
+
     fn likely_clock(&self, name: &str) -> &str {
         let default = self.shape.column(name).and_then(|column| column.default.as_deref());
-        match self.layout().times.get(name) {
+        match self.stated_clock(name) {
             Some(stated) if stated != "unknown" => stated,
             _ if self.is_number(name) => "milliseconds",
             _ if default.is_some_and(|sql| fits(sql, "^now currenttimestamp localtimestamp")) => {
@@ -434,14 +441,46 @@ impl Draft {
 
     /// The answer also holds for the other unclear columns of the same kind, which the same program writes.
     fn set_clock(&mut self, name: &str, answer: &str) {
-        let is_zoneless = |name: &str| self.shape.column(name).map(|column| column.kind == Kind::Timestamp);
+        let is_exception = self.layout().zone.is_some() && self.layout().times.contains_key(name);
+        if self.is_zoneless(name) && !is_exception {
+            return self.settle_zone(name, answer);
+        }
         let mut names = self.clocks();
         names.retain(|other, clock| {
-            other == name || *clock == Clock::Unknown && is_zoneless(other) == is_zoneless(name)
+            other == name || *clock == Clock::Unknown && self.is_zoneless(other) == self.is_zoneless(name)
         });
-        self.reading.layout.assumed.zone &= is_zoneless(name) != Some(true);
         self.reading.why_clock.extend(names.keys().map(|name| (name.clone(), ANSWERED)));
         self.amend(|layout| layout.times.extend(names.into_keys().map(|name| (name, answer.to_owned()))));
+    }
+
+    fn is_zoneless(&self, name: &str) -> bool {
+        self.shape.column(name).is_some_and(|column| column.kind == Kind::Timestamp)
+    }
+
+    /// Makes the zone of one column that of the table. Only a column that's known to differ keeps its own.
+    fn settle_zone(&mut self, asked: &str, zone: &str) {
+        let sample = Sample { time: self.time.clone(), groups: self.groups.clone(), ..Sample::default() };
+        let before = self.layout().clone();
+        for (name, clock) in self.clocks() {
+            if !self.is_zoneless(&name) {
+                continue;
+            }
+            let own = before.times.get(&name);
+            let is_stated = own.is_some()
+                && own != before.times.get(asked)
+                && self.reading.why_clock.get(&name).is_none_or(|why| *why == ANSWERED);
+            let keeps_zone = match before.zone {
+                Some(_) => own.is_some(),
+                None => is_stated || shows_own_zone(&self.shape, &before, &sample, &name, asked),
+            };
+            if keeps_zone && name != asked && clock != Clock::Unknown {
+                self.reading.layout.times.entry(name).or_insert_with(|| self.time.zone.clone());
+            } else {
+                self.reading.layout.times.remove(&name);
+                self.reading.why_clock.insert(name, ANSWERED);
+            }
+        }
+        self.amend(|layout| layout.zone = Some(zone.to_owned()));
     }
 }
 

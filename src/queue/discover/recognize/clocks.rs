@@ -69,6 +69,25 @@ pub(super) fn is_zone_shown(shape: &Shape, layout: &Layout, sample: &Sample) -> 
     })
 }
 
+/// Whether there's evidence for the zone in which a column is read, whatever the zone of the column `other` is.
+pub(super) fn shows_own_zone(
+    shape: &Shape,
+    layout: &Layout,
+    sample: &Sample,
+    name: &str,
+    other: &str,
+) -> bool {
+    let zones = Zones { shape, layout, sample, found: BTreeMap::new() };
+    let Some((column, other)) = shape.column(name).zip(shape.column(other)) else { return false };
+    // With one writer, both would be in the future, or the other would follow closely.
+    let is_left_to_server = layout.is(name, &[Role::CreatedAt])
+        && has_now_default(column)
+        && layout.times.get(name) != layout.times.get(&other.name)
+        && sample.latest(&other.name).is_some()
+        && !zones.lags_by(other, 0.0);
+    is_left_to_server || is_utc_default(column) || zones.is_present(column) && !zones.is_present(other)
+}
+
 /// Whether a number that's named like a time holds something else, such as a duration.
 pub(super) fn is_too_small(sample: &Sample, column: &Column) -> bool {
     column.kind.is_number()
@@ -285,7 +304,9 @@ pub(in crate::queue) fn clocks_to_write(layout: &Layout, shape: &Shape, time: &S
     let mut clocks = known.clone();
     let type_of = |name: &str| shape.column(name).map(|column| &column.base_type);
     for column in shape.columns.iter().filter(|column| !known.contains_key(&column.name)) {
-        if layout.times.contains_key(&column.name) {
+        if layout.times.contains_key(&column.name)
+            || column.kind == Kind::Timestamp && layout.zone.is_some()
+        {
             clocks.extend(clocks_among([column.name.as_str()].into_iter(), layout, shape, time));
         } else if may_hold_times(column) {
             clocks.insert(column.name.clone(), Clock::Unknown);

@@ -52,7 +52,7 @@ impl Draft {
         ));
         for (name, clock) in &clocks {
             let topic = Topic::Clock(name.clone());
-            match (clock, self.layout().times.get(name)) {
+            match (clock, self.stated_clock(name)) {
                 (Clock::Unknown, _) => {}
                 (_, Some(how)) if self.layout().all(Role::RunAt).contains(name) => {
                     let why = self.reading.why_clock.get(name).unwrap_or(&"");
