@@ -149,6 +149,8 @@ async fn write_warnings(session: &Session, queue: &Queue) -> Result<WriteReview,
         all.warnings.extend(review.refusal.map(|why| format!("A worker can't start: {why}.")));
         all.warnings.extend(review.warnings);
         all.unchecked = review.unchecked;
+    } else {
+        all.warnings.extend(queue.zone_warning());
     }
     for action in JobAction::ALL.into_iter().filter(|action| queue.action_refusal(*action).is_none()) {
         let review = queue.review_action(session, action).await?.unwrap_or_default();

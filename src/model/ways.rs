@@ -39,6 +39,9 @@ pub struct Ways {
     /// A sentence for the user, if leases end after a time that the database doesn't hold and that nobody has set.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lease_assumption: Option<String>,
+    /// A sentence for the user, if times are read in a zone that nobody has named and no row has shown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone_assumption: Option<String>,
     /// Whether it doesn't say when a job became due.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_due_times: bool,

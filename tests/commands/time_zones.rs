@@ -185,3 +185,37 @@ async fn a_zone_that_is_an_offset_or_no_zone_at_all_is_refused() {
         assert!(ran.code != 0 && ran.err.contains(says), "{ran:?}");
     }
 }
+
+#[tokio::test]
+async fn a_verdict_says_that_its_zone_is_assumed_until_it_is_named_or_shown() {
+    const REMARK: &str = "the time zone UTC is assumed";
+    let app = App::new("tasks", "UTC", "UTC").await;
+    app.sql("select add_ready(20, 'mail', '2 days')").await;
+    for command in ["check", "status"] {
+        let ran = app.run(&[command]);
+        assert!(ran.out.contains(REMARK), "{ran:?}");
+    }
+    let named = app.run(&["check", "--config", &app.config("[limits.tasks]\nzone = 'UTC'")]);
+    app.sql("select add_ready(1, 'mail', '0 s')").await;
+    for ran in [named, app.run(&["check"])] {
+        assert!(ran.code == 2 && !ran.out.contains(REMARK), "{ran:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_profile_that_leaves_the_lease_in_another_zone_gets_a_warning() {
+    const WARNING: &str = "no time zone for locked_until";
+    let sql = format!("{OWN_TABLE}; alter table tasks add locked_until timestamp, add token uuid");
+    let own = Own::in_zone("UTC", &sql).await;
+    let columns = "[columns]\nid = 'id'\nlocked_until = 'locked_until'\nlease_token = 'token'";
+    let text = OWN_PROFILE.replace("[columns]", columns)
+        + "\nrunning = 'running'\ndone = 'done'\nfailed = 'failed'\n\
+           [times]\nrun_at = 'Asia/Seoul'\ncreated_at = 'Asia/Seoul'";
+    for (top, warns) in [("", true), ("zone = 'Asia/Seoul'", false)] {
+        let profile = own.profile(&format!("{top}\n{text}"));
+        let checked = own.ok(&["profile", "check", &profile]);
+        assert_eq!(checked.matches(WARNING).count(), usize::from(warns), "{checked}");
+        let (ran, _) = own.drain(&profile, "true");
+        assert_eq!((ran.code, ran.err.contains(WARNING)), (0, warns), "{ran:?}");
+    }
+}

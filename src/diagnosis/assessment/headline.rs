@@ -72,6 +72,9 @@ pub(super) fn diagnose(
             found = otherwise;
         }
     }
+    if let Some(assumption) = &health.zone_assumption {
+        found.detail += &format!(" · {assumption}");
+    }
     let survey =
         facts.sample.survey.as_ref().filter(|survey| survey.has_waiting && found.level == Level::Ok);
     if let Some(seconds) = survey.and_then(|survey| survey.slow_sweep_s(facts.sample.taken_at)) {

@@ -37,6 +37,8 @@ pub(crate) struct Health {
     pub awaits_a_start: bool,
     /// What a healthy line adds: the deaths of the last hour, and recurring jobs that are absent.
     pub remarks: Vec<String>,
+    /// Says so if the times of the open jobs are read in an assumed zone. That holds for any verdict.
+    pub zone_assumption: Option<String>,
     /// Whether it isn't known how many jobs wait, or for how long.
     pub is_waiting_unknown: bool,
 }
@@ -72,6 +74,7 @@ impl Health {
                 && !seems_to_move
                 && matches!(starts, Answer::TooEarly(_)),
             remarks: remarks(facts),
+            zone_assumption: zone_assumption(facts.sample),
             is_waiting_unknown: facts.blind_spot().is_some(),
             starts,
             succeeds: succeeds(facts, verdicts),
@@ -131,6 +134,12 @@ impl Facts<'_> {
             && self.sample.counts.ready.exact_value().is_some_and(|jobs| *jobs > 0)
             && self.sample.vitals.oldest_ready.current() == Some(&None)
     }
+}
+
+fn zone_assumption(sample: &Sample) -> Option<String> {
+    let open = [&sample.counts.ready, &sample.counts.scheduled, &sample.counts.running];
+    let has_jobs = open.iter().any(|count| count.current().is_some_and(|jobs| *jobs > 0));
+    if has_jobs { sample.ways.zone_assumption.clone() } else { None }
 }
 
 fn remarks(facts: Facts<'_>) -> Vec<String> {

@@ -134,6 +134,7 @@ pub(in crate::diagnosis) fn find_problems(
             _ => !is_server_wide(finding),
         };
         problems.said = Said::default();
+        let first = problems.all.len();
         check_findings(sample, &is_new, tracker, ranges, &mut problems);
         for figure in FIGURES.iter().chain([&UNATTENDED]) {
             let known = problems.all.len();
@@ -143,6 +144,11 @@ pub(in crate::diagnosis) fn find_problems(
             }
         }
         check_health(sample, tracker, &mut problems);
+        if let Some(assumption) = &tracker.assessment(sample).health.zone_assumption
+            && let Some((_, text)) = problems.all.get_mut(first)
+        {
+            *text += &format!(" ({assumption})");
+        }
     }
     (problems, data)
 }
@@ -417,7 +423,8 @@ fn describe_healthy(s: &Sample, tracker: &Watch) -> String {
             text += &format!(" ({jobs} due)");
         }
     }
-    for remark in &tracker.assessment(s).health.remarks {
+    let assessment = tracker.assessment(s);
+    for remark in assessment.health.remarks.iter().chain(&assessment.health.zone_assumption) {
         text += &format!(", {remark}");
     }
     if let Some(doubt) = tracker.assessment(s).health.too_early() {

@@ -4,7 +4,7 @@ use super::recognize::{
     ChannelFinder, ServerTime, clocks_of, name_state_column, read_words, settle_clocks,
 };
 use super::work_plan::WorkPlan;
-use super::zone::{Choice, WatchedColumn, ZoneWatch};
+use super::zone::{AssumedZone, Choice, WatchedColumn, ZoneWatch, zone_setting};
 use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Purpose, Session};
 use crate::queue::profile::{
@@ -24,6 +24,7 @@ pub(in crate::queue) struct Completed {
     pub has_other_words: bool,
     /// `None` if no figure depends on a time without a zone, or no column can show the zone.
     pub zone: Option<ZoneWatch>,
+    pub assumed_zone: AssumedZone,
     pub work: WorkPlan,
     /// The profile's layout with its state column and its clocks, unless it needed neither.
     pub layout: Option<Box<Layout>>,
@@ -138,15 +139,19 @@ async fn complete_layout(
     }
     let clocks = clocks_of(&layout, shape, &time);
     let sql = LayoutSql { layout: &layout, shape, clocks: &clocks };
+    completed.assumed_zone = AssumedZone::find(sql, &stated, &time.zone, &zone_setting(profile));
     let mut why_unknown = None;
     let writes_zoneless_lease = session.purpose() == Purpose::Work
         && sql.column(Role::LockedUntil).is_some_and(|end| end.kind == Kind::Timestamp);
     if (seeks_zone || writes_zoneless_lease)
         && let Some(column) = column_to_watch(sql, &stated)
     {
-        let watch = ZoneWatch::of_column(session, profile, shape, column, &time.zone).await?;
+        let watch =
+            ZoneWatch::of_column(session, profile, shape, column, &completed.assumed_zone, &time.zone)
+                .await?;
         if let Choice::Unknown(why) = &watch.choice {
             why_unknown = Some(why.clone());
+            completed.assumed_zone.remark = None;
         }
         completed.zone = Some(watch);
     }

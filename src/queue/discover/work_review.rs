@@ -78,6 +78,7 @@ impl Queue {
         let Some(mut table) = self.written_table(session, false).await? else { return Ok(None) };
         let refusal = table.unknown(session, WriteNeed::Action(action)).await?;
         let mut review = WriteReview { refusal, ..WriteReview::default() };
+        review.warnings.extend(self.zone_warning());
         let at = match action {
             JobAction::Release => Transition::Release,
             JobAction::Retry => Transition::Retry,
@@ -106,6 +107,7 @@ impl Queue {
         let mut review =
             WorkReview { queue: self.name().to_owned(), ..describe_work(table.sql(), is_like_own) };
         let comparison = Box::pin(Comparison::read(session, table.sql(), &OF_WORKER)).await?;
+        review.warnings.extend(self.zone_warning());
         let mut refusals = Vec::new();
         for difference in &comparison.differences {
             let text = difference.describe();

@@ -48,6 +48,7 @@ impl Queue {
             doubt: self.inner.completed.doubt.map(|doubt| doubt.reason().to_owned()),
             lacks_lease_ends: library.lease.until == NO_TIME,
             lease_assumption: self.profile().lease_assumption(),
+            zone_assumption: self.inner.completed.assumed_zone.unconfirmed_remark(),
             lacks_due_times: self.lacks_due_times(),
             may_disconnect: is_foreign && !library.keeps_connection,
             unrecorded: Unrecorded {

@@ -65,6 +65,12 @@ impl Entry {
             head.push(summary.damage.clone());
             rest.push(summary.error.as_ref().unwrap_or(&summary.evidence).clone());
         }
+        if place == 0
+            && let Some(assumption) = ui.app.sample().and_then(|s| s.ways.zone_assumption.clone())
+        {
+            // A narrow screen cuts the end, and only an error matters more.
+            rest.insert(if summary.error.is_some() { rest.len() } else { 0 }, assumption);
+        }
         let effects: Vec<&str> = row.consequences.iter().map(|it| it.summary.title.as_str()).collect();
         let link = if row.is_proven_cause() { "as a result," } else { "also:" };
         Self {

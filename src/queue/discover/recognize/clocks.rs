@@ -69,6 +69,11 @@ pub(super) fn is_zone_shown(shape: &Shape, layout: &Layout, sample: &Sample) -> 
     })
 }
 
+/// Whether a default or the application's framework shows the zone.
+pub(in crate::queue) fn is_zone_in_catalog(shape: &Shape, layout: &Layout) -> bool {
+    is_zone_shown(shape, layout, &Sample::default())
+}
+
 /// Whether there's evidence for the zone in which a column is read, whatever the zone of the column `other` is.
 pub(super) fn shows_own_zone(
     shape: &Shape,

@@ -32,7 +32,7 @@ pub(super) use assumptions::confirm_assumptions;
 pub(crate) use channel::ChannelSigns;
 use channel::Statements;
 pub(in crate::queue) use channel_finder::ChannelFinder;
-pub(super) use clocks::{clocks_of, clocks_to_write};
+pub(super) use clocks::{clocks_of, clocks_to_write, is_zone_in_catalog};
 pub(crate) use draft::Draft;
 pub(in crate::queue) use draft::name_state_column;
 pub(super) use fencing::choose_fencing;

@@ -63,6 +63,11 @@ impl Evidence {
             || self.keeps_arriving && self.present_in != Some(offset)
     }
 
+    /// Whether a row was written just now in the first of the zones.
+    pub(super) fn confirms_first(&self) -> bool {
+        self.offsets.first().is_some_and(|offset| self.present_in == Some(*offset))
+    }
+
     /// The positions of the zones that may still apply. More than one means that the rows don't settle it.
     pub(super) fn possible(&self) -> Vec<usize> {
         let mut possible: Vec<usize> = Vec::new();

@@ -3,6 +3,7 @@
 //! `probe` reads a table's latest times, `evidence` says what they show, and `watch` chooses a zone when the queue is
 //! opened. The functions here look again.
 
+mod assumed;
 mod evidence;
 pub(super) mod offsets;
 mod probe;
@@ -14,6 +15,7 @@ use tokio::time::sleep;
 
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
+pub(in crate::queue) use assumed::AssumedZone;
 use evidence::Evidence;
 pub(in crate::queue) use watch::{Choice, WatchedColumn, ZoneWatch, zone_setting};
 
@@ -34,12 +36,20 @@ pub(crate) struct LeaseDoubt {
 }
 
 impl Queue {
+    /// Says so if the profile names a zone for only some of the columns that need one.
+    pub(crate) fn zone_warning(&self) -> Option<String> {
+        self.inner.completed.assumed_zone.warning.clone()
+    }
+
     /// Whether the rows now call for another zone, so that the queue must be opened again. If more rows could
     /// show that, it waits for them until `until`.
     pub(crate) async fn has_other_zone(&self, session: &Session, until: Instant) -> Result<bool, Error> {
         let Some(watch) = &self.inner.completed.zone else { return Ok(false) };
         match look_until(session, watch, until).await {
-            Ok(evidence) => Ok(watch.choose(&evidence) != watch.choice),
+            Ok(evidence) => {
+                self.inner.completed.assumed_zone.confirm(&evidence);
+                Ok(watch.choose(&evidence) != watch.choice)
+            }
             Err(e) if e.is_session_lost() => Err(e),
             Err(_) => Ok(false),
         }

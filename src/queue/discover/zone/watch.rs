@@ -1,5 +1,6 @@
 //! Chooses the zone in which a queue's times are read, and notices when the rows contradict it.
 
+use super::assumed::AssumedZone;
 use super::evidence::Evidence;
 use super::offsets;
 use super::probe::Probe;
@@ -86,7 +87,8 @@ impl ZoneWatch {
                 (watch.zones, watch.in_doubt) = (vec![server, UTC.to_owned()], InDoubt::Unknown(why));
             }
         }
-        watch.open(session).await
+        watch.open(session).await?;
+        Ok(watch)
     }
 
     /// For a column of a profile of columns.
@@ -95,6 +97,7 @@ impl ZoneWatch {
         profile: &Profile,
         shape: &Shape,
         watched: WatchedColumn<'_>,
+        assumed: &AssumedZone,
         server_zone: &str,
     ) -> Result<Self, Error> {
         let zone = if let Clock::Zone(zone) = watched.clock { zone } else { server_zone };
@@ -114,7 +117,8 @@ impl ZoneWatch {
             Clock::Unknown => InDoubt::Usual,
             _ => InDoubt::First,
         };
-        watch.open(session).await
+        assumed.confirm(&watch.open(session).await?);
+        Ok(watch)
     }
 
     fn new(profile: &Profile, probe: Probe, server_zone: &str) -> Self {
@@ -130,9 +134,9 @@ impl ZoneWatch {
         }
     }
 
-    async fn open(mut self, session: &Session) -> Result<Self, Error> {
-        match self.look(session).await {
-            Ok(evidence) => self.choice = self.choose(&evidence),
+    async fn open(&mut self, session: &Session) -> Result<Evidence, Error> {
+        let evidence = match self.look(session).await {
+            Ok(evidence) => evidence,
             Err(e) if e.sqlstate() == Some(INVALID_PARAMETER) => {
                 let zone = clean(&self.zones[0]);
                 return Err(Error::NotApplicable(format!(
@@ -141,8 +145,9 @@ impl ZoneWatch {
                 )));
             }
             Err(e) => return Err(e),
-        }
-        Ok(self)
+        };
+        self.choice = self.choose(&evidence);
+        Ok(evidence)
     }
 
     /// The zone for the queue's statements. `None`: that of the session.
