@@ -71,7 +71,9 @@ impl Problems {
             (false, false) => "; also, ",
         };
         *text += finding.title_for(judged);
-        if let Some(Culprit::Type(name)) = judged.culprits.first() {
+        if let Some(Culprit::Type(name)) = judged.culprits.first()
+            && !name.is_empty()
+        {
             *text += &format!(" ({name})");
         }
         cause.has_effects = true;
