@@ -38,9 +38,7 @@ const WITH_DEFAULT: &str = "
 async fn a_null_in_spite_of_a_default_waits_since_its_creation_and_keeps_its_place() {
     let own = Own::new(&format!("{WITH_DEFAULT} insert into tasks (created_at) values (now())")).await;
     let text = format!("{PROFILE}created_at = 'created_at'\n");
-    let fenced = format!(
-        "fencing = 'token'\n{text}run_at_unset = 'created_at'\nlease_token = 'token'\nlocked_until = 'locked_until'"
-    );
+    let fenced = format!("fencing = 'token'\n{text}lease_token = 'token'\nlocked_until = 'locked_until'");
     for text in [&text, &fenced] {
         let queue = own.queue(&["--profile", &own.profile(text)]);
         assert!(waits_ten_minutes(&queue) && queue["ready"]["value"] == 2, "{text}: {queue}");

@@ -8,7 +8,8 @@ mod plain;
 mod statements;
 mod template;
 
-use super::profile::{Clock, LayoutSql, Library, Profile, Role, Shape, WorkSql, WorkWrites};
+use super::profile::{Clock, LayoutSql, Library, Profile, Role, RowSource, Shape, WorkSql, WorkWrites};
+use crate::model::JobState;
 use crate::text::quote_literal;
 pub(super) use due_rows::{DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, nested};
 pub(super) use expressions::LibraryBuilder;
@@ -48,6 +49,15 @@ pub(crate) struct SentRows {
 /// Describes a plain table in SQL, and adds its worker's writes to `types`.
 pub(super) fn plain_library(p: &Profile, types: &mut Types, shape: &Shape) -> Library {
     let mut library = Builder { p, types, work: None }.as_library();
+    let may_be_null = shape.column(&p.columns.run_at).is_some_and(|due| !due.not_null);
+    if may_be_null && p.columns.run_at_unset.is_none() && p.is_hand_written() {
+        // A job without a due time would be in no state, however long it has waited.
+        library.states.entry(JobState::Ready).or_default().push(RowSource {
+            condition: format!("{} and {} is null", p.is_ready(), p.run_at()),
+            due: library.job.created_at.clone(),
+            ..RowSource::default()
+        });
+    }
     let mut layout = p.plain_layout();
     for role in [Role::HeartbeatAt, Role::UpdatedAt] {
         let column = p.layout.as_ref().and_then(|stated| shape.column(stated.column(role)?));
