@@ -34,6 +34,19 @@ pub(crate) fn replace_first_parameter(sql: &str, expression: &str) -> String {
     out
 }
 
+/// Our own SQL without its literals, quoted names and comments.
+pub(crate) fn bare_code(sql: &str) -> String {
+    let mut out = String::with_capacity(sql.len());
+    let (mut token, mut rest) = ("", sql);
+    while !rest.is_empty() {
+        (token, rest) = next_own_token(rest, token);
+        let is_quoted = token.starts_with(['\'', '"']) || dollar_tag(token).is_some();
+        let is_comment = token.starts_with("--") || token.starts_with("/*");
+        out += if is_quoted || is_comment { " " } else { token };
+    }
+    out
+}
+
 /// The columns of the row `t` that an expression reads, as it spells them.
 pub(crate) fn columns_of_row(expression: &str) -> Vec<&str> {
     let mut columns = Vec::new();

@@ -1,8 +1,10 @@
 //! Replaces the placeholders in a library's profile with the schema and name of a detected table.
 
+use serde_json::Value;
+
 use super::partner::{PARTNER, PARTNER_LITERAL};
 use super::{Library, Profile, RowSource};
-use crate::text::{change_strings, did_you_mean, qualified, quote_ident, quote_literal};
+use crate::text::{bare_code, change_strings, did_you_mean, qualified, quote_ident, quote_literal};
 
 /// Placeholder for a job's id until a statement is built. No PostgreSQL identifier can contain a NUL.
 pub(in crate::queue) const JOB_ID: &str = "\0";
@@ -24,6 +26,25 @@ const NAMES: [&str; 10] = [
     "now",
     "zone",
     "id",
+];
+/// Keys whose texts don't reach the server as SQL. The pieces of `[sql]` count where they're used.
+const NOT_SENT: &[&str] = &[
+    "sql",
+    "library",
+    "name",
+    "has",
+    "lacks",
+    "limits",
+    "unknown",
+    "late_result",
+    "deletes_given_up",
+    "effect",
+    "warning",
+    "refuse",
+    "why",
+    "says",
+    "assumed",
+    "sessions",
 ];
 /// How deep pieces may use other pieces.
 const DEEPEST_PIECE: usize = 5;
@@ -126,9 +147,21 @@ impl Library {
         Some(format!("{{{name}}} isn't defined in [sql]{near}"))
     }
 
-    /// The same for the whole profile.
+    /// The same for all SQL of the profile. Braces in a literal, a quoted name or a comment are valid.
     pub(crate) fn unresolved_piece(&self) -> Option<String> {
-        self.unresolved_piece_in(&serde_json::to_string(self).ok()?)
+        self.unresolved_piece_under(&serde_json::to_value(self).ok()?, &self.pieces())
+    }
+
+    fn unresolved_piece_under(&self, value: &Value, pieces: &[(String, String)]) -> Option<String> {
+        match value {
+            Value::String(sql) => self.unresolved_piece_in(&bare_code(&fill_placeholders(sql, pieces))),
+            Value::Array(items) => items.iter().find_map(|item| self.unresolved_piece_under(item, pieces)),
+            Value::Object(keys) => {
+                let mut with_sql = keys.iter().filter(|(key, _)| !NOT_SENT.contains(&key.as_str()));
+                with_sql.find_map(|(_, item)| self.unresolved_piece_under(item, pieces))
+            }
+            _ => None,
+        }
     }
 
     /// A copy in which `change` has replaced the texts of the profile.
