@@ -64,6 +64,8 @@ pub(super) struct ClaimedJob {
     row: Option<String>,
     /// The statement that records the result is in flight.
     is_recording: bool,
+    /// The server refused to record the result.
+    is_refused: bool,
     /// The result was sent but no response arrived, so it may or may not have been recorded.
     pub unanswered: bool,
     /// The server's history has changed since the claim, so the job may have vanished.
@@ -87,6 +89,7 @@ impl ClaimedJob {
             Stage::Ended(_) if self.is_recording => {
                 self.renew_at.max(Instant::now() + Duration::from_millis(500))
             }
+            Stage::Ended(_) if self.is_refused => self.stop_at,
             Stage::Ended(_) => self.renew_at,
             _ => self.renew_at.min(self.stop_at),
         }
@@ -251,6 +254,7 @@ impl InFlight {
             job: Some(Box::new(job)),
             row: None,
             is_recording: false,
+            is_refused: false,
             unanswered: false,
             may_be_rewound: false,
             fetched_bytes: 0,
@@ -455,7 +459,7 @@ impl InFlight {
     /// because its lease would look lost.
     pub(super) fn renewable(&self, queue: usize, now: Instant) -> Vec<(String, String)> {
         self.in_queue(queue)
-            .filter(|(_, job)| job.renew_at <= now && !job.is_recording)
+            .filter(|(_, job)| job.renew_at <= now && !job.is_recording && !job.is_refused)
             .map(|(id, job)| (id.to_owned(), job.token.clone()))
             .collect()
     }
@@ -466,7 +470,7 @@ impl InFlight {
             return Vec::new();
         }
         self.update_deadlines();
-        let is_over = |job: &ClaimedJob| job.stop_at <= now && !job.stage.has_ended();
+        let is_over = |job: &ClaimedJob| job.stop_at <= now && (!job.stage.has_ended() || job.is_refused);
         self.jobs.iter().filter(|(_, job)| is_over(job)).map(|(key, _)| key.clone()).collect()
     }
 
@@ -484,6 +488,13 @@ impl InFlight {
         if let Some(claimed) = self.jobs.get_mut(key) {
             claimed.renew_at = Instant::now() + Duration::from_secs(1);
         }
+    }
+
+    /// Lets a job's lease expire because the server refuses its result. Otherwise such jobs would use up the worker's
+    /// capacity. Returns `false` if renewal had already stopped.
+    pub(super) fn stop_renewing(&mut self, key: &Key, token: &str) -> bool {
+        let Some(job) = self.get_claim(key, token) else { return false };
+        !std::mem::replace(&mut job.is_refused, true)
     }
 }
 

@@ -9,9 +9,9 @@ use super::inflight::{ClaimedJob, Stage, time_asleep};
 use super::run::Run;
 use super::sessions::{Outcome, SentClaim, SessionId};
 use super::stats::Pace;
-use super::unfinished;
+use super::unfinished::{self, LostJob};
 use crate::model::{JobState, WorkerEvent};
-use crate::postgres::Error;
+use crate::postgres::{Error, Session};
 use crate::queue::{Giveback, LostClaim, Queue};
 
 /// Pauses between two attempts to undo a claim that PostgreSQL may still commit.
@@ -21,15 +21,15 @@ const LONGEST_PAUSE: Duration = Duration::from_secs(3);
 const LOOKUP_TIME: Duration = Duration::from_secs(5);
 
 impl Run {
-    /// Names the lost jobs that are still running, and returns how many they are.
+    /// Names the lost jobs that are still running and that no other worker has taken, and returns how many they are.
     pub(super) async fn name_jobs_left_running(&mut self) -> u64 {
         let Some((_, session)) = self.sessions.any() else { return 0 };
         let mut running = Vec::new();
         let look = async {
-            for (at, id) in self.unfinished.lost() {
-                let job = self.served[*at].queue.job(&session, id, false).await;
-                if job.is_ok_and(|job| job.is_some_and(|job| job.row.state == Some(JobState::Running))) {
-                    running.push(id.clone());
+            for job in self.unfinished.lost() {
+                let queue = &self.served[job.queue].queue;
+                if is_left_running(queue, &session, job, &self.setup.name).await.unwrap_or(false) {
+                    running.push(job.id.clone());
                 }
             }
         };
@@ -130,7 +130,10 @@ impl Run {
             self.undo_claims();
         }
         let overdue = self.inflight.overdue(Instant::now());
-        for (at, id) in &overdue {
+        for key @ (at, id) in &overdue {
+            if self.inflight.get(key).is_some_and(|job| job.stage.has_ended()) {
+                self.unfinished.note_expired_result();
+            }
             self.stop_lost(*at, id, "renew");
         }
         if !overdue.is_empty() {
@@ -168,7 +171,12 @@ impl Run {
         }
         counters.jobs_lost += 1;
         if !job.stage.is_unstarted() {
-            self.unfinished.note_lost(at, id);
+            self.unfinished.note_lost(LostJob {
+                queue: at,
+                id: id.to_owned(),
+                token: job.token.clone(),
+                attempt: job.attempt,
+            });
         }
         let (queue, id) = (served.queue.name().to_owned(), crate::text::clean(id));
         self.emit(WorkerEvent::Lost { queue, id, what: what.to_owned(), unanswered: job.unanswered });
@@ -216,6 +224,31 @@ impl Run {
             );
         }
     }
+}
+
+/// Whether the job's row says running, and shows no later claim than that of `worker`.
+async fn is_left_running(
+    queue: &Queue,
+    session: &Session,
+    job: &LostJob,
+    worker: &str,
+) -> Result<bool, Error> {
+    let Some(found) = queue.job(session, &job.id, false).await? else { return Ok(false) };
+    let row = found.row;
+    if row.state != Some(JobState::Running) {
+        return Ok(false);
+    }
+    if queue.has_claim(session, &job.id, &job.token).await? {
+        return Ok(true);
+    }
+    if row.attempts.is_some_and(|attempts| attempts > job.attempt) {
+        return Ok(false);
+    }
+    Ok(match row.holder {
+        // A short column has the end of the name.
+        Some(holder) if !holder.is_empty() => worker.ends_with(&holder),
+        _ => !queue.has_claim_tokens(),
+    })
 }
 
 /// Retries until the claim is known to hold no jobs, or its leases have expired. Returns how many jobs were given back.

@@ -100,7 +100,8 @@ pub struct Summary {
     pub given_back: u64,
     /// Finished jobs that could not be recorded. They run again when their leases expire.
     pub unrecorded: u64,
-    /// Jobs that ran and lost their lease, and whose rows still said running at the end.
+    /// Jobs that ran and lost their lease, and whose rows still said running at the end. Those that another worker
+    /// has taken over don't count.
     pub left_running: u64,
     /// With [`Setup::until_empty`]: due jobs that are left, because PostgreSQL refuses their claim, the handler doesn't
     /// know their type, or the worker was stopped. `None` if they could not be counted.
@@ -223,9 +224,9 @@ async fn describe_work(setup: &Setup, session: &Session, queues: &[Queue], types
 /// opens its own. Once it has started, the worker survives restarts of PostgreSQL and lost connections.
 ///
 /// # Errors
-/// At the start: if it can't connect, if a queue doesn't fit, or if a practice handler gets real jobs. Later, if a
-/// constraint, trigger or policy refuses a result. And on a hand-written table, if that no longer fits, or if a job
-/// fails and the profile doesn't say what becomes of it.
+/// At the start: if it can't connect, if a queue doesn't fit, or if a practice handler gets real jobs. Later, only on a
+/// hand-written table: if that no longer fits, if it refuses a result, or if a job fails and the profile doesn't say
+/// what becomes of it.
 pub async fn run(
     setup: Setup,
     handler: impl Handler,

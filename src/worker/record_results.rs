@@ -175,8 +175,11 @@ impl Run {
                 // It's marked as done instead.
                 self.stop_deleting(at, why.clone());
                 again.insert(id);
-            } else {
+            } else if self.served[at].queue.profile().is_hand_written() {
                 self.result_refused(at, id, why);
+            } else {
+                self.keep_refused_result(at, results, id, why);
+                again.insert(id);
             }
         }
         for Failure { id, token, .. } in &results.all {
@@ -206,6 +209,17 @@ impl Run {
         self.stop_with_error(at, &format!("the table refused a result: {why}"));
     }
 
+    /// A service on pgwake's own queue goes on. The reason may go away, so the result is tried until the lease ends.
+    fn keep_refused_result(&mut self, at: usize, results: &JobResults, id: &str, why: &ErrorDetails) {
+        let Some(result) = results.all.iter().find(|result| result.id == id) else { return };
+        if self.inflight.stop_renewing(&(at, id.to_owned()), &result.token) {
+            self.warn(
+                at,
+                format!("can't record the result of job {id}: {why}; trying until its lease ends"),
+            );
+        }
+    }
+
     fn stop_deleting(&mut self, at: usize, loss: ErrorDetails) {
         let served = &mut self.served[at];
         if std::mem::take(&mut served.deletes_done) {
@@ -233,6 +247,7 @@ impl Run {
                 self.suspect_change(at);
             }
             let is_hopeless = error.is_lasting()
+                && self.served[at].queue.profile().is_hand_written()
                 && error.trouble() != Trouble::NoPrivilege
                 && self.served[at].results_fail_since.get_or_insert_with(Instant::now).elapsed()
                     > HOPELESS_AFTER;

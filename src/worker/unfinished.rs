@@ -5,14 +5,24 @@ use crate::text::{clean, count, counted};
 /// So many lost jobs are remembered, and so many jobs are named.
 const MOST: usize = 100;
 
+/// A job that had started when its lease was lost.
+pub(super) struct LostJob {
+    pub queue: usize,
+    pub id: String,
+    pub token: String,
+    pub attempt: i64,
+}
+
 #[derive(Default)]
 pub(super) struct Unfinished {
     /// Jobs whose result the table has refused.
     refused: Vec<String>,
     /// Jobs that were given back at the end, because their result couldn't be recorded in time.
     given_back: Vec<String>,
-    /// The last jobs whose lease was lost, with their queues. Most of them end in another worker's hands.
-    lost: Vec<(usize, String)>,
+    /// The last jobs whose lease was lost. Most of them end in another worker's hands.
+    lost: Vec<LostJob>,
+    /// How many results pgwake's own queues refused until the lease was over.
+    expired: u64,
 }
 
 impl Unfinished {
@@ -28,20 +38,24 @@ impl Unfinished {
         &self.given_back
     }
 
-    pub(super) fn note_lost(&mut self, queue: usize, id: &str) {
-        self.lost.retain(|other| *other != (queue, id.to_owned()));
+    pub(super) fn note_lost(&mut self, job: LostJob) {
+        self.lost.retain(|other| other.queue != job.queue || other.id != job.id);
         if self.lost.len() >= MOST {
             self.lost.remove(0);
         }
-        self.lost.push((queue, id.to_owned()));
+        self.lost.push(job);
     }
 
-    pub(super) fn lost(&self) -> &[(usize, String)] {
+    pub(super) fn lost(&self) -> &[LostJob] {
         &self.lost
     }
 
+    pub(super) fn note_expired_result(&mut self) {
+        self.expired += 1;
+    }
+
     pub(super) fn refused_jobs(&self) -> u64 {
-        self.refused.len() as u64
+        self.refused.len() as u64 + self.expired
     }
 
     /// Continues the error with which the worker ends.

@@ -82,14 +82,26 @@ async fn a_rejected_result_does_not_keep_others_from_being_recorded() {
         backoff_max: Duration::from_secs(600),
         ..settings()
     };
-    let worker = crate::work::Running::listening(bench.setup(slow), handler).await;
-    let error = worker.task.await.unwrap().unwrap_err().to_string();
-    assert!(error.contains("after 15 done jobs") && error.contains("3 jobs (7, 13, 14) ran"), "{error}");
+    let worker = bench.start(slow, handler).await;
+    bench.until_done(15).await;
     let states = "select string_agg(distinct concat_ws(' ', job_type, status, attempts, last_error), '; ') from pgwake.jobs where job_type <> 't'";
-    assert_eq!(
-        bench.text(states).await,
-        "bad running 1; bad, failed running 1; bad, later running 1; failed ready 1 no; later ready 0 later"
-    );
+    wait_until("the two results that the trigger allows", DEADLINE, async || {
+        let now = bench.text(states).await;
+        (now == "bad running 1; bad, failed running 1; bad, later running 1; failed ready 1 no; later ready 0 later")
+            .then_some(())
+    })
+    .await;
+    // Drop the trigger while the leases are still valid. The original results are then recorded without a second run.
+    bench.run("drop trigger refuse on pgwake.jobs").await;
+    bench.until_done(16).await;
+    wait_until("all have ended", DEADLINE, async || {
+        let now = bench.text(states).await;
+        (now == "bad done 1; bad, failed ready 1 no; bad, later ready 0 later; failed ready 1 no; later ready 0 later")
+            .then_some(())
+    })
+    .await;
+    let summary = worker.stop().await;
+    assert_eq!((summary.done, summary.failed, summary.deferred, summary.lost), (16, 2, 2, 0));
 }
 
 #[tokio::test]

@@ -178,6 +178,12 @@ impl Queue {
         self.finish(session, (&sql.renew, &sql.still_alive), claims, &more).await
     }
 
+    /// Whether the job's row still has this claim, even if its lease has expired.
+    pub(crate) async fn has_claim(&self, session: &Session, id: &str, token: &str) -> Result<bool, Error> {
+        let claim = [Arg::Texts(&[id]), Arg::Texts(&[token])];
+        Ok(!session.query_prepared(&self.inner.sql.still, &claim).await?.is_empty())
+    }
+
     /// Whether a constraint, trigger or policy has caused this error of a result. Another try won't help then.
     pub(crate) async fn is_refusal(&self, session: &Session, error: &Error) -> bool {
         // Errors of routines, a change in a trigger's way, a view's check option, and two that triggers like to raise.

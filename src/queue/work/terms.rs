@@ -53,6 +53,11 @@ impl Queue {
         self.work_sql().is_none_or(|work| work.is_own.is_some())
     }
 
+    /// Whether columns tell two claims of a job apart. If not, any update of the row looks like a new claim.
+    pub(crate) fn has_claim_tokens(&self) -> bool {
+        self.work_sql().is_none_or(|work| work.token.is_some())
+    }
+
     /// What a person should know before a worker starts.
     pub(crate) fn work_caveats(&self) -> Vec<String> {
         let Some(work) = self.work_sql() else { return Vec::new() };
