@@ -3,6 +3,7 @@
 mod commands;
 mod databases;
 mod embedding;
+mod embedding_types;
 mod files;
 mod json;
 mod list;
