@@ -57,6 +57,34 @@ async fn the_database_of_c9d01924_opens_whole() {
     assert_pauses_hold(&opens_whole("c9d01924").await);
 }
 
+#[tokio::test]
+async fn the_database_and_the_profile_of_28309c1e_open_whole() {
+    assert_pauses_hold(&opens_whole("28309c1e").await);
+    open_saved_profile("28309c1e").await;
+}
+
+/// A file of format 2 knows its rows by their values, so the copy gets only the new server and database.
+#[tokio::test]
+async fn the_file_that_28309c1e_wrote_undoes_its_give_up() {
+    let printed = read("28309c1e", "undo.txt");
+    let mut args: Vec<&str> = printed.trim_end().strip_prefix("pgwake ").unwrap().split(' ').collect();
+    let stored = read("28309c1e", args[2].rsplit('/').next().unwrap());
+    let (head, jobs) = stored.split_once('\n').unwrap();
+    let mut head: Value = serde_json::from_str(head).unwrap();
+
+    let db = restore("28309c1e", server()).await;
+    head["server"] =
+        ask(&db.connect().await, "select system_identifier from pg_control_system()").await.into();
+    head["database"] = db.name.clone().into();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, format!("{head}\n{jobs}")).unwrap();
+
+    args[2] = file.path().to_str().unwrap();
+    let ran = run(&[&args[..], &["-d", db.conninfo()]].concat(), &[], "");
+    assert_eq!(ran.code, 0, "{ran:?}");
+    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "17", "18"], "job 19 is scheduled");
+}
+
 /// A file of format 1 knows its rows by their server and transaction. A restored dump has others, so the copy gets those.
 #[tokio::test]
 async fn the_file_that_c9d01924_wrote_undoes_its_give_up() {

@@ -49,7 +49,12 @@ mod later_public_items;
 #[allow(unused, clippy::all)]
 #[rustfmt::skip]
 #[path = "stored/c9d01924/items.rs"]
-mod newest_public_items;
+mod public_items_of_c9d01924;
+
+#[allow(unused, clippy::all)]
+#[rustfmt::skip]
+#[path = "stored/28309c1e/items.rs"]
+mod public_items_of_28309c1e;
 
 // The later commits have the same example, byte for byte.
 #[allow(non_local_definitions, clippy::all)]
