@@ -51,6 +51,7 @@ mod promises;
 mod queue;
 mod sampler;
 mod sizes;
+mod suite;
 mod traps;
 mod verdict;
 mod worker;

@@ -19,17 +19,22 @@ impl NoServerErrors {
     pub fn of(db: &Db) -> Self {
         Self { log: super::server().folder().join("log"), database: db.name.clone() }
     }
+
+    /// The errors so far.
+    pub fn found(&self) -> Vec<String> {
+        let log = String::from_utf8_lossy(&std::fs::read(&self.log).unwrap()).into_owned();
+        let from_pgwake = format!("] {} pgwake", self.database);
+        let is_expected =
+            |line: &str| EXPECTED.iter().any(|code| line.contains(&format!(" {code} ERROR: ")));
+        let errors = log.lines().filter(|line| line.contains(&from_pgwake) && line.contains(" ERROR: "));
+        errors.filter(|line| !is_expected(line)).map(str::to_owned).collect()
+    }
 }
 
 impl Drop for NoServerErrors {
     fn drop(&mut self) {
-        if std::thread::panicking() {
-            return;
-        }
-        let log = String::from_utf8_lossy(&std::fs::read(&self.log).unwrap()).into_owned();
-        let from_pgwake = format!("] {} pgwake", self.database);
-        for line in log.lines().filter(|line| line.contains(&from_pgwake) && line.contains(" ERROR: ")) {
-            assert!(EXPECTED.iter().any(|code| line.contains(&format!(" {code} ERROR: "))), "{line}");
+        if !std::thread::panicking() {
+            assert_eq!(self.found(), [""; 0]);
         }
     }
 }

@@ -1,0 +1,160 @@
+//! A hand-written table that's drawn from a seed, with a correct profile.
+
+mod columns;
+mod design;
+
+use super::story::{MOST_ATTEMPTS, State, Story};
+use super::table::Table;
+use crate::program::home;
+use crate::support::database;
+use design::{Clock, Design, DueTime, Ends, Failures, Index, Key, Marks};
+
+pub async fn store(seed: u64) -> Table {
+    let design = Design::draw(seed);
+    let mut story = Story::until_now();
+    story.jobs.retain(|job| design.has_state(job.state));
+    if design.due == DueTime::None {
+        // Its application can't put a retry off.
+        for job in &mut story.jobs {
+            job.due = job.added;
+        }
+    }
+    let db = database().await;
+    let client = db.connect().await;
+    story.load(&client).await;
+    let (create, profile) = (design.create(), design.profile());
+    client.batch_execute(&format!("{create}; {}", design.insert())).await.expect(&create);
+    let sequences = "select setval(seqrelid, 100) from pg_sequence";
+    client.batch_execute(sequences).await.unwrap();
+    let file = home().join(format!("{}-suite.toml", db.name));
+    std::fs::write(&file, &profile).unwrap();
+    let id = match design.key {
+        Key::None => "ctid::text".to_owned(),
+        _ => format!("concat_ws('/', {})", design.key_list()),
+    };
+    Table {
+        description: format!("seed {seed}\n{create}\n{profile}"),
+        db,
+        client,
+        options: vec!["--profile".to_owned(), file.display().to_string()],
+        story,
+        records: Box::new(move |job, fact| design.records(job, fact)),
+        changes: design.changes(),
+        order_column: Some(design.name("order_no")),
+        select_rows: format!(
+            "select {} as order_no, {id} as id, {} as state, to_json(t)::text as whole from {} t",
+            design.quoted("order_no"),
+            design.state(),
+            design.relation()
+        ),
+    }
+}
+
+impl Design {
+    fn schema(&self) -> &str {
+        if self.quotes_names { "Shop" } else { "public" }
+    }
+
+    fn relation(&self) -> String {
+        format!("\"{}\".{}", self.schema(), self.quoted("messages"))
+    }
+
+    fn key_list(&self) -> String {
+        match self.key {
+            Key::TenantAndNumber => format!("{}, {}", self.quoted("tenant"), self.quoted("id")),
+            _ => self.quoted("id"),
+        }
+    }
+
+    fn create(&self) -> String {
+        let mut statements = vec![format!("create schema if not exists \"{}\"", self.schema())];
+        if self.marks == Marks::Enum {
+            let mut words = self.ready_words();
+            words.extend(self.marked_states().iter().map(|state| self.word(&state.word())));
+            statements.push(format!("create type phase as enum ('{}')", words.join("', '")));
+        }
+        let (mut parts, mut indexed) = (Vec::new(), Vec::new());
+        for column in self.columns() {
+            parts.push(format!("{} {}", self.quoted(&column.role), column.definition));
+            if ["status", "created_at", "run_at"].contains(&column.role.as_str()) {
+                indexed.push(self.quoted(&column.role));
+            }
+        }
+        if self.key != Key::None {
+            parts.push(format!("primary key ({})", self.key_list()));
+        }
+        statements.push(format!("create table {} ({})", self.relation(), parts.join(", ")));
+        if self.index != Index::None && !indexed.is_empty() {
+            let mut index = format!("create index on {} ({})", self.relation(), indexed.join(", "));
+            if self.index == Index::Partial && !self.deletes_done {
+                index += &format!(" where not {}", self.is_marked(State::Done));
+            }
+            statements.push(index);
+        }
+        statements.join(";\n")
+    }
+
+    fn insert(&self) -> String {
+        let values: Vec<String> = self.columns().into_iter().map(|column| column.value).collect();
+        let (table, values, deletes) = (self.relation(), values.join(", "), self.deletes_done);
+        format!(
+            "insert into {table} select {values} from story where state <> 'done' or not {deletes} order by n; analyze {table}"
+        )
+    }
+
+    fn allows_fencing(&self) -> bool {
+        let has_markers = self.has_lock_time || self.ends == Ends::DoneAtAndFailedAt;
+        let has_lease = self.has_lease_end && (self.has_token || self.has_holder);
+        let has_id = !matches!(self.key, Key::None | Key::TenantAndNumber);
+        let has_due_time = self.due == DueTime::Always || self.due != DueTime::None && self.has_added;
+        self.has_four_words() && has_id && has_lease && has_due_time && !has_markers
+    }
+
+    fn profile(&self) -> String {
+        let mut lines = vec![
+            "name = 'messages'".to_owned(),
+            format!("schema = '{}'", self.schema()),
+            format!("table = '{}'", self.name("messages")),
+        ];
+        if let Clock::Local(zone) = self.clock {
+            lines.push(format!("zone = '{zone}'"));
+        }
+        if self.deletes_done && !self.has_status() {
+            lines.push("every_row_waits = true".to_owned());
+        }
+        if self.has_full_profile && self.allows_fencing() {
+            lines.push(format!("fencing = '{}'", if self.has_token { "token" } else { "none" }));
+            if self.due != DueTime::Always {
+                lines.push(format!("columns.run_at_unset = '{}'", self.name("created_at")));
+            }
+        }
+        if self.failures == Failures::UsedUp && (self.has_full_profile || !self.has_max_attempts) {
+            lines.push(format!("conditions.failed = '{}'", self.is_used_up()));
+        }
+        if self.failures == Failures::UsedUp && !self.has_max_attempts {
+            lines.push(format!("attempt_limit = {MOST_ATTEMPTS}"));
+        }
+        if self.has_status() {
+            lines.push(format!("states.ready = {:?}", self.ready_words()));
+            for state in self.marked_states() {
+                lines.push(format!("states.{} = '{}'", state.word(), self.word(&state.word())));
+            }
+        }
+        for column in self.columns() {
+            let name = self.name(&column.role);
+            match column.role.as_str() {
+                "tenant" | "order_no" => {}
+                "id" => lines.push(format!("columns.id = [{}]", self.key_list())),
+                role => lines.push(format!("columns.{role} = '{name}'")),
+            }
+            match self.clock {
+                Clock::Seconds if column.is_time => lines.push(format!("times.'{name}' = 'seconds'")),
+                Clock::Milliseconds if column.is_time => {
+                    lines.push(format!("times.'{name}' = 'milliseconds'"))
+                }
+                _ => {}
+            }
+        }
+        lines.join("\n")
+    }
+}

@@ -1,0 +1,41 @@
+//! Every command, filter and action, each written once.
+
+mod actions;
+mod advice;
+mod drain;
+mod exam;
+mod figures;
+mod jobs;
+mod lists;
+mod screens;
+
+use super::table::Table;
+use crate::support::server_errors::NoServerErrors;
+use exam::Exam;
+
+/// These change nothing, and wait for samples, so they run side by side.
+const READING: [&[fn(&Exam)]; 4] = [
+    &[figures::status, figures::check, figures::metrics],
+    &[jobs::by_id, jobs::by_type, jobs::missing],
+    &[jobs::types, screens::each_screen, jobs::latest_of_a_type],
+    &[lists::all_jobs, lists::filters, lists::cut, jobs::leases, jobs::failures, advice::doctor],
+];
+
+/// Panics with all wrong answers.
+pub async fn ask(table: &Table) {
+    let log = NoServerErrors::of(&table.db);
+    let exam = Exam::of(table).await;
+    std::thread::scope(|scope| {
+        for questions in READING {
+            scope.spawn(|| questions.iter().for_each(|question| question(&exam)));
+        }
+    });
+    exam.expect(table.rows().await == exam.rows, || "reading has changed rows".to_owned());
+    advice::profile_check(&exam).await;
+    actions::each_action(&exam).await;
+    drain::work(&exam).await;
+    for line in log.found() {
+        exam.wrong(format!("in the server's log: {line}"));
+    }
+    exam.end();
+}

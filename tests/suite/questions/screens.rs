@@ -1,0 +1,40 @@
+//! The dashboard draws each screen.
+
+use super::exam::Exam;
+use crate::program::Screen;
+use crate::suite::story::{DECLINED, State};
+use crate::suite::table::Fact;
+
+/// The key of each screen, and a title that the one before lacks.
+const SCREENS: [(&str, &str); 6] = [
+    ("2", "╭ Jobs by type"),
+    ("3", "╭ Leases"),
+    ("4", "╭ Workers"),
+    ("5", "╭ Sessions"),
+    ("6", "╭ Live"),
+    ("7", "╭ Events"),
+];
+
+pub fn each_screen(exam: &Exam) {
+    let table = exam.table;
+    let mut screen = Screen::start(&table.arguments(&[]), &[], (140, 42));
+    screen.wait_for(&format!(" {} ready", exam.in_state(State::Ready).len()));
+    if table.records_all(&exam.in_state(State::Failed), Fact::Error) {
+        screen.wait_for(DECLINED);
+    }
+    let running = exam.in_state(State::Running);
+    for (key, title) in SCREENS {
+        screen.press(key);
+        let text = screen.wait_for(title);
+        if matches!(key, "3" | "4") && table.records_all(&running, Fact::Worker) {
+            exam.expect(text.contains("w-west") && text.contains("w-gone"), || {
+                format!("screen {key}:\n{text}")
+            });
+        }
+        let has_failed = !exam.in_state(State::Failed).is_empty();
+        let denies = text.contains(" in, 0 done") || has_failed && text.contains("done, 0 failed");
+        exam.expect(key != "7" || !denies, || format!("the events deny the last hour's jobs:\n{text}"));
+    }
+    screen.press("q");
+    exam.expect(screen.end().0 == 0, || format!("the dashboard fails:\n{}", screen.text()));
+}

@@ -1,0 +1,102 @@
+//! A table that stores the story, and what it says about itself.
+
+use std::collections::BTreeMap;
+
+use tokio_postgres::Client;
+
+use super::story::{Job, Story};
+use crate::program::{self, Ran};
+use crate::support::Db;
+
+/// Something about a job that a table may not record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fact {
+    /// Without it, the job's row was deleted.
+    Row,
+    Type,
+    Payload,
+    Error,
+    Worker,
+    Attempts,
+    Added,
+    Due,
+    LeaseEnd,
+    Ended,
+}
+
+/// A change that a table may not allow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Change {
+    Release,
+    Retry,
+    RunNow,
+    GiveUp,
+    Undo,
+    Work,
+}
+
+pub type Records = Box<dyn Fn(&Job, Fact) -> bool + Send + Sync>;
+
+pub struct Table {
+    /// What a person needs to make the table again.
+    pub description: String,
+    pub db: Db,
+    pub client: Client,
+    /// The options that open it.
+    pub options: Vec<String>,
+    /// Without the jobs in states that its application doesn't have.
+    pub story: Story,
+    pub records: Records,
+    pub changes: Vec<Change>,
+    /// A column that has the order number.
+    pub order_column: Option<String>,
+    /// Selects `order_no`, and the fields of [`Row`] as the table's own application would see them.
+    pub select_rows: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Row {
+    pub id: String,
+    pub state: String,
+    /// All of its values.
+    pub whole: String,
+}
+
+/// By order number.
+pub type Rows = BTreeMap<i64, Row>;
+
+impl Table {
+    pub fn records(&self, job: &Job, fact: Fact) -> bool {
+        (self.records)(job, Fact::Row) && (self.records)(job, fact)
+    }
+
+    /// Whether there are such jobs, and the fact is recorded for each.
+    pub fn records_all(&self, jobs: &[&Job], fact: Fact) -> bool {
+        !jobs.is_empty() && jobs.iter().all(|job| self.records(job, fact))
+    }
+
+    pub fn jobs(&self, which: impl Fn(&Job) -> bool) -> Vec<&Job> {
+        self.story.jobs.iter().filter(|job| which(job)).collect()
+    }
+
+    pub async fn rows(&self) -> Rows {
+        let mut all = Rows::new();
+        for row in self.client.query(&self.select_rows, &[]).await.unwrap() {
+            let order: i32 = row.get("order_no");
+            let row = Row { id: row.get("id"), state: row.get("state"), whole: row.get("whole") };
+            assert!(all.insert(order.into(), row).is_none(), "order {order} has two jobs");
+        }
+        all
+    }
+
+    pub fn arguments<'a>(&'a self, command: &[&'a str]) -> Vec<&'a str> {
+        let (own, of_handler) =
+            command.split_at(command.iter().position(|it| *it == "--").unwrap_or(command.len()));
+        let options: Vec<&str> = self.options.iter().map(String::as_str).collect();
+        [own, &["-d", self.db.conninfo()], &options, of_handler].concat()
+    }
+
+    pub fn run(&self, command: &[&str]) -> Ran {
+        program::run(&self.arguments(command), &[], "")
+    }
+}
