@@ -4,6 +4,7 @@ use clap::Args;
 
 use super::arguments::Choice;
 use super::queue_of_jobs::{CHOOSE, queue_names};
+use super::same_ids::ensure_unambiguous;
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, open_queues, print, print_warnings};
 use crate::export::job_list::{self, Listed};
 use crate::model::{JobMatch, JobRow, JobState, SearchProgress};
@@ -48,10 +49,12 @@ pub(super) async fn run(connect: &Connect, args: &ListArgs, json: bool) -> Outco
     let mut setup = Options::load(connect, None)?.watch_setup()?;
     setup.sampling.be_patient();
     let session = first_contact::connect(&setup.conninfo, setup.sampling.probe_timeout).await?;
+    let mut are_guessed = false;
     let queues = match open_queues(&setup.conninfo, &session, &setup.profiles, Reach::Read).await {
         Ok(queues) => queues,
         Err(failure) => {
             Box::pin(first_contact::add_guesses(connect, &mut setup, failure)).await?;
+            are_guessed = true;
             open_queues(&setup.conninfo, &session, &setup.profiles, Reach::Read).await?
         }
     };
@@ -83,6 +86,16 @@ pub(super) async fn run(connect: &Connect, args: &ListArgs, json: bool) -> Outco
             "job: the queues {} have such jobs; {CHOOSE}",
             queue_names(&with_jobs)
         )));
+    }
+    // No action reaches a guessed table.
+    if args.ids
+        && queues.len() > 1
+        && !are_guessed
+        && let [queue] = with_jobs.as_slice()
+    {
+        let ids: Vec<String> =
+            all.iter().flat_map(|listed| &listed.jobs).map(|job| job.id.clone()).collect();
+        Box::pin(ensure_unambiguous(&session, &setup.profiles, queue, &ids)).await?;
     }
     print_warnings(&unfit);
     if with_jobs.is_empty() {

@@ -1,10 +1,11 @@
-//! Jobs with the given ids in queues that `pgwake job ID` shows, but that a command changes only if they're named.
+//! Ids that jobs of several queues have. A list reads some queues that a command changes only if they're named.
 
 use std::collections::BTreeMap;
 
+use crate::cli::Failure;
 use crate::postgres::{Error, Session};
 use crate::queue::profile::Profile;
-use crate::queue::{self, Queue};
+use crate::queue::{self, Queue, Reach};
 use crate::text::{clean, quote_shell};
 
 /// How many other jobs one message names.
@@ -45,15 +46,55 @@ impl SameIds {
     }
 }
 
+/// Fails if an action with these profiles would find one of the ids in another queue than `listed`.
+pub(super) async fn ensure_unambiguous(
+    session: &Session,
+    profiles: &[Profile],
+    listed: &Queue,
+    ids: &[String],
+) -> Result<(), Failure> {
+    let in_reach = queue::find_within(session, profiles, &[], Reach::Change).await?.queues;
+    let is_listed = |queue: &Queue| queue.name() == listed.name();
+    let advice = clean(&format!("add {} to both the list and the action", option_for(listed)));
+    for other in in_reach.iter().filter(|queue| !is_listed(queue)) {
+        let known = match other.known_ids(session, ids).await {
+            Ok(known) => known,
+            // An action that reaches both queues compares them itself.
+            Err(_) if in_reach.iter().any(is_listed) => continue,
+            Err(e) => {
+                return Err(Failure::failed(format!(
+                    "job: can't check whether queue {} has the same ids: {}; {advice}",
+                    other.name(),
+                    e.details()
+                )));
+            }
+        };
+        if let Some(at) = known.into_iter().min() {
+            return Err(Failure::usage(format!(
+                "job: these jobs are in queue {}, but queue {} also has a job {}; {advice}",
+                listed.name(),
+                other.name(),
+                clean(&ids[at])
+            )));
+        }
+    }
+    Ok(())
+}
+
 fn hint(other: &Queue, id: &str) -> String {
-    let name = other.name();
-    // A name such as `laravel:shop` is one of several tables of its profile.
-    let option = if name.contains(':') {
-        format!("--table {}", quote_shell(&other.profile().typed_table()))
+    clean(&format!("for job {id} of {}, add {}", other.name(), option_for(other)))
+}
+
+fn option_for(queue: &Queue) -> String {
+    let name = queue.name();
+    if queue.profile().library_name().is_none() {
+        format!("--queue {}", quote_shell(name))
+    } else if name.contains(':') {
+        // A name such as `laravel:shop` is one of several tables of its profile.
+        format!("--table {}", quote_shell(&queue.profile().typed_table()))
     } else {
         format!("--profile {name}")
-    };
-    clean(&format!("for job {id} of {name}, add {option}"))
+    }
 }
 
 fn shorten(mut hints: Vec<String>) -> Vec<String> {
