@@ -1,5 +1,6 @@
 //! The warnings in the preview of an action on jobs: what pgwake can't promise, and which jobs the action treats differently.
 
+use super::ids::exact_ids;
 use crate::model::{JobAction, JobMatch, JobState, Preview, ShownJob, Which};
 use crate::postgres::{Error, Session, Used};
 use crate::queue::profile::{ActionCase, Compared};
@@ -120,6 +121,36 @@ pub(super) async fn left_out(
         parts.extend(describe(found, "given-up job")?.map(|jobs| format!("{jobs} left alone: {HOW}")));
     }
     Ok((!parts.is_empty()).then(|| parts.join("; ")))
+}
+
+/// A warning if a retry by ids takes jobs that somebody stopped on purpose.
+pub(super) async fn revived(
+    session: &Session,
+    queue: &Queue,
+    preview: &Preview,
+) -> Result<Option<String>, Error> {
+    let (mut cancelled, mut failed) = (0, Vec::new());
+    for (job, id) in preview.jobs.iter().zip(exact_ids(preview)) {
+        if job.state == Some(JobState::Cancelled) {
+            cancelled += 1;
+        } else {
+            failed.push(id);
+        }
+    }
+    let stopped = match queue.count_given_up(session, &failed).await {
+        Ok(given_up) => cancelled + given_up,
+        Err(e) if e.is_session_lost() => return Err(e),
+        Err(e) => {
+            return Ok(Some(format!(
+                "This may revive jobs that were given up. The check failed: {}.",
+                e.details()
+            )));
+        }
+    };
+    if stopped == 0 {
+        return Ok(None);
+    }
+    Ok(Some(format!("This revives {} that somebody has given up or cancelled.", counted(stopped, "job"))))
 }
 
 /// Such as `2 cancelled jobs`. `None` if there are none. A count that fails doesn't keep the other jobs from being changed.

@@ -1,5 +1,8 @@
 //! Lists of job ids, as people type and pipe them.
 
+use std::collections::HashMap;
+
+use crate::model::{Operation, Preview, Which};
 use crate::text::{clean, count, fit};
 
 /// One action takes at most this many jobs, by a filter or by their ids.
@@ -40,6 +43,20 @@ pub(crate) fn ensure_few_enough(ids: &[String]) -> Result<(), String> {
 /// People write `#12` for job 12.
 pub(crate) fn plain_id(id: &str) -> &str {
     id.strip_prefix('#').filter(|number| number.parse::<u64>().is_ok()).unwrap_or(id)
+}
+
+/// The id that's shown may be cut or cleaned, so a job that a person named is looked up by that name.
+pub(super) fn exact_ids(preview: &Preview) -> Vec<String> {
+    if let Operation::Jobs { which: Which::Job(id), .. } = &preview.operation {
+        return vec![id.clone()];
+    }
+    let mut named = HashMap::new();
+    for job in &preview.listed {
+        if let Ok(row) = &job.row {
+            named.insert(&row.version, &job.id);
+        }
+    }
+    preview.jobs.iter().map(|job| named.get(&job.version).copied().unwrap_or(&job.id).clone()).collect()
 }
 
 #[cfg(test)]

@@ -71,6 +71,10 @@ impl Operator {
         if is_release {
             release::add_warnings(scene, &mut preview, !goes_by_expiry).await?;
         }
+        if action == JobAction::Retry && !matches!(which, Which::All(_)) {
+            let warning = caveats::revived(session, queue, &preview).await?;
+            preview.warnings.extend(warning);
+        }
         preview.warnings.extend(queue.case(case).warning.as_deref().map(clean));
         caveats::add_exceptions(session, queue, &mut preview, action, &which).await?;
         match queue.review_action(session, action).await? {

@@ -1,9 +1,8 @@
 //! What the preview of a release says about the workers, and whether Enter is enough to confirm it.
 
-use std::collections::HashMap;
-
+use super::ids::exact_ids;
 use super::one_job::Scene;
-use crate::model::{HeldLease, JobFacts, Operation, Preview, Release, Which};
+use crate::model::{HeldLease, JobFacts, Preview, Release};
 use crate::postgres::Error;
 use crate::text::{count, counted};
 
@@ -42,20 +41,6 @@ pub(super) async fn add_warnings(
     word_warnings(preview);
     preview.warnings.extend(super::idle_queue::warning(scene).await?);
     Ok(())
-}
-
-/// The id that's shown may be cut or cleaned, so a job that a person named is looked up by that name.
-fn exact_ids(preview: &Preview) -> Vec<String> {
-    if let Operation::Jobs { which: Which::Job(id), .. } = &preview.operation {
-        return vec![id.clone()];
-    }
-    let mut named = HashMap::new();
-    for job in &preview.listed {
-        if let Ok(row) = &job.row {
-            named.insert(&row.version, &job.id);
-        }
-    }
-    preview.jobs.iter().map(|job| named.get(&job.version).copied().unwrap_or(&job.id).clone()).collect()
 }
 
 fn describe(scene: Scene<'_>, facts: &JobFacts, lease: &mut HeldLease) {
@@ -111,7 +96,7 @@ fn word_warnings(preview: &mut Preview) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{JobAction, JobMatch, ShownJob};
+    use crate::model::{JobAction, JobMatch, Operation, ShownJob, Which};
 
     /// A lease for each letter: `e` has expired, and `l` is live. The workers of capitals are dead.
     fn preview(leases: &str) -> Preview {

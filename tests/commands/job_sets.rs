@@ -104,6 +104,20 @@ async fn yes_prints_the_warnings_that_apply_and_no_others() {
     run(&client, "update pgwake.jobs set locked_until = now() - interval '5 min' where id = 254").await;
     let released = job(&db, "release --worker w --live --yes", "");
     assert_eq!(released.err, "pgwake: warning: The job may run twice, if w is still running it.\n");
-    job(&db, "give-up 254 --yes", "");
+    run(&client, "update pgwake.jobs set status = 'failed', finished_at = now() where id = 254").await;
     assert_eq!(job(&db, "retry 254 --yes", "").err, "");
+}
+
+#[tokio::test]
+async fn a_retry_by_ids_takes_given_up_jobs_and_warns() {
+    let (db, client) = flooded().await;
+    job(&db, "give-up 1 2 3 --yes", "");
+    run(&client, "update pgwake.jobs set status = 'failed', finished_at = now() where id in (4, 5)").await;
+    for (ids, warning) in [("1 2 4", "revives 2 jobs "), ("3", "revives 1 job ")] {
+        let ran = job(&db, "retry --yes -", ids);
+        assert!(ran.code == 0 && ran.err.contains(warning), "{ran:?}");
+    }
+    let ran = job(&db, "retry --yes 5", "");
+    assert!(!ran.err.contains("revive"), "{ran:?}");
+    assert_eq!(ready(&client).await, 254);
 }

@@ -129,3 +129,14 @@ async fn ids_are_refused_only_if_the_action_would_find_them_in_another_queue() {
     assert_eq!(list(&["Report"]).out, "2\n");
     assert_eq!(list(&["payout"]).out, "1\n", "the action doesn't reach Laravel's job 1");
 }
+
+#[tokio::test]
+async fn a_retry_by_id_warns_of_a_cancelled_job() {
+    let jobs = Jobs::new(
+        "create table tasks (id serial primary key, {columns});
+         insert into tasks (status) values ('ready'), ('cancelled')",
+    )
+    .await;
+    let ran = jobs.job(&["retry", "2", "--yes"], "");
+    assert!(ran.code == 0 && ran.err.contains("revives 1 job "), "{ran:?}");
+}

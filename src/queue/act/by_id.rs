@@ -84,6 +84,15 @@ impl Queue {
         Ok(ById { found, malformed, shared })
     }
 
+    /// How many of these failed jobs a person gave up.
+    pub(crate) async fn count_given_up(&self, session: &Session, ids: &[String]) -> Result<u64, Error> {
+        if self.inner.library.job.given_up.is_none() {
+            return Ok(0);
+        }
+        let sql = self.builder().find_given_up();
+        Ok(look_up(session, &sql, ids, |_| Ok(())).await?.found.len() as u64)
+    }
+
     /// The indexes of the ids that a job has.
     pub(crate) async fn known_ids(
         &self,

@@ -294,6 +294,14 @@ impl LibraryBuilder<'_> {
         })
     }
 
+    /// Has a row if the job with the id $1 has failed because a person gave it up.
+    pub(super) fn find_given_up(&self) -> String {
+        self.select_each(JobState::Failed, "\nunion all\n", |source| {
+            let (rows, has_id) = (self.rows(source), self.by_id_in(source, "$1"));
+            format!("(select 1 from {rows} and {has_id} and {} limit 1)", self.is_given_up())
+        })
+    }
+
     /// Its parameters are those of a [`crate::model::JobMatch`]. `also` adds conditions.
     fn matching_where(&self, case: ActionCase, also: &str, missing: &MissingFigures) -> String {
         let kind = self.kind();
