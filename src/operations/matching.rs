@@ -32,7 +32,7 @@ pub(super) async fn preview(
     }
     let jobs: Vec<ShownJob> = found.jobs.into_iter().map(|matched| matched.job).collect();
     let what = match action {
-        JobAction::Release if only.ids.is_some() => "stuck job",
+        JobAction::Release if only.live && only.ids.is_some() => "stuck job",
         JobAction::Release if only.live => "lease",
         JobAction::Release => "expired lease",
         JobAction::Retry if only.cancelled && !only.careful => "failed or cancelled job",

@@ -4,6 +4,7 @@
 
 mod alerts;
 mod all_queues;
+mod capital_keys;
 mod checklists;
 mod culprits;
 mod diagnosis;

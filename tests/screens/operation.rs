@@ -9,8 +9,13 @@ use pgwake::tui::state::{App, Msg, Screen, dialog::Dialog, update};
 use super::fixtures::*;
 use super::view::assert_shows;
 
-fn keys(app: &mut App, keys: &str) -> Vec<Intent> {
-    keys.chars().flat_map(|c| press(app, if c == '\n' { Key::Enter } else { Key::Char(c) })).collect()
+pub fn keys(app: &mut App, keys: &str) -> Vec<Intent> {
+    let key = |c| match c {
+        '\n' => Key::Enter,
+        '\t' => Key::Tab,
+        _ => Key::Char(c),
+    };
+    keys.chars().flat_map(|c| press(app, key(c))).collect()
 }
 
 /// The job list of the first type, with the cursor on job `id`.
@@ -226,36 +231,6 @@ fn confirming_after_the_connection_is_lost_is_refused() {
 }
 
 #[test]
-fn a_bulk_operation_is_limited_to_the_shown_type_filter_or_workers() {
-    let of = |app: &mut App, pressed: &str| match asked(&keys(app, pressed)) {
-        Operation::Jobs { which: Which::All(only), .. } => only,
-        other => panic!("{other:?}"),
-    };
-    let only = of(&mut on_job("4800"), "A");
-    assert_eq!((only.job_type.as_deref(), only.error), (Some("key of mail.send"), None));
-    // The server would look for a job's id in the error texts, so the shown jobs are named.
-    let only = of(&mut on_job("4800"), "/4800\nA");
-    assert_eq!((only.ids, only.error), (Some(vec!["4800".to_owned()]), None));
-    let only = of(&mut on_job("4800"), "/smtp\nA");
-    assert_eq!((only.job_type.as_deref(), only.error.as_deref()), (Some("key of mail.send"), Some("smtp")));
-    for (pressed, names) in [
-        ("R", None),
-        ("4\n\nR", Some(&["mail-worker-7"][..])),
-        ("3/worker-7\nR", Some(&["mail-worker-7"])),
-        ("3/mail\nR", Some(&["mail-worker-3", "mail-worker-4", "mail-worker-7"])),
-        ("3/4741\nR", Some(&["mail-worker-4"])),
-        ("1ll/worker-4\nR", Some(&["mail-worker-4"])),
-    ] {
-        let workers = names.map(|names| names.iter().map(|n| (*n).to_owned()).collect::<Vec<_>>());
-        assert_eq!(of(&mut busy(), pressed), JobMatch { workers, ..JobMatch::default() }, "{pressed}");
-    }
-    // A filter that matches nothing must not release every lease.
-    let mut app = busy();
-    assert!(matches!(keys(&mut app, "3/zzzz\n")[..], [Intent::Jobs { .. }]), "it searches");
-    assert_eq!(of(&mut app, "R").search.as_deref(), Some("zzzz"));
-}
-
-#[test]
 fn a_job_in_the_wrong_state_is_refused_with_its_state_and_advice() {
     for (key, id, words) in [
         ("a", "4800", &["only a failed job", "ready"][..]),
@@ -406,7 +381,8 @@ fn retrying_all_jobs_of_a_cause_respects_the_filter() {
     let Operation::Jobs { which: Which::All(only), .. } = asked(&keys(&mut app, "/smtp\nA")) else {
         panic!("not all jobs")
     };
-    assert_eq!((only.cause, only.error.as_deref(), only.careful), (Some(cause), Some("smtp"), true));
+    assert_eq!((only.cause, only.careful), (Some(cause), true));
+    assert_eq!(only.ids.unwrap(), ["4801", "4400"]);
 }
 
 #[test]

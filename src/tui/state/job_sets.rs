@@ -1,11 +1,13 @@
 //! The jobs that a key is about: those of the selected row, of the top problem, or of the whole list.
 
 use super::listing::lists::List;
-use super::{App, Screen};
-use crate::model::{JobAction, JobMatch, JobRow, JobState, Which};
+use super::{App, JobsView, Screen};
+use crate::model::{JobAction, JobMatch, JobState, Which};
 
 /// The error is a notice for the footer.
 pub(super) type Chosen = Result<Which, String>;
+
+const FILTER_LEASES: &str = "can't tell which leases these rows have; filter the list of leases instead";
 
 fn all(only: JobMatch) -> Chosen {
     Ok(Which::All(only))
@@ -104,50 +106,58 @@ fn of_problem(app: &App, action: JobAction) -> Chosen {
 
 /// All jobs that the list stands for. A filter narrows that to what the person sees.
 pub(super) fn of_list(app: &App, action: JobAction) -> Chosen {
-    let Some(view) = app.jobs.as_ref().filter(|_| app.list() == List::Jobs) else {
-        let workers = filtered_workers(app);
-        if workers.as_ref().is_some_and(Vec::is_empty) {
-            return Err("the filtered list has no lease to release".to_owned());
+    let list = app.list();
+    let mut only = match (list, &app.jobs) {
+        (List::Jobs, Some(view)) => of_view(view, action),
+        (List::Leases, _) => {
+            JobMatch { workers: app.only_holder.clone().map(|name| vec![name]), ..JobMatch::default() }
         }
-        return all(JobMatch { workers, ..JobMatch::default() });
+        _ => JobMatch::default(),
     };
-    let query = &view.query;
-    let mut only = match &query.cause {
-        Some(cause) => JobMatch { live: false, ..of_cause(cause.clone(), action) },
-        None => {
-            let has_column = view.list.as_ref().is_some_and(|(list, _)| list.progress.has_column);
-            JobMatch::of_query(query, has_column)
-        }
-    };
-    if query.key.is_some() {
-        (only.job_type, only.type_title) = (query.key.clone(), view.title.clone());
+    let table = app.table(list);
+    if table.filter.trim().is_empty() {
+        return all(only);
     }
-    let filter = &app.table(List::Jobs).filter;
-    let in_error = |job: &&JobRow| {
-        job.error.as_ref().is_some_and(|e| e.to_lowercase().contains(&filter.to_lowercase()))
-    };
-    if !filter.is_empty() && app.jobs().iter().all(in_error) {
-        only.error = Some(filter.clone());
-    } else if !filter.is_empty() {
-        // The server can't match the other columns as the filter does.
-        only.ids = Some(app.jobs().iter().map(|job| job.id.clone()).collect());
+    if table.order.is_empty() {
+        return Err(format!("the filtered list has no jobs to {}", action.word()));
+    }
+    // The filter compares the texts on the screen, which the server doesn't have. So the rows are named.
+    match list {
+        List::Jobs => only.ids = Some(app.jobs().iter().map(|job| job.id.clone()).collect()),
+        List::Leases => only.ids = Some(app.leases().iter().map(|lease| lease.id.clone()).collect()),
+        List::Workers => only.workers = Some(app.workers().iter().map(|line| line.name.clone()).collect()),
+        List::Types => return leases_of_shown_types(app),
+        List::Causes if table.order.len() == 1 => {
+            only.cause = app.causes().first().map(|row| row.cause.clone())
+        }
+        _ => return Err(FILTER_LEASES.to_owned()),
     }
     all(only)
 }
 
-/// Workers in a filtered list, `None` without a filter. Releasing all expired leases must only affect what the user
-/// sees.
-fn filtered_workers(app: &App) -> Option<Vec<String>> {
-    let is_filtered = !app.table(app.list()).filter.is_empty();
-    let mut names: Vec<String> = match app.screen {
-        Screen::Leases if is_filtered => app.leases().into_iter().map(|l| l.holder.clone()).collect(),
-        Screen::Leases => return app.only_holder.clone().map(|only| vec![only]),
-        _ if is_filtered && app.list() == List::Workers => {
-            app.workers().into_iter().map(|w| w.name.clone()).collect()
-        }
-        _ => return None,
+fn of_view(view: &JobsView, action: JobAction) -> JobMatch {
+    let has_column = view.list.as_ref().is_some_and(|(list, _)| list.progress.has_column);
+    let mut only = match &view.query.cause {
+        Some(cause) if action == JobAction::Retry => of_cause(cause.clone(), action),
+        _ => JobMatch::of_query(&view.query, has_column),
     };
-    names.sort_unstable();
-    names.dedup();
-    Some(names)
+    if view.query.key.is_some() {
+        (only.job_type, only.type_title) = (view.query.key.clone(), view.title.clone());
+    }
+    only
+}
+
+fn leases_of_shown_types(app: &App) -> Chosen {
+    let types = app.types();
+    if let [line] = types.as_slice() {
+        return all(JobMatch {
+            job_type: Some(line.key.clone()),
+            type_title: line.job_type.clone(),
+            ..JobMatch::default()
+        });
+    }
+    let sample = app.sample().filter(|sample| sample.has_all_leases() && !sample.activity.are_leases_cut);
+    let leases = sample.and_then(|sample| sample.leases.value()).ok_or(FILTER_LEASES)?;
+    let shown = leases.iter().filter(|lease| types.iter().any(|line| line.job_type == lease.job_type));
+    all(JobMatch::with_ids(shown.map(|lease| lease.id.clone()).collect()))
 }

@@ -68,7 +68,7 @@ impl Popup {
                 JobAction::RunNow => format!("Run job {id} now"),
             },
             Operation::Jobs { action, which: Which::All(only) | Which::Listed(only), .. } => match action {
-                JobAction::Release if only.ids.is_some() => "Release stuck jobs",
+                JobAction::Release if only.live && only.ids.is_some() => "Release stuck jobs",
                 JobAction::Release if only.live && only.workers.is_some() => {
                     "Release all leases of a worker"
                 }
