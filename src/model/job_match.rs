@@ -1,6 +1,6 @@
 //! The one way to name a set of jobs. Problems, lists and actions all use it.
 
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::{JobAction, JobQuery, JobState, Moment, TypeCount};
@@ -132,15 +132,5 @@ impl JobMatch {
 }
 
 fn fix_range(since: &mut Option<Moment>, before: &mut Option<Moment>, now: DateTime<Utc>) {
-    let start = since.map(|since| since.at(now));
-    let mut end = before.map(|before| before.at(now));
-    // A time of day lies in the past, unless it ends a range that's still going on.
-    if let (Some(Moment::Clock(_)), Some(start), Some(end)) = (*before, start, &mut end)
-        && *end < start
-        && *end + TimeDelta::days(1) < now + TimeDelta::hours(1)
-    {
-        *end += TimeDelta::days(1);
-    }
-    *since = start.map(Moment::At);
-    *before = end.map(Moment::At);
+    [*since, *before] = Moment::range(*since, *before, now).map(|end| end.map(Moment::At));
 }

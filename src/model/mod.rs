@@ -86,6 +86,7 @@ pub use lesson_script::*;
 pub use libpq_keyword::*;
 #[doc(hidden)]
 pub use moment::Moment;
+pub(crate) use moment::{clock_span, end_after, start_before};
 #[doc(hidden)]
 pub use operation::*;
 #[doc(hidden)]

@@ -1,55 +1,11 @@
-//! An action on jobs as a command, and the times that such a command takes.
+//! An action on jobs as a command.
 
 use std::time::Duration;
 
-use chrono::{DateTime, Local, NaiveDateTime, NaiveTime, SecondsFormat, TimeDelta, Utc};
+use chrono::{DateTime, SecondsFormat, TimeDelta, Utc};
 
 use crate::model::{JobAction, JobMatch, Moment, Preview, Which};
-use crate::text::{clean, parse_long_time, quote_shell, time_text};
-
-const TIME_FORMS: &str = "give how long ago, as in 15m, or a time, as in 03:14 or \"2026-03-01 03:14:20\"";
-
-/// Parses `15m`, `03:14`, `2026-03-01 03:14:20` or RFC 3339. A time without a zone is this machine's.
-pub(crate) fn parse_moment(text: &str) -> Result<Moment, String> {
-    let text = text.trim();
-    let with_space = text.replacen('T', " ", 1).replace('Z', "+00");
-    for format in ["%H:%M:%S%.f", "%H:%M"] {
-        if let Ok(time) = NaiveTime::parse_from_str(text, format) {
-            return Ok(Moment::Clock(time));
-        }
-        if let Ok(at) = DateTime::parse_from_str(&with_space, &format!("%Y-%m-%d {format}%#z")) {
-            return Ok(Moment::At(at.to_utc()));
-        }
-        if let Ok(local) = NaiveDateTime::parse_from_str(&with_space, &format!("%Y-%m-%d {format}")) {
-            let at = local.and_local_timezone(Local).earliest().ok_or("the clocks skipped this time")?;
-            return Ok(Moment::At(at.to_utc()));
-        }
-    }
-    // A number alone could as well be an hour of the day.
-    match parse_long_time(text.trim_end_matches(" ago")) {
-        Ok(ago) if text.ends_with(char::is_alphabetic) => Ok(Moment::SecondsAgo(ago.as_secs_f64())),
-        _ => Err(TIME_FORMS.to_owned()),
-    }
-}
-
-/// The start and the end, from `FIRST`, `FIRST..LAST` or `..LAST`.
-pub(crate) fn parse_time_range(text: &str) -> Result<[Option<Moment>; 2], String> {
-    let (first, last) = text.split_once("..").unwrap_or((text, ""));
-    let parse = |text: &str| (!text.trim().is_empty()).then(|| parse_moment(text)).transpose();
-    let (since, before) = (parse(first)?, parse(last)?);
-    // A preview names times to the second, so a range includes its last second. One from a minute to itself is that minute.
-    let included = match last.matches(':').count() {
-        2.. if !last.contains('.') => TimeDelta::seconds(1),
-        1 if since == before => TimeDelta::minutes(1),
-        _ => TimeDelta::zero(),
-    };
-    let before = before.map(|moment| match moment {
-        Moment::Clock(time) => Moment::Clock(time + included),
-        Moment::At(at) => Moment::At(at + included),
-        Moment::SecondsAgo(_) => moment,
-    });
-    Ok([since, before])
-}
+use crate::text::{clean, quote_shell, time_text};
 
 /// The command, without the options that choose the queue. `last_added` keeps it from taking newer jobs later.
 pub(super) fn of(
@@ -116,28 +72,4 @@ fn filter_words(action: JobAction, only: &JobMatch, last_added: Option<DateTime<
         }
     }
     words
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_moment_is_an_age_a_time_of_day_or_a_date() {
-        let at = Moment::At("2026-03-01T02:14:00Z".parse().unwrap());
-        for (text, moment) in [
-            ("15m", Moment::SecondsAgo(900.0)),
-            ("2 hours ago", Moment::SecondsAgo(7200.0)),
-            ("3:14", Moment::Clock(NaiveTime::from_hms_opt(3, 14, 0).unwrap())),
-            ("03:14:20", Moment::Clock(NaiveTime::from_hms_opt(3, 14, 20).unwrap())),
-            ("2026-03-01T02:14:00Z", at),
-            ("2026-03-01 03:14:00+01", at),
-            ("2026-03-01 07:44+05:30", at),
-        ] {
-            assert_eq!(parse_moment(text), Ok(moment), "{text}");
-        }
-        for text in ["", "3", "25:00", "yesterday", "2026-03-01", "-5m"] {
-            assert_eq!(parse_moment(text), Err(TIME_FORMS.to_owned()), "{text}");
-        }
-    }
 }

@@ -5,6 +5,7 @@ use std::collections::{HashMap, HashSet};
 
 use super::batches::Tally;
 use super::one_job::{DECLINED, Scene, add_live, changed_text, describe};
+use super::times::TimeRange;
 use crate::model::{
     ActionEvent, Event, JobAction, JobFacts, JobMatch, JobResult, JobState, ListedJob, Preview, ShownJob,
     Sink,
@@ -51,6 +52,9 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
     }
     preview.target = counted(preview.jobs.len() as u64, "job");
     preview.effect = preview.effect.replacen("It ", "Each job ", 1);
+    for range in TimeRange::both_of(only, scene.now).iter().filter_map(TimeRange::describe) {
+        preview.effect += &format!(" This takes only the jobs {range}.");
+    }
     if preview.takes_live_jobs && action == JobAction::GiveUp {
         preview.warnings.push(
             "This doesn't stop the jobs that run. It only keeps them from starting again.".to_owned(),

@@ -5,8 +5,9 @@ use chrono::{DateTime, Utc};
 use super::batches::NAMED;
 use super::caveats::sentence;
 use super::one_job::Scene;
+use super::times::TimeRange;
 use super::{careful_retry, caveats, examples, ids, near_misses};
-use crate::model::{JobAction, JobMatch, JobState, Moment, Preview, ShownJob};
+use crate::model::{JobAction, JobMatch, JobState, Preview, ShownJob};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::profile::ActionCase;
@@ -61,7 +62,9 @@ pub(super) async fn preview(
         preview.warnings.push(format!("This includes {cancelled}.{how}"));
     }
     let mut reasons = Vec::from_iter(caveats::left_out(session, queue, action, only).await?);
-    if let Some(near) = near_misses::count(scene, only, &jobs).await? {
+    if TimeRange::both_of(only, now).iter().any(TimeRange::is_empty) {
+        reasons.push("the range is empty, because it doesn't start before it ends".to_owned());
+    } else if let Some(near) = near_misses::count(scene, only, &jobs).await? {
         preview.older_jobs = near.older_jobs;
         reasons.push(near.text);
     }
@@ -138,17 +141,8 @@ fn describe_match(only: &JobMatch, now: DateTime<Utc>) -> String {
     if only.search.is_some() || only.columns.iter().any(|column| column.or_in_payload) {
         text += " found by the search";
     }
-    let clock = |moment: Moment| examples::clock(moment.at(now), now);
-    let ranges =
-        [("added", only.added_since, only.added_before), ("ended", only.ended_since, only.ended_before)];
-    for (verb, since, before) in ranges {
-        match (since.map(clock), before.map(clock)) {
-            (Some(since), Some(before)) if since == before => text += &format!(", {verb} at {since}"),
-            (Some(since), Some(before)) => text += &format!(", {verb} from {since} to {before}"),
-            (Some(since), None) => text += &format!(", {verb} since {since}"),
-            (None, Some(before)) => text += &format!(", {verb} before {before}"),
-            (None, None) => {}
-        }
+    for range in TimeRange::both_of(only, now).iter().filter_map(TimeRange::describe) {
+        text += &format!(", {range}");
     }
     text
 }

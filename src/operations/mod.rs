@@ -18,6 +18,7 @@ mod one_job;
 mod pauses;
 mod release;
 mod sessions;
+mod times;
 mod undo;
 mod undo_file;
 
@@ -39,12 +40,12 @@ pub(crate) use audit::LocalAudit;
 use audit::{ChangedJobs, Line};
 pub use audit::{audit_path, operator_name, write_audit};
 use batches::JobsChanged;
-pub(crate) use command::{parse_moment, parse_time_range};
 pub(crate) use failed_preview::failed_preview;
 pub(crate) use ids::{ensure_few_enough, parse_ids, plain_id};
 pub(crate) use one_job::add_live;
 pub(crate) use release::note_dead_workers;
 pub use sessions::preview_end;
+pub(crate) use times::{BadTime, TimeRange, parse_moment, parse_time_range};
 pub(crate) use undo_file::UndoReader;
 
 /// Stops an operation on many jobs after the current batch.

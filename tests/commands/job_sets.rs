@@ -121,3 +121,27 @@ async fn a_retry_by_ids_takes_given_up_jobs_and_warns() {
     assert!(!ran.err.contains("revive"), "{ran:?}");
     assert_eq!(ready(&client).await, 254);
 }
+
+#[tokio::test]
+async fn an_empty_range_warns_and_succeeds() {
+    let (db, client) = flooded().await;
+    for command in ["--list", "give-up --yes", "give-up 1 2 --yes"] {
+        let ran = job(&db, &format!("{command} --added-since 1s --added-before 2h"), "");
+        assert!(ran.code == 0 && ran.err.contains("is empty; --added-since"), "{ran:?}");
+    }
+    assert_eq!(ready(&client).await, 254);
+}
+
+#[tokio::test]
+async fn a_preview_has_the_date_and_zone_of_both_ends() {
+    let (db, client) = flooded().await;
+    run(&client, "update pgwake.jobs set created_at = '2025-03-30 00:00Z' where id = 1").await;
+    let zone = [("TZ", "CET-1CEST,M3.5.0,M10.5.0/3")];
+    let range = ["--added-since", "2025-03-29 23:00", "--added-before", "04:00"];
+    for jobs in ["--all", "1"] {
+        let command = ["job", "give-up", jobs, "--dry-run", "--queue", "jobs", "-d", db.conninfo()];
+        let ran = program::run(&[&command[..], &range].concat(), &zone, "");
+        let ends = "added from 2025-03-29 23:00:00 +01:00 to 2025-03-30 04:00:00 +02:00";
+        assert!(ran.out.contains(ends), "{ran:?}");
+    }
+}

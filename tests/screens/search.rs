@@ -78,3 +78,24 @@ fn a_tall_terminal_has_the_latest_jobs_of_the_selected_type() {
     let screen = rows(&app, 140, 42).join("\n");
     assert!(screen.contains("Latest jobs of mail.send") && screen.contains("ran 3.2s"), "{screen}");
 }
+
+#[test]
+fn a_date_after_a_text_belongs_to_the_range() {
+    let (_, query) = search("no user 2026-03-01 03:00Z..03:15");
+    assert_eq!(query.text.as_deref(), Some("no user"));
+    assert_eq!(query.ended_before, "2026-03-01T03:15:00Z".parse().ok());
+}
+
+#[test]
+fn a_wrong_range_is_refused_and_can_be_corrected() {
+    for (text, why) in [
+        ("mail 03:15..03:00", "ends before it starts"),
+        ("5m..2001-01-01 03:00", "ends before it starts"),
+        ("26-12-30 03:00..03:15", "four digits"),
+    ] {
+        let mut app = busy();
+        keys(&mut app, &format!("2/{text}"));
+        assert_eq!(press(&mut app, Key::Enter), [], "{text}");
+        assert!(app.is_typing() && rows(&app, 80, 24)[23].contains(why), "{text}");
+    }
+}

@@ -6,9 +6,11 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 
-use crate::cli::Failure;
+use crate::cli::{Failure, print_warnings};
 use crate::model::{ColumnValue, JobAction, JobMatch, JobState, Moment, Which};
-use crate::operations::{ensure_few_enough, parse_ids, parse_moment, plain_id};
+use crate::operations::{TimeRange, ensure_few_enough, parse_ids, parse_moment, plain_id};
+use crate::postgres::Session;
+use crate::queue::server_now;
 use crate::text::parse_long_time;
 
 /// The options by which lists and actions choose jobs.
@@ -122,6 +124,16 @@ pub(super) struct UndoArgs {
 }
 
 impl Choice {
+    pub(super) async fn warn_of_empty_ranges(&self, session: &Session) -> Result<(), Failure> {
+        let only = self.jobs();
+        if only.goes_by_time_added() || only.goes_by_time_ended() {
+            for range in TimeRange::both_of(&only, server_now(session).await?) {
+                print_warnings(range.warning().as_slice());
+            }
+        }
+        Ok(())
+    }
+
     pub(super) fn jobs(&self) -> JobMatch {
         JobMatch {
             job_type: self.job_type.clone(),

@@ -58,6 +58,7 @@ pub(super) async fn run(connect: &Connect, args: &ListArgs, json: bool) -> Outco
             open_queues(&setup.conninfo, &session, &setup.profiles, Reach::Read).await?
         }
     };
+    args.choice.warn_of_empty_ranges(&session).await?;
     let (mut all, mut unread, mut unfit) = (Vec::new(), Vec::new(), Vec::new());
     for queue in &queues {
         match Box::pin(search(&session, queue, args)).await {

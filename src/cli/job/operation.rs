@@ -80,6 +80,7 @@ async fn run_each(
             (vec![find_queue_of_give_up(&conninfo, &session, &profiles, saved).await?], &[][..])
         }
     };
+    args.choice.warn_of_empty_ranges(&session).await?;
     let same_ids = Box::pin(SameIds::find(&session, &profiles, &queues, &args.ids)).await?;
     let queues = match queues.as_slice() {
         several if several.len() > 1 && jobs.is_empty() && args.yes && !args.dry_run => {

@@ -4,12 +4,14 @@ use std::sync::Arc;
 
 use std::time::Duration;
 
+use chrono::{DateTime, Utc};
+
 use super::dialogs::dialog::JobView;
 use super::listing::lists::{List, arrange, type_lines};
 use super::listing::table::Table;
-use super::{App, Dialog, Screen, change_filter, ensure_connected};
-use crate::model::{Event, Intent, JobList, JobMatch, JobQuery, JobState, Moment, Now};
-use crate::operations::parse_time_range;
+use super::{App, Dialog, Screen, change_filter, ensure_connected, notice};
+use crate::model::{Event, Intent, JobList, JobQuery, JobState, Moment, Now};
+use crate::operations::{BadTime, parse_time_range};
 
 /// A sample has an open list of jobs read again once it's this old.
 pub(super) const LIST_EVERY: Duration = Duration::from_millis(1_500);
@@ -101,7 +103,7 @@ impl App {
         let is_other_id = self.list() == List::Jobs
             && text.parse::<u64>().is_ok()
             && !self.jobs().iter().any(|job| job.id.contains(text));
-        let is_time = split_time(text).is_some();
+        let is_time = split_time(text) != Err(BadTime::UnknownForm);
         self.can_search() && !text.is_empty() && (table.order.is_empty() || is_other_id || is_time)
     }
 
@@ -124,31 +126,43 @@ pub(super) fn search_jobs(app: &mut App, now: Now) -> Option<Intent> {
         return None;
     }
     let text = app.table(app.list()).filter.trim().to_owned();
-    change_filter(app, String::clear);
-    let query = match split_time(&text) {
-        Some((rest, [ended_since, ended_before])) => {
-            let server_now = app.live_server_now(now);
-            let mut only = JobMatch { ended_since, ended_before, ..JobMatch::default() };
-            only.fix_times(server_now);
-            JobQuery {
-                ended_since: only.ended_since.map(|moment| moment.at(server_now)),
-                ended_before: only.ended_before.map(|moment| moment.at(server_now)),
-                ..if rest.is_empty() { JobQuery::default() } else { JobQuery::search(rest) }
-            }
+    match parse_search(&text, app.live_server_now(now)) {
+        Ok(query) => {
+            change_filter(app, String::clear);
+            open_jobs(app, query, text, now)
         }
-        None => JobQuery::search(&text),
-    };
-    open_jobs(app, query, text, now)
+        Err(why) => {
+            app.typing = true;
+            notice(app, why.to_string(), now);
+            None
+        }
+    }
 }
 
-/// The text before a time and its range, if all of the text is a time or its last word is a range.
-fn split_time(text: &str) -> Option<(&str, [Option<Moment>; 2])> {
-    let parse = |text: &str| parse_time_range(text).ok().filter(|range| *range != [None, None]);
-    if let Some(range) = parse(text) {
-        return Some(("", range));
+fn parse_search(text: &str, server_now: DateTime<Utc>) -> Result<JobQuery, BadTime> {
+    let (rest, [since, before]) = match split_time(text) {
+        Err(BadTime::UnknownForm) => return Ok(JobQuery::search(text)),
+        split => split?,
+    };
+    let [ended_since, ended_before] = Moment::range(since, before, server_now);
+    if ended_since.zip(ended_before).is_some_and(|(since, before)| before < since) {
+        return Err(BadTime::Reversed);
     }
-    let (rest, last) = text.rsplit_once(' ').filter(|(_, last)| last.contains(".."))?;
-    Some((rest.trim(), parse(last)?))
+    let query = if rest.is_empty() { JobQuery::default() } else { JobQuery::search(rest) };
+    Ok(JobQuery { ended_since, ended_before, ..query })
+}
+
+/// The text before a time and its range, if all of the text is a time or its last words are a range.
+fn split_time(text: &str) -> Result<(&str, [Option<Moment>; 2]), BadTime> {
+    let before_dots = &text[..text.rfind("..").unwrap_or(0)];
+    let spaces = before_dots.match_indices(' ').map(|(at, _)| at);
+    for at in std::iter::once(0).chain(spaces) {
+        match parse_time_range(&text[at..]) {
+            Ok([None, None]) | Err(BadTime::UnknownForm) => {}
+            range => return Ok((text[..at].trim(), range?)),
+        }
+    }
+    Err(BadTime::UnknownForm)
 }
 
 /// Requests the latest jobs of the selected type, if there's room for them.

@@ -272,7 +272,7 @@ impl Popup {
 
 /// Sets the times at which the jobs were added.
 fn narrow(only: &mut JobMatch, text: &str) -> Result<(), String> {
-    [only.added_since, only.added_before] = parse_time_range(text)?;
+    [only.added_since, only.added_before] = parse_time_range(text).map_err(|why| why.to_string())?;
     Ok(())
 }
 
