@@ -68,8 +68,13 @@ impl Entry {
         if place == 0
             && let Some(assumption) = ui.app.sample().and_then(|s| s.ways.zone_assumption.clone())
         {
-            // A narrow screen cuts the end, and only an error matters more.
-            rest.insert(if summary.error.is_some() { rest.len() } else { 0 }, assumption);
+            // A narrow screen cuts the end.
+            const WIDE: u16 = 140;
+            if columns < WIDE {
+                head.insert(head.len() - 1, "time zone assumed".to_owned());
+            } else {
+                rest.push(assumption);
+            }
         }
         let effects: Vec<&str> = row.consequences.iter().map(|it| it.summary.title.as_str()).collect();
         let link = if row.is_proven_cause() { "as a result," } else { "also:" };
