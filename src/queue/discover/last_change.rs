@@ -37,6 +37,12 @@ pub(super) async fn use_last_change(
         }
         library.job.running_since = Some(format!("case when {is_start} then {updated} end"));
     }
+    if job.failed_at.is_none() && !library.sources(JobState::Failed).is_empty() {
+        let is_failed = is_in(library, &[JobState::Failed]);
+        let started = job.started_at.as_deref().unwrap_or("null");
+        library.job.failed_at =
+            Some(format!("case when ({is_failed}) and {is_touched} then {updated} else {started} end"));
+    }
     if job.finished_at.is_some() || library.sources(JobState::Done).is_empty() {
         return Ok(());
     }

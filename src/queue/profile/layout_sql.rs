@@ -397,8 +397,18 @@ impl<'a> LayoutSql<'a> {
     fn job(self) -> JobSql {
         let sql = |role| self.column(role).map(Column::sql);
         let whole = |role| self.column(role).filter(|column| column.kind.is_number()).map(Column::sql);
-        let ends = [Role::FinishedAt, Role::DoneAt, Role::FailedAt].map(|role| self.time(role));
-        let ends: Vec<String> = ends.into_iter().flatten().collect();
+        let started_at = self.time(Role::StartedAt).or_else(|| self.time(Role::LockedAt));
+        let mut ends =
+            Vec::from_iter(self.time(Role::FinishedAt).into_iter().chain(self.time(Role::DoneAt)));
+        let mut failed_at = None;
+        if let Some(failed) = self.time(Role::FailedAt) {
+            // `finished_at` promises a time for the successes, too.
+            if ends.is_empty() && self.rules().iter().any(|rule| rule.state == JobState::Done) {
+                failed_at = first_set([failed].into_iter().chain(started_at.clone()));
+            } else {
+                ends.push(failed);
+            }
+        }
         let key = if self.layout.has(Role::Id) { self.layout.all(Role::Id) } else { &self.shape.key };
         let (id, by_id) = identity(self.shape, key);
         JobSql {
@@ -411,13 +421,12 @@ impl<'a> LayoutSql<'a> {
             max_attempts: whole(Role::MaxAttempts),
             expiries: whole(Role::Expiries),
             created_at: self.time(Role::CreatedAt),
-            started_at: self.time(Role::StartedAt).or_else(|| self.time(Role::LockedAt)),
+            started_at,
             updated_at: self.time(Role::UpdatedAt),
             heartbeat_at: self.time(Role::HeartbeatAt),
-            finished_at: match ends.as_slice() {
-                [] | [_] => ends.first().cloned(),
-                all => Some(format!("coalesce({})", all.join(", "))),
-            },
+            finished_at: first_set(ends),
+            failed_at,
+            cancelled_at: first_set(self.cancel_marks().filter_map(|column| self.time_of(column).ok())),
             error: sql(Role::LastError),
             payload: sql(Role::Payload),
             key: sql(Role::Key),
@@ -483,6 +492,12 @@ pub(in crate::queue) fn identity(shape: &Shape, key: &[String]) -> (String, Stri
 pub(in crate::queue) fn unclear_clock(column: &Column) -> String {
     let what = if column.kind.is_number() { "unit" } else { "time zone" };
     format!("the {what} of {} isn't known; set it in the profile", clean(&column.name))
+}
+
+/// The first of these values that isn't null.
+fn first_set(values: impl IntoIterator<Item = String>) -> Option<String> {
+    let mut values = Vec::from_iter(values);
+    if values.len() > 1 { Some(format!("coalesce({})", values.join(", "))) } else { values.pop() }
 }
 
 fn all<'a>(conditions: impl Iterator<Item = &'a String>) -> String {

@@ -208,6 +208,9 @@ pub struct JobSql {
     /// Whether a running job's worker would hold a lock in the database, and nobody does.
     pub has_lost_lock: Option<String>,
     pub finished_at: Option<String>,
+    /// When a job was cancelled. By default `finished_at`.
+    #[serde(skip)]
+    pub cancelled_at: Option<String>,
     pub error: Option<String>,
     /// The worker that ran a job that isn't running any more. By default `lease.holder`.
     pub worker: Option<String>,
@@ -402,6 +405,7 @@ impl Library {
         (self.lease.until, self.lease.order, self.mover) = (no_time(), None, None);
         job.has_lost_lock = None;
         job.updated_at = None;
+        job.cancelled_at = None;
         job.heartbeat_at = None;
         self.history.clear();
         self.recurring.clear();

@@ -51,6 +51,9 @@ impl LibraryBuilder<'_> {
     /// When a job in this state ended. For one that's still open, that's when its last attempt failed.
     pub(in crate::queue) fn ended(&self, state: JobState) -> String {
         let finished = self.l.job.finished_at.as_ref();
+        if let (JobState::Cancelled, Some(cancelled)) = (state, &self.l.job.cancelled_at) {
+            return format!("coalesce({}, {})", self.finite(Some(cancelled)), self.finite(finished));
+        }
         match (state, finished, self.failed_at()) {
             (JobState::Failed, Some(_), Some(failed)) => {
                 format!("coalesce({}, {})", self.finite(finished), self.finite(Some(failed)))
@@ -59,6 +62,22 @@ impl LibraryBuilder<'_> {
             (JobState::Failed | JobState::Done | JobState::Cancelled, ..) => self.finite(finished),
             (_, _, failed) => self.finite(failed),
         }
+    }
+
+    /// The end on the page of a job whose state is `pgwake_state`. The page shows the start, so that doesn't stand in.
+    pub(super) fn end_on_page(&self) -> String {
+        let job = &self.l.job;
+        let finished = self.finite(job.finished_at.as_ref());
+        if self.p.layout.is_none() || job.failed_at.is_none() && job.cancelled_at.is_none() {
+            return finished;
+        }
+        format!(
+            "case pgwake_state when 'cancelled' then {cancelled} \
+             when 'failed' then coalesce({finished}, nullif({failed}, {started})) else {finished} end",
+            cancelled = self.ended(JobState::Cancelled),
+            failed = self.finite(job.failed_at.as_ref()),
+            started = self.finite(job.started_at.as_ref()),
+        )
     }
 
     pub(super) fn failed_at(&self) -> Option<&String> {

@@ -390,7 +390,7 @@ impl LibraryBuilder<'_> {
             status = self.text(Some(j.status.as_ref().unwrap_or(&"pgwake_state".to_owned())), NAME),
             key = self.text(j.key.as_ref(), NAME),
             created = self.finite(j.created_at.as_ref()),
-            finished = self.finite(j.finished_at.as_ref()),
+            finished = self.end_on_page(),
             until = self.finite(Some(&self.l.lease.until)),
             run_at = self.finite(Some(&j.run_at)),
             started = self.finite(self.run_start()),
