@@ -39,7 +39,10 @@ async fn without_a_start_the_due_time_is_a_hint_unless_other_jobs_are_late() {
     let job = expect(&scene, "1", "job-runs-long", "its other times are a hint");
     assert_eq!(job["attempts"], 1);
     let ran = scene.run(&["job", "1"]);
-    assert!(ran.out.contains("attempts  2\n"), "one failure, so it's the second run: {ran:?}");
+    assert!(
+        ran.out.contains("attempts  2 (the row has 1: it counts "),
+        "one failure, so it's the second run: {ran:?}"
+    );
 }
 
 #[tokio::test]

@@ -378,7 +378,7 @@ pub fn history(
         when(at) + &ran.unwrap_or_default()
     });
     let known = [
-        ("attempts", Some(row.runs_text())),
+        ("attempts", Some(row.runs_explained())),
         ("created", job.created.map(when)),
         ("due", due),
         ("worker", worker),

@@ -195,7 +195,7 @@ pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
     page.rows.push(field(ui, "state", vec![state_cell(ui, job, is_expired)]));
     page.fields([
         (if is_running { "lease ends" } else { "due" }, clock(job.due.filter(|_| has_due))),
-        ("attempts", job.runs_text()),
+        ("attempts", job.runs_explained()),
         (
             "worker",
             job.holder
