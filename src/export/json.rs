@@ -78,7 +78,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Watch) -> Value {
     out["claimed_per_second"] = reading(&tracker.claimed_per_second(s));
     out["lost_connections"] = reading(&s.clients.lost);
     out["reconnects_since_start"] =
-        json!(tracker.queue(&s.queue).map(|queue| reconnects(&queue.reconnects)));
+        json!(tracker.queue(&s.queue).map(|queue| reconnects(&queue.reconnects, s)));
     if !s.library_workers.is_unread() {
         let workers =
             s.library_workers.map(|all| all.iter().map(|w| library_worker(w, s)).collect::<Vec<_>>());
@@ -100,12 +100,14 @@ fn queue(server: &Server, s: &Sample, tracker: &Watch) -> Value {
     out
 }
 
-fn reconnects(all: &Reconnects) -> Value {
+fn reconnects(all: &Reconnects, s: &Sample) -> Value {
     json!({
         "total": all.total(),
         "server_restarts": all.restarts,
         "own": all.own,
         "of_workers": all.of_workers,
+        "uncertain": all.uncertain,
+        "workers_watched": s.watches_reconnects(),
         "since": all.since,
         "last_at": all.last_at(),
     })

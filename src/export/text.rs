@@ -127,7 +127,9 @@ fn reconnects_text(s: &Sample, tracker: &Watch) -> String {
     } else {
         String::new()
     };
-    format!("{} since pgwake started{of_workers}", count(total))
+    let is_uncertain = tracker.queue(&s.queue).is_some_and(|queue| queue.reconnects.uncertain > 0);
+    let mark = if is_uncertain { "~" } else { "" };
+    format!("{mark}{} since pgwake started{of_workers}", count(total))
 }
 
 /// Lists what stands in for claim success if workers don't report, and the newest reconnects.

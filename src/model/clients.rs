@@ -19,6 +19,9 @@ pub struct Reconnected {
     pub reason: Option<String>,
     /// The worker didn't report this. A session that listened or claimed ended, and another of the same client began.
     pub seen: bool,
+    /// The session showed only its transactions, so it may be another program's.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub uncertain: bool,
 }
 
 /// Sessions of the whole database that didn't end in order, since its statistics were reset.

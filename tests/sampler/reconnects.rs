@@ -183,6 +183,59 @@ async fn a_replaced_claiming_session_counts_but_one_for_each_poll_does_not() {
     assert!(json["reconnects"]["value"].is_null(), "this key counts only listeners: {json}");
 }
 
+/// A session whose claims no pass sees, because each is followed by `end`.
+async fn poll_in_transactions(conninfo: &str, watch: &mut Watch, claim: &str, end: &str) -> Client {
+    let session = listener(conninfo, "select").await;
+    for pause in ["select", "select pg_sleep(2)", "select"] {
+        for statement in [pause, "begin", claim, end] {
+            run(&session, statement).await;
+        }
+        watch.pass().await;
+    }
+    session
+}
+
+#[tokio::test]
+async fn a_worker_that_claims_in_transactions_counts_and_is_certain_once_a_claim_was_seen() {
+    let db = database_of("river").await;
+    let admin = db.connect().await;
+    let claim = "select id from river_job where false for update skip locked";
+    let mut watch = Watch::start(db.conninfo()).await;
+    let first = poll_in_transactions(db.conninfo(), &mut watch, claim, "ROLLBACK").await;
+    assert!(watch.screen('1').contains("no session is watched"), "{}", watch.screen('1'));
+    assert_eq!(watch.json()["reconnects_since_start"]["workers_watched"], false);
+    terminate(&admin, first).await;
+    let second = poll_in_transactions(db.conninfo(), &mut watch, claim, "COMMIT /* app */").await;
+    for statement in ["begin", claim, "commit"] {
+        run(&second, statement).await;
+        watch.pass().await;
+    }
+    terminate(&admin, second).await;
+    let _third = listener(db.conninfo(), "commit").await;
+    let json = watch.until("both", |json| json["reconnects_since_start"]["total"] == 2).await;
+    assert_eq!(json["reconnects_since_start"]["uncertain"], 1, "{json}");
+    assert!(watch.screen('1').contains("│ probably 2"), "{}", watch.screen('1'));
+}
+
+#[tokio::test]
+async fn the_transactions_of_other_programs_give_no_reconnects() {
+    let db = database_of("river").await;
+    let admin = db.connect().await;
+    let role = format!("reader_{}", db.name);
+    run(&admin, &format!("create role {role} login")).await;
+    let mut watch = Watch::start(db.conninfo()).await;
+    let mut reconnect = async |conninfo: &str| {
+        terminate(&admin, poll_in_transactions(conninfo, &mut watch, "select", "commit").await).await;
+        let _successor = listener(conninfo, "commit").await;
+        watch.pass().await;
+        events(&watch.json()).len()
+    };
+    assert_eq!(reconnect(&format!("{} user={role}", db.conninfo())).await, 0, "it may not claim");
+    let worker = db.connect().await;
+    run(&worker, r#"listen "public.river_insert""#).await;
+    assert_eq!(reconnect(db.conninfo()).await, 0, "the worker is another client");
+}
+
 /// Sessions of one pool that pgwake has seen claim for a while.
 async fn pool(db: &Db, watch: &mut Watch, claim: &str, size: usize) -> Vec<Client> {
     let mut sessions = Vec::new();

@@ -19,6 +19,19 @@ pub(crate) enum ReconnectOf {
     Worker(Reconnected),
 }
 
+impl ReconnectOf {
+    fn is_uncertain(&self) -> bool {
+        matches!(self, Self::Worker(event) if event.uncertain)
+    }
+}
+
+impl Sample {
+    /// Whether any worker reports its reconnects, or has a session that pgwake follows.
+    pub(crate) fn watches_reconnects(&self) -> bool {
+        self.vitals.reconnects.value().is_some() || self.clients.followed.value() > Some(&0)
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Reconnect {
     pub of: ReconnectOf,
@@ -41,6 +54,8 @@ pub(crate) struct Reconnects {
     pub restarts: u64,
     pub own: u64,
     pub of_workers: u64,
+    /// The part of `of_workers` whose sessions may be another program's.
+    pub uncertain: u64,
     /// The newest ones, in the order in which they were noticed.
     pub recent: VecDeque<Reconnect>,
     /// The database's lost connections since the first sample. `None` if they're unknown.
@@ -128,6 +143,7 @@ impl Reconnects {
 
     fn push(&mut self, of: ReconnectOf, at: DateTime<Utc>, noticed: Duration) {
         *self.counter(&of) += 1;
+        self.uncertain += u64::from(of.is_uncertain());
         if self.recent.len() == KEEP {
             self.recent.pop_front();
         }
@@ -137,6 +153,7 @@ impl Reconnects {
     fn remove(&mut self, place: usize) {
         if let Some(one) = self.recent.remove(place) {
             *self.counter(&one.of) -= 1;
+            self.uncertain -= u64::from(one.of.is_uncertain());
         }
     }
 

@@ -2,6 +2,9 @@
 //!
 //! A session is taken for a spare if it was idle for long, or if its client kept another. That doesn't apply while the server
 //! itself has ended a session, which PostgreSQL counts from version 14.
+//!
+//! A claim inside a transaction is rarely seen, because the COMMIT follows at once. So a session that keeps running
+//! transactions is followed as a possible worker's. Once it's seen to claim, each of its transactions counts as a claim.
 
 use chrono::{DateTime, TimeDelta, Utc};
 
@@ -14,24 +17,28 @@ const SPARE_AFTER: TimeDelta = TimeDelta::seconds(8);
 /// The shortest such time that's common: node-postgres has it.
 const CLOSED_AFTER: TimeDelta = TimeDelta::seconds(10);
 const JITTER: TimeDelta = TimeDelta::seconds(1);
+/// A session may be polling once it was seen in this many transactions.
+const POLLS: u32 = 3;
 
 /// The text by which a queue's claims are recognized.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub(super) struct Sign {
     pub text: String,
     /// Otherwise it's a name that the statement contains.
     pub is_pattern: bool,
+    pub relation: String,
 }
 
 impl Sign {
     pub(super) fn of(queue: &Queue) -> Self {
-        if let Some(pattern) = queue.worker_pattern() {
-            return Self { text: pattern.to_owned(), is_pattern: true };
-        }
         let profile = queue.profile();
+        let relation = profile.relation();
+        if let Some(pattern) = queue.worker_pattern() {
+            return Self { text: pattern.to_owned(), is_pattern: true, relation };
+        }
         let has_own_schema = !profile.is_of_application() && profile.schema != "public";
         let name = if has_own_schema { &profile.schema } else { &profile.table };
-        Self { text: name.to_lowercase(), is_pattern: false }
+        Self { text: name.to_lowercase(), is_pattern: false, relation }
     }
 }
 
@@ -39,6 +46,9 @@ impl Sign {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Claiming {
     pub signs: Vec<String>,
+    /// The signs of claims that its transactions may hide.
+    pub possible_signs: Vec<String>,
+    transactions: u32,
     first_claim: Option<DateTime<Utc>>,
     is_kept: bool,
     last_statement: Option<DateTime<Utc>>,
@@ -46,17 +56,31 @@ pub(super) struct Claiming {
 }
 
 impl Claiming {
-    /// Adds the session's last statement, which has these signs.
-    pub(super) fn add(&mut self, signs: &[String], began: DateTime<Utc>) {
+    /// Adds the session's last statement, which has `signs` or may hide `possible_signs`.
+    pub(super) fn add(&mut self, signs: &[String], possible_signs: &[String], began: DateTime<Utc>) {
+        if !possible_signs.is_empty() && self.last_statement != Some(began) {
+            self.transactions = self.transactions.saturating_add(1);
+        }
         if let Some(before) = self.last_statement.replace(began) {
             self.longest_pause = self.longest_pause.max(began - before);
         }
-        for sign in signs {
+        if !signs.is_empty() || !possible_signs.is_empty() {
             self.is_kept |= began - *self.first_claim.get_or_insert(began) >= KEPT_FOR;
-            if !self.signs.contains(sign) {
-                self.signs.push(sign.clone());
-            }
         }
+        add_new(&mut self.signs, signs);
+        add_new(&mut self.possible_signs, possible_signs);
+    }
+
+    /// Takes over the signs of another session of the same worker.
+    pub(super) fn adopt(&mut self, other: &Self) {
+        add_new(&mut self.signs, &other.signs);
+        add_new(&mut self.possible_signs, &other.possible_signs);
+    }
+
+    /// Whether a statement of another session looks like those of this one.
+    pub(super) fn resembles(&self, signs: &[String], possible_signs: &[String]) -> bool {
+        signs.iter().any(|sign| self.signs.contains(sign))
+            || signs.iter().chain(possible_signs).any(|sign| self.possible_signs.contains(sign))
     }
 
     /// Whether a pool may have closed the session for being idle, if it's gone at this time.
@@ -68,6 +92,15 @@ impl Claiming {
     /// Whether a worker would miss the session if it ended at this time.
     pub(super) fn is_in_use(&self, at: DateTime<Utc>) -> bool {
         let patience = SPARE_AFTER.max(self.longest_pause + JITTER);
-        self.is_kept && self.last_statement.is_some_and(|last| at - last <= patience)
+        let polls = !self.signs.is_empty() || self.transactions >= POLLS;
+        polls && self.is_kept && self.last_statement.is_some_and(|last| at - last <= patience)
+    }
+}
+
+fn add_new(known: &mut Vec<String>, signs: &[String]) {
+    for sign in signs {
+        if !known.contains(sign) {
+            known.push(sign.clone());
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! Remembers the sessions that ran LISTEN or claimed, and notices when one is replaced by another of the same client.
 //!
 //! The server shows only a session's last statement. A session that runs another statement right after either is
-//! therefore rarely recognized.
+//! therefore rarely recognized. `claiming.rs` has the rules for transactions.
 //!
 //! A listener's channel is one of the queue's, or is named after its library. A client is an address, a role and an
 //! application name. Sessions that it loses together count once, unless each of them listened.
@@ -25,6 +25,8 @@ const WAIT_FOR_SUCCESSOR: TimeDelta = TimeDelta::minutes(5);
 const SAME_CUT: TimeDelta = TimeDelta::seconds(3);
 /// A worker that has just started listens within this time. On an older session, it listens again.
 const STARTS_WITHIN: TimeDelta = TimeDelta::seconds(5);
+/// A client that was never seen to claim, and stays away for longer, may be a script on a timer.
+const RETURNS_WITHIN: TimeDelta = TimeDelta::seconds(15);
 /// A session may start while a pass reads the list.
 const OVERLAP: TimeDelta = TimeDelta::seconds(1);
 
@@ -48,6 +50,8 @@ pub(super) struct Backend {
     server_started: DateTime<Utc>,
     /// The signs of claims that the last statement has.
     signs: Vec<String>,
+    /// Those that it may hide, such as a COMMIT.
+    possible_signs: Vec<String>,
     statement_began: Option<DateTime<Utc>>,
 }
 
@@ -99,6 +103,8 @@ pub(super) struct Replacement {
     pub noticed_at: DateTime<Utc>,
     pub channels: Vec<String>,
     pub signs: Vec<String>,
+    possible_signs: Vec<String>,
+    client: Client,
     pub event: Reconnected,
     /// Set if a pool may have closed the session on purpose.
     pub doubt: Option<Gap>,
@@ -124,13 +130,15 @@ impl Listeners {
         let since = self.read_at.map(|at| at - OVERLAP);
         let texts: Vec<&str> = signs.iter().map(|sign| sign.text.as_str()).collect();
         let are_patterns: Vec<bool> = signs.iter().map(|sign| sign.is_pattern).collect();
+        let relations: Vec<&str> = signs.iter().map(|sign| sign.relation.as_str()).collect();
         let limit = MAX_SESSIONS as i64;
-        let params: [Param<'_>; 5] = [
+        let params: [Param<'_>; 6] = [
             (&pids, Type::INT4_ARRAY),
             (&since, Type::TIMESTAMPTZ),
             (&texts, Type::TEXT_ARRAY),
             (&are_patterns, Type::BOOL_ARRAY),
             (&limit, Type::INT8),
+            (&relations, Type::TEXT_ARRAY),
         ];
         let sql = include_str!("listeners.sql")
             .replace("{user}", &raw_text("usename::text", 512))
@@ -186,10 +194,10 @@ impl Listeners {
             return self.ended.push(Ended { session, missed_at: now, may_be_spare });
         };
         cut.may_be_spare &= may_be_spare;
-        if session.ran_listen {
+        if session.ran_listen || session.listens() && !cut.session.listens() {
             cut.session = session;
         } else {
-            cut.session.claiming.signs.extend(session.claiming.signs);
+            cut.session.claiming.adopt(&session.claiming);
         }
     }
 
@@ -198,7 +206,7 @@ impl Listeners {
         let listened_late = backend.statement_began.filter(|at| *at - backend.started >= STARTS_WITHIN);
         let is_predecessor = |Ended { session: old, .. }: &Ended| {
             let acts_alike = match listens {
-                _ if !old.listens() => backend.signs.iter().any(|sign| old.claiming.signs.contains(sign)),
+                _ if !old.listens() => old.claiming.resembles(&backend.signs, &backend.possible_signs),
                 Some(new) => {
                     !old.does_nothing_else || new.channels.iter().any(|one| old.channels.contains(one))
                 }
@@ -215,6 +223,8 @@ impl Listeners {
         let Client { address, user, application, .. } = &backend.client;
         let name = if application.is_empty() { user } else { application };
         let back_at = listened_late.filter(|_| backend.started <= old.seen_at).unwrap_or(backend.started);
+        let signs = [old.claiming.signs.as_slice(), &backend.signs].concat();
+        let may_be_script = !old.listens() && signs.is_empty() && back_at - missed_at > RETURNS_WITHIN;
         let event = Reconnected {
             worker: format!("{name} on {address}"),
             at: back_at,
@@ -222,20 +232,24 @@ impl Listeners {
             away_at_most: true,
             reason: (backend.server_started > old.seen_at).then(|| "the server restarted".to_owned()),
             seen: true,
+            uncertain: false,
         };
 
         self.replacements.push_back(Replacement {
             number: self.replaced() + 1,
             noticed_at: now,
             channels: old.channels.clone(),
-            signs: old.claiming.signs,
+            signs,
+            possible_signs: old.claiming.possible_signs.clone(),
+            client: old.client.clone(),
             event,
-            doubt: may_be_spare.then_some(Gap { from: old.seen_at, to: missed_at }),
+            doubt: (may_be_spare || may_be_script).then_some(Gap { from: old.seen_at, to: missed_at }),
         });
         let new =
             Listener { started: backend.started, client: old.client, seen_at: now, ..Listener::default() };
         let heir = self.live.entry(backend.pid).or_insert(new);
         heir.is_successor = true;
+        heir.claiming.adopt(&old.claiming);
         if !heir.listens() {
             heir.channels = old.channels;
         }
@@ -261,6 +275,24 @@ impl Listeners {
             as u64
     }
 
+    /// Whether a session that showed only its transactions may have worked on this queue. It's taken for another
+    /// program's if the queue's workers claim without transactions, or if only other clients listen.
+    pub(super) fn may_be_worker_of(&self, replaced: &Replacement, queue: &Queue) -> bool {
+        let sign = Sign::of(queue).text;
+        let mut listening = Vec::new();
+        for session in self.live.values().filter(|session| session.would_be_missed()) {
+            if session.claiming.signs.contains(&sign) && session.claiming.possible_signs.is_empty() {
+                return false;
+            }
+            if are_of(&session.channels, queue) {
+                listening.push(&session.client);
+            }
+        }
+        replaced.signs.is_empty()
+            && replaced.possible_signs.contains(&sign)
+            && (listening.is_empty() || listening.contains(&&replaced.client))
+    }
+
     pub(super) fn has_listener_of(&self, queue: &Queue) -> bool {
         self.live.values().any(|listener| listener.client.is_here && are_of(&listener.channels, queue))
     }
@@ -275,16 +307,17 @@ fn parse_backend(row: &Row) -> Result<Backend, Error> {
         statement: row.text(6)?.unwrap_or_default(),
         server_started: row.field(7)?,
         signs: column(row, "signs")?,
+        possible_signs: column(row, "possible_signs")?,
         statement_began: column(row, "query_start")?,
     })
 }
 
-/// Applies a session's last statement to what's known about it. `None` if it isn't known to listen or claim.
+/// Applies a session's last statement to what's known about it. `None` if nothing suggests that it listens or claims.
 fn follow(backend: &Backend, known: Option<Listener>, now: DateTime<Utc>) -> Option<Listener> {
     let Listener { mut channels, mut ran_listen, mut claiming, is_successor, .. } =
         known.unwrap_or_default();
     if let Some(began) = backend.statement_began {
-        claiming.add(&backend.signs, began);
+        claiming.add(&backend.signs, &backend.possible_signs, began);
     }
     let mut does_nothing_else = false;
     for statement in without_line_comments(&backend.statement).split(';') {
@@ -298,7 +331,8 @@ fn follow(backend: &Backend, known: Option<Listener>, now: DateTime<Utc>) -> Opt
         }
     }
     let (started, client) = (backend.started, backend.client.clone());
-    (!channels.is_empty() || !claiming.signs.is_empty()).then_some(Listener {
+    let may_claim = !claiming.signs.is_empty() || !claiming.possible_signs.is_empty();
+    (!channels.is_empty() || may_claim).then_some(Listener {
         started,
         client,
         channels,

@@ -1,23 +1,30 @@
--- The sessions in $1, and those that have started, mentioned LISTEN or claimed after $2. pgwake's own listeners and
+-- The sessions in $1, and those that have started, mentioned LISTEN or perhaps claimed after $2. pgwake's own listeners and
 -- workers are left out, because they report their reconnects.
 -- $3 the signs of claims. $4 says for each whether it's a pattern, or else a name in the statement. $5 the limit.
+-- $6 has the table of each sign. A COMMIT or a pool's reset may hide a claim on any table that the role may change.
 select pid, backend_start, coalesce(host(client_addr), 'the local socket'), {user}, application_name,
        coalesce(datname = current_database(), false), case when mentions then substring(head for 400) end,
-       pg_postmaster_start_time(), signs, query_start
+       pg_postmaster_start_time(), signs, possible_signs, query_start
 from (
   select a.*, head, coalesce(encode(substring(head for 400), 'escape') ilike '%listen%', false) as mentions,
          array(select sign from unnest($3::text[], $4::bool[]) s(sign, is_pattern)
-               where datname = current_database() and application_name !~ '/(work|prune|operator|command)( |$)'
+               where may_claim
                  -- A pattern that fits any statement doesn't tell a claim.
                  and case when is_pattern then words ~* sign and 'commit' !~* sign
                           else strpos(words, sign) > 0
-                               and words ~ 'skip\s+locked|for update|advisory_lock|^\s*update\s|get_job|claim\w*\('
-                               and words !~ '^\s*insert' end) as signs
-  from pg_stat_activity a, lateral (select {head}) h(head), lateral (select lower(encode(head, 'escape'))) w(words)
+                               and words ~ 'skip\s+locked|for update|advisory_lock|^\s*(begin\s*;\s*)?update\s|get_job|claim\w*\('
+                               and words !~ '^\s*insert' end) as signs,
+         case when may_claim and (words ~ '^(\s|/\*[^*]*\*/)*(begin|commit|end|rollback|discard|deallocate)\M[^;]*;?\s*$'
+                                  or words like '%reset all;')
+              then array(select sign from unnest($3::text[], $6::text[]) s(sign, relation)
+                         where has_any_column_privilege(usesysid, to_regclass(relation), 'update'))
+              else '{}' end as possible_signs
+  from pg_stat_activity a, lateral (select {head}) h(head), lateral (select lower(encode(head, 'escape'))) w(words),
+       lateral (select datname = current_database() and application_name !~ '/(work|prune|operator|command)( |$)') c(may_claim)
   where backend_type = 'client backend' and pid <> pg_backend_pid()
     and backend_start is not null and application_name !~ '/(listen|stats|fleet)$'
     and ($2 is null or greatest(state_change, backend_start) > $2 or pid = any ($1))
   offset 0
 ) a
-where mentions or signs <> '{}' or pid = any ($1) or backend_start > $2
+where mentions or signs <> '{}' or possible_signs <> '{}' or pid = any ($1) or backend_start > $2
 order by backend_start limit $5

@@ -92,10 +92,10 @@ impl ClientWatch {
         let with_pasts = queues.iter().filter(|q| state(q).map_or(is_own(q), |s| s.needs_pasts));
         let with_pasts: Vec<&Queue> = with_pasts.collect();
         let needs_limits = queues.iter().any(|q| state(q).is_none_or(|s| s.needs_limits));
-        let mut signs = Vec::new();
+        let mut signs: Vec<Sign> = Vec::new();
         for queue in queues.iter().filter(|q| state(q).map_or(!is_own(q), |s| s.needs_statements)) {
             let sign = Sign::of(queue);
-            if signs.len() < MAX_SIGNS && !signs.contains(&sign) {
+            if signs.len() < MAX_SIGNS && signs.iter().all(|known| known.text != sign.text) {
                 signs.push(sign);
             }
         }

@@ -14,6 +14,7 @@ use crate::queue::{Queue, WorkerPast};
 
 pub(super) const KEEP_FOR: TimeDelta = TimeDelta::minutes(10);
 const CLAIMER_REPLACED: &str = "its claiming session ended, and another began";
+const POLLER_REPLACED: &str = "it keeps running transactions, so it may be a worker; no claim was seen";
 const MAX_KEPT: usize = 100;
 /// A worker that uses the SQL functions reports a reconnect this soon after it listens again.
 const REPORTED_WITHIN: TimeDelta = TimeDelta::seconds(3);
@@ -132,6 +133,11 @@ impl Reconnects {
                 let mut event = replacement.event.clone();
                 event.reason.get_or_insert_with(|| CLAIMER_REPLACED.to_owned());
                 self.recent.push(event);
+            } else if !workers.iter().any(|worker| worker.is_alive(now))
+                && listeners.may_be_worker_of(replacement, queue)
+            {
+                let reason = Some(POLLER_REPLACED.to_owned());
+                self.recent.push(Reconnected { reason, uncertain: true, ..replacement.event.clone() });
             }
         }
     }

@@ -149,7 +149,7 @@ fn claims(page: &mut Page<'_>, facts: Facts<'_>) {
                 "These workers don't report. Success is estimated from the calls in pg_stat_statements, \
                            the jobs that started, and those that stayed due. It raises no alert.",
             );
-        } else if !clients.claim_success.is_unread() {
+        } else if !clients.claim_success.is_unread() && clients.claims.value().is_none() {
             explain(page, &format!("For an estimate of success, {}.", Clients::HOW_TO_ESTIMATE));
         }
     }
@@ -160,11 +160,20 @@ fn claims(page: &mut Page<'_>, facts: Facts<'_>) {
 fn reconnects(page: &mut Page<'_>, sample: &Sample, all: &Reconnects) {
     let app = page.ui.app;
     let since = app.clock(all.since.unwrap_or(sample.taken_at));
+    let mut total = count(all.total());
+    let mut of_workers = counted(all.of_workers, "reconnect");
+    if all.uncertain > 0 {
+        total.insert(0, '~');
+        of_workers += &format!(", of which {} may be another program's", count(all.uncertain));
+    } else if all.of_workers == 0 && !sample.watches_reconnects() {
+        total = if all.total() == 0 { "unknown".to_owned() } else { format!("at least {total}") };
+        of_workers = "— no session is watched".to_owned();
+    }
     page.fields([
-        ("in all", format!("{} since pgwake started at {since}", count(all.total()))),
+        ("in all", format!("{total} since pgwake started at {since}")),
         ("server", counted(all.restarts, "restart")),
         ("pgwake", counted(all.own, "other reconnect")),
-        ("workers", counted(all.of_workers, "reconnect")),
+        ("workers", of_workers),
     ]);
     if let Some(Some(seconds)) = sample.vitals.recovery_p95.current() {
         page.fields([(

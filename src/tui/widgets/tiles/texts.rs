@@ -214,7 +214,14 @@ fn reconnects(ui: Ui<'_>, sample: &Sample) -> [Line; 2] {
     // Workers that don't report may reconnect unseen.
     let is_whole = sample.vitals.reconnects.exact_value().is_some() && !sample.ways.is_foreign;
     let first = match total.as_str() {
+        _ if all.is_some_and(|all| all.uncertain > 0) => {
+            Line::new([format!("probably {total}"), format!("~{total}")], Role::Text)
+        }
         _ if is_whole => Line::new([total], Role::Text),
+        "0" if !sample.watches_reconnects() => {
+            let why = ["no session is watched", "none watched", "unwatched"];
+            return [Line::new(["— unknown"], Role::Unknown), Line::new(why, Role::Dim)];
+        }
         "0" => Line::new(["none noticed", "none seen"], Role::Text),
         _ => Line::new([format!("at least {total}"), format!("≥{total}")], Role::Text),
     };
