@@ -104,6 +104,11 @@ impl SeenHolders {
         seen.last_claim.filter(|claim| *claim <= at || seen.last <= at)
     }
 
+    /// Whether the worker's reports would have shown any claim after this one. Leases miss the jobs between two samples.
+    pub(super) fn knows_claims_after(&self, name: &str, claim: DateTime<Utc>) -> bool {
+        self.by_name.get(name).is_some_and(|seen| seen.claims.is_some() && seen.first <= claim)
+    }
+
     /// Whether there were leases, and none of them named its worker.
     pub(super) fn are_all_unnamed(&self) -> bool {
         self.has_unnamed && !self.has_named

@@ -26,6 +26,8 @@ pub struct WorkerLine {
     pub(crate) is_start_known: bool,
     /// The last claim that pgwake has seen.
     pub(crate) last_claim: Option<DateTime<Utc>>,
+    /// If not, the worker may have claimed since.
+    pub(crate) is_last_claim_known: bool,
 }
 
 /// A worker without leases is no longer listed after this many seconds of silence.
@@ -75,6 +77,8 @@ pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
             line.is_start_known |= holds.oldest.is_start_known();
             line.last_claim = line.last_claim.max(holds.last_claim);
         }
+        line.is_last_claim_known =
+            line.last_claim.is_some_and(|at| queue.seen_holders.knows_claims_after(name, at));
     }
     // The reports may be stale after a failed read, so judge liveness as of the time they were read.
     let read_at = sample.workers.at().unwrap_or(sample.taken_at);
