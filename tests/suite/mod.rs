@@ -4,6 +4,7 @@
 //! what it records, so that pgwake can't pass by refusing.
 
 mod hand_written;
+mod live;
 mod questions;
 mod story;
 mod table;
