@@ -76,6 +76,11 @@ impl<'a> LibraryBuilder<'a> {
         format!("({})::text", self.l.job.id)
     }
 
+    /// The select list of a subquery that stands for the table. Without a key, a job's id is a system column.
+    pub(in crate::queue) fn row_columns(&self) -> &'static str {
+        if self.l.job.id.contains("t.ctid") { "t.*, t.ctid" } else { "t.*" }
+    }
+
     pub(in crate::queue) fn token(&self) -> String {
         format!("coalesce(({})::text, '')", self.l.lease.token)
     }

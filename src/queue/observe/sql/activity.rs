@@ -115,7 +115,8 @@ impl LibraryBuilder<'_> {
         let sources = states.flat_map(|state| self.l.sources(*state).iter().map(move |of| (*state, of)));
         let first = |(state, source)| {
             format!(
-                "(select t.* from {}{} limit {limit}) t",
+                "(select {} from {}{} limit {limit}) t",
+                self.row_columns(),
                 self.rows(source),
                 self.cheap_order(source, state, missing)
             )

@@ -193,7 +193,8 @@ impl LibraryBuilder<'_> {
         let finished = self.l.job.finished_at.as_ref().filter(|_| self.p.schema != "pgwake")?;
         let relation = self.p.relation();
         Some(self.history_of_rows(&format!(
-            "(select * from {relation} t where ({finished}) is not null order by ({finished}) desc limit $1) t"
+            "(select {} from {relation} t where ({finished}) is not null order by ({finished}) desc limit $1) t",
+            self.row_columns()
         )))
     }
 
