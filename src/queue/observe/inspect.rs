@@ -8,7 +8,6 @@ use crate::model::{
     Counting, JobFacts, JobRow, JobState, PastRelease, Payload, PlaceInLine, Reading, TableFacts,
 };
 use crate::postgres::{Error, Fields, Param, Session, sqlstate};
-use crate::queue::profile::JOB_ID;
 use crate::queue::{Queue, shown_id};
 use crate::text::error::{headline, in_full, summary};
 use crate::text::{clean, clean_block};
@@ -72,16 +71,6 @@ impl Queue {
                 text: r.text(16)?.as_deref().map(clean_block),
             },
         })
-    }
-
-    /// False for a text that the server would refuse as an id, with an error in its log.
-    pub(super) fn could_be_id(&self, text: &str) -> bool {
-        let is_cast_to = |name: &str| self.inner.library.job.by_id.contains(&format!("= {JOB_ID}::{name}"));
-        if is_cast_to("uuid") {
-            return text.chars().filter(char::is_ascii_hexdigit).count() >= 32;
-        }
-        let is_number = is_cast_to("bigint") || is_cast_to("integer");
-        !is_number || text.trim().parse::<i64>().is_ok()
     }
 
     /// Returns `wanted` if it's the id of a job. Otherwise treats it as a job type and returns the first such job's id.

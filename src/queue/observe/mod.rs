@@ -16,6 +16,7 @@ mod first_jobs;
 mod groups;
 mod history;
 mod hits;
+mod id_forms;
 mod id_gaps;
 mod inspect;
 mod job_log;
