@@ -12,7 +12,7 @@ use super::{
     Written, builtin,
 };
 use crate::model::{Fencing, JobState};
-use crate::text::{channel_problem, clean, did_you_mean};
+use crate::text::{channel_problem, clean, columns_of_row, did_you_mean};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("profile {origin}: {problem}")]
@@ -153,7 +153,9 @@ fn is_in_sql(keys: &DeTable<'_>) -> bool {
 
 /// Whether the value of a state is SQL, and not a word or a list of words.
 fn is_condition(value: &DeValue<'_>) -> bool {
-    let has_operator = |text: &str| text.contains(['=', '<', '>', '(']) || text.contains(" is ");
+    let has_operator = |text: &str| {
+        text.contains(['=', '<', '>', '(']) || text.contains(" is ") || !columns_of_row(text).is_empty()
+    };
     match value {
         DeValue::String(text) => {
             let text = text.to_lowercase();
