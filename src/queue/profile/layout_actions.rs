@@ -7,7 +7,7 @@ use super::layout_sql::LayoutSql;
 use super::library::Library;
 use super::shape::Column;
 use super::update::Update;
-use super::writes::Transition;
+use super::writes::{Transition, Written};
 use super::{ActionSql, OutcomeRule, SkipRule};
 use crate::model::JobState;
 use crate::text::{clean, quote_ident, quote_literal};
@@ -161,8 +161,18 @@ impl<'a> LayoutSql<'a> {
             |condition, role| self.layout.column(role).is_some_and(|name| mentions(condition, name));
         let is_undone =
             [Role::Status, Role::RunAt, Role::LastError].iter().any(|role| is_in(failed_if, *role));
+        let is_by_own_limit = is_in(failed_if, Role::Attempts) && is_in(failed_if, Role::MaxAttempts);
+        let is_undone = is_undone
+            || is_by_own_limit
+            || self
+                .layout
+                .writes_of(Transition::Retry)
+                .any(|(name, how)| *how != Written::Keep && mentions(failed_if, name));
         match (self.number(Role::Attempts), self.number(Role::MaxAttempts)) {
-            (Some(made), None) if is_in(failed_if, Role::Attempts) => update.set(made, "0"),
+            (Some(made), _) if is_by_own_limit && update.value_of(made) == "0" => {}
+            (Some(made), _) if is_in(failed_if, Role::Attempts) && !is_by_own_limit => {
+                update.set(made, "0")
+            }
             _ if !failed_if.is_empty() && !is_undone => {
                 return Err("pgwake doesn't know how to undo conditions.failed");
             }
