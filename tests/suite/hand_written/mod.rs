@@ -147,6 +147,10 @@ impl Design {
                 "id" => lines.push(format!("columns.id = [{}]", self.key_list())),
                 role => lines.push(format!("columns.{role} = '{name}'")),
             }
+            // Its claim goes by the marker, and not by the lock that failed jobs keep.
+            if self.keeps_finished_locks && !self.has_status() && column.role.starts_with("locked") {
+                lines.push(format!("writes.give_up.'{name}' = 'clear'"));
+            }
             match self.clock {
                 Clock::Seconds if column.is_time => lines.push(format!("times.'{name}' = 'seconds'")),
                 Clock::Milliseconds if column.is_time => {

@@ -153,7 +153,9 @@ impl Columns<'_> {
         let is_missing = all_have(self.rows.theirs(JobState::Failed), column)
             && filled(self.rows.theirs(JobState::Ready), column) == 0
             && filled(ours, column) == 0;
-        if stop.is_by_word || stop.state != JobState::Failed || !is_missing {
+        // No claim looks for a token.
+        let is_token = self.table.layout.is(&column.name, &[Role::LeaseToken]);
+        if is_token || stop.is_by_word || stop.state != JobState::Failed || !is_missing {
             return None;
         }
         let is_step = self.is_step(column) || may_name_worker(column);
