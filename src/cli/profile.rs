@@ -12,7 +12,7 @@ use super::{
 use crate::model::JobAction;
 use crate::postgres::{Purpose, Session};
 use crate::queue::profile::{BUILTIN, Profile};
-use crate::queue::{self, CheckedStatement, Queue, Reach, WriteReview};
+use crate::queue::{self, CheckedStatement, Queue, Reach, Rejected, WriteReview};
 use crate::text::{clean, counted, quote_shell};
 
 #[derive(Debug, Args)]
@@ -120,7 +120,7 @@ async fn check(connect: &Connect, args: ProfileArgs) -> Outcome {
     let queues = open_queues(&conninfo, &session, &profiles, Reach::Read).await?;
     let (mut is_refused, mut values) = (false, Vec::new());
     for queue in &queues {
-        let statements = queue.check(&session).await?;
+        let statements = try_statements(&session, queue).await?;
         // Tolerate timeouts and missing privileges: another role may be allowed to change jobs.
         let may_fail = |why: &String| ["42501", "55P03", "57014"].iter().any(|code| why.starts_with(code));
         is_refused |= statements.iter().filter_map(|s| s.trouble.as_ref()).any(|why| !may_fail(why));
@@ -129,7 +129,8 @@ async fn check(connect: &Connect, args: ProfileArgs) -> Outcome {
             values.push(as_json(queue, &statements, &writes));
             continue;
         }
-        print(&summary(queue, &statements, rows_in_no_state(&session, queue).await, &writes))?;
+        let suggested = queue.suggested_indexes(&session).await;
+        print(&summary(queue, &statements, rows_in_no_state(&session, queue).await, &writes, &suggested))?;
         if args.sql {
             print(&statement_texts(&statements))?;
         }
@@ -138,6 +139,35 @@ async fn check(connect: &Connect, args: ProfileArgs) -> Outcome {
         print(&format!("{:#}\n", json!(values)))?;
     }
     if is_refused { Err(Failure::failed("the server refuses a statement")) } else { Ok(()) }
+}
+
+/// The statements whose plans are checked, and all others that the server refuses.
+async fn try_statements(session: &Session, queue: &Queue) -> Result<Vec<CheckedStatement>, Failure> {
+    let mut all = queue.check(session).await?;
+    let mut rejected = queue.check_other_statements(session).await?;
+    if let Err(error) = queue.check_undo(session).await {
+        rejected.push(Rejected {
+            name: "undo".to_owned(),
+            sql: String::new(),
+            why: error.to_string(),
+            is_mistake: true,
+        });
+    }
+    for Rejected { name, sql, why, is_mistake } in rejected {
+        if all.iter().any(|known| known.trouble.as_ref() == Some(&why)) {
+            continue;
+        }
+        if is_mistake {
+            all.retain(|known| known.name != name);
+            all.push(CheckedStatement::refused(name, &sql, why));
+        } else {
+            super::print_warnings(&[format!(
+                "{}: {name} doesn't fit this schema, and isn't used: {why}",
+                queue.name()
+            )]);
+        }
+    }
+    Ok(all)
 }
 
 /// What the rows say against the writes of a worker and of the actions.
@@ -244,6 +274,7 @@ fn summary(
     statements: &[CheckedStatement],
     in_no_state: Option<String>,
     writes: &WriteReview,
+    suggested_indexes: &[&str],
 ) -> String {
     let p = queue.profile();
     let refused = statements.iter().filter_map(|s| s.trouble.as_ref().map(|why| (&s.name, why)));
@@ -279,7 +310,7 @@ fn summary(
         out += "  ▲ some figures read the whole table, which is fine only while it's small\n";
     }
     if indexes.is_empty() && (scans || !slow.is_empty()) {
-        indexes.extend(queue.suggested_indexes());
+        indexes.extend(suggested_indexes);
     }
     out.extend(indexes.iter().map(|sql| format!("    add: {}\n", clean(sql))));
     if let Some(library) = p.library_name().filter(|_| !p.is_of_application()) {

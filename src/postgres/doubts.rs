@@ -51,6 +51,14 @@ impl Session {
         }
     }
 
+    /// Fails if the server can't parse the statement. It doesn't run.
+    pub(crate) async fn ensure_parses(&self, sql: &str, types: &[&str]) -> Result<(), Error> {
+        if self.parse_quietly(sql, types, "").await?.is_none() {
+            self.query_simple(&(self.settings.set_local() + &parse_only(sql, types))).await?;
+        }
+        Ok(())
+    }
+
     /// Fails if the statement misses something. Otherwise returns the rows of `then`, which runs in the same
     /// transaction. `None` if the block failed for another reason, such as a database without PL/pgSQL.
     pub(super) async fn parse_quietly(

@@ -1,5 +1,7 @@
 //! Splits SQL into tokens, to hide the data in statements of other sessions and to find parameters.
 
+use std::collections::BTreeSet;
+
 const HIDDEN: &str = "'…'";
 
 /// Hides string literals and removes comments, because both can contain secrets. If the end of a literal is ambiguous,
@@ -45,6 +47,18 @@ pub(crate) fn bare_code(sql: &str) -> String {
         out += if is_quoted || is_comment { " " } else { token };
     }
     out
+}
+
+/// The numbers of the parameters that our own SQL uses.
+pub(crate) fn parameters_of(sql: &str) -> BTreeSet<usize> {
+    let code = bare_code(sql);
+    let mut numbers = BTreeSet::new();
+    for word in code.split(|c| !is_name(c)) {
+        if let Some(Ok(number @ 1..)) = word.strip_prefix('$').map(str::parse::<u8>) {
+            numbers.insert(number.into());
+        }
+    }
+    numbers
 }
 
 /// The columns of the row `t` that an expression reads, as it spells them.

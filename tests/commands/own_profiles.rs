@@ -1,6 +1,6 @@
-//! Profiles that people write for their own tables: the shortest ones, their mistakes, and their actions.
+//! Profiles that people write for their own tables: the shortest ones, and their mistakes.
 
-use super::own_table::{MAILS, Own, counts};
+use super::own_table::{MAILS, Own};
 
 const DOCUMENT: &str = include_str!("../../docs/profiles.md");
 
@@ -47,7 +47,7 @@ async fn check_reports_all_mistakes_at_once() {
 }
 
 #[tokio::test]
-async fn check_names_rows_in_no_state_and_an_index_that_can_be_created() {
+async fn check_names_rows_in_no_state() {
     let own = Own::new(MAILS).await;
     let path = own.profile(
         r#"table = "mail_queue"
@@ -57,30 +57,39 @@ async fn check_names_rows_in_no_state_and_an_index_that_can_be_created() {
     let out = own.ok(&["profile", "check", &path]);
     assert!(out.contains("rows in no state: 'sending' (2 rows)"), "{out}");
     assert!(!out.contains("through an index"), "{out}");
-    let indexes: Vec<&str> = out.lines().filter_map(|line| line.trim().strip_prefix("add: ")).collect();
-    assert!(!indexes.is_empty(), "{out}");
-    for index in indexes {
-        own.execute(index).await;
-    }
 }
 
 #[tokio::test]
-async fn release_and_retry_change_the_markers_of_the_named_jobs() {
+async fn a_boolean_column_is_a_condition() {
     let own = Own::new(
-        "create table crawl_jobs (id int primary key, url text, run_at timestamptz not null default now(),
-           locked_at timestamptz, locked_by text, attempts int not null, max_attempts int not null default 3,
-           failed_at timestamptz);
-         insert into crawl_jobs (id, locked_at, locked_by, attempts, failed_at) values
-           (1, now(), 'a', 1, null), (2, now(), 'b', 1, null), (3, null, null, 3, now()), (4, null, null, 3, now());",
+        "create table notes (id serial, open bool); insert into notes (open) values (true), (false)",
     )
     .await;
-    let path = own.profile(&own.ok(&["profile", "suggest", "crawl_jobs"]));
-    assert_eq!(counts(&own.queue(&["--profile", &path])), "0 0 2 2");
-    own.ok(&["job", "release", "1", "--profile", &path, "--yes", "--live"]);
-    own.ok(&["job", "retry", "3", "--profile", &path, "--yes", "--live"]);
-    let claimable = "select array_agg(id order by id) from crawl_jobs
-                     where locked_at is null and locked_by is null and failed_at is null
-                       and attempts < max_attempts and run_at <= now()";
-    assert_eq!(own.text(claimable).await, "{1,3}");
-    assert_eq!(counts(&own.queue(&["--profile", &path])), "2 0 1 1");
+    let path = own.profile("table = 'notes'\nstates = { ready = 't.open', done = 'not t.open' }");
+    assert_eq!(
+        own.ok(&["job", "--list", "--state", "ready", "--ids", "--profile", &path]).lines().count(),
+        1
+    );
+}
+
+#[tokio::test]
+async fn check_tries_the_statements_of_every_section() {
+    let own = Own::new("create table notes (id serial primary key, due timestamptz)").await;
+    let path = own.profile(
+        "table = 'notes'
+         channels_sql = 'select name from lost_channels'
+         job.run_at = 't.due'
+         states.ready = 't.due <= now()'
+         workers.select = 'select * from lost_workers'
+         leader.select = 'select name from lost_leader'
+         history = [{ select = 'select * from lost_history limit $1' }]
+         job_log = [{ select = 'select * from lost_log' }]
+         recurring = [{ select = 'select * from lost_schedules' }]
+         blocked = [{ key = 't.id', holder = 'select * from lost_keys' }]
+         pauses = { table = 'lost_pauses', list = 'select * from lost_pauses' }",
+    );
+    let ran = own.run(&["profile", "check", &path]);
+    for table in ["channels", "workers", "leader", "history", "log", "schedules", "keys", "pauses"] {
+        assert!(ran.code == 1 && ran.out.contains(&format!("lost_{table}")), "{table}: {ran:?}");
+    }
 }

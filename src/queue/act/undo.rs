@@ -115,6 +115,18 @@ impl Queue {
         })
     }
 
+    /// Fails if the server can't parse what a give-up saves, or its way back.
+    pub(crate) async fn check_undo(&self, session: &Session) -> Result<(), Error> {
+        if !self.has_undo() || self.action_refusal(JobAction::GiveUp).is_some() {
+            return Ok(());
+        }
+        let plan = self.plan_undo(session, None).await?;
+        let mut types = ["text[]", "text[]", "bool", "bool", "text", "text", "text", "text"];
+        session.ensure_parses(&self.builder().give_up_saving(ActionCase::GiveUp, &plan), &types).await?;
+        types[0] = "jsonb";
+        session.ensure_parses(&self.builder().restore(&plan), &types).await
+    }
+
     fn undo_columns(&self, all: &[SavedColumn], written: &[String]) -> UndoColumns {
         let job = &self.inner.library.job;
         let is_read_by = |column: &SavedColumn, sql: &str| {

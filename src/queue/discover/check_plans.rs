@@ -5,13 +5,19 @@ use serde_json::Value;
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::observe::explain_with_places;
-use crate::queue::plans::{Affordable, flaw, relations, scans, sizes};
+use crate::queue::plans::{Affordable, PresentIndexes, flaw, relations, scans, sizes};
 use crate::queue::sql::{ANY_ID, Example, Shown, Usage};
 use crate::text::clean_block;
 
 /// Sample ids. Any type of id column accepts one of them.
-const IDS: [&str; 4] =
-    ["'1'", "'00000000-0000-0000-0000-000000000000'", "'a/00000000-0000-0000-0000-000000000000'", "'a/1'"];
+const IDS: [&str; 6] = [
+    "'1'",
+    "'00000000-0000-0000-0000-000000000000'",
+    "'a/00000000-0000-0000-0000-000000000000'",
+    "'a/1'",
+    "'(0,1)'",
+    "'2000-01-01'",
+];
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CheckedStatement {
@@ -28,6 +34,11 @@ pub struct CheckedStatement {
 }
 
 impl CheckedStatement {
+    pub(crate) fn refused(name: String, sql: &str, why: String) -> Self {
+        let (sql, trouble) = (clean_block(sql), Some(why));
+        Self { name, sql, pass: false, flaw: None, trouble, scans_table: false, plan: Value::Null }
+    }
+
     /// A line for each node of the plan.
     pub(crate) fn plan_lines(&self) -> Vec<String> {
         let mut lines = Vec::new();
@@ -74,20 +85,25 @@ impl Queue {
         Ok(out)
     }
 
-    /// The indexes that the profile suggests for its figures.
-    pub(crate) fn suggested_indexes(&self) -> impl Iterator<Item = &str> {
-        let library = &self.inner.library;
-        ["ready", "running", "failed"]
-            .into_iter()
-            .filter_map(|figure| library.index_for(figure))
-            .map(String::as_str)
+    /// The indexes that the profile suggests for its figures, and that the table lacks.
+    pub(crate) async fn suggested_indexes(&self, session: &Session) -> Vec<&str> {
+        let present = PresentIndexes::read(session, &self.profile().relation()).await;
+        let mut missing = Vec::new();
+        for figure in ["ready", "running", "failed"] {
+            if let Some(sql) = self.inner.library.index_for(figure)
+                && !present.has(sql)
+            {
+                missing.push(sql.as_str());
+            }
+        }
+        missing
     }
 
     async fn explain(&self, session: &Session, usage: Usage, sql: &str) -> Result<Option<Value>, Error> {
         let (Usage::EveryPass(params) | Usage::Sometimes(params)) = usage else { return Ok(None) };
         session.doubt(sql);
         let mut last = None;
-        for id in IDS {
+        for id in IDS.into_iter().filter(|id| self.could_be_id(id.trim_matches('\''))) {
             let params: Vec<Example> =
                 params.iter().map(|&param| if param == ANY_ID { ("text", id) } else { param }).collect();
             match explain_with_places(session, sql, &params).await {

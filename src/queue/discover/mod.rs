@@ -2,6 +2,7 @@
 //! their plans. It builds every statement of a queue, but runs none that writes.
 
 mod catalog_stamp;
+mod check_others;
 mod check_plans;
 mod claim_index;
 mod complete;
@@ -23,6 +24,7 @@ mod writes;
 mod zone;
 
 pub(crate) use catalog_stamp::CatalogStamp;
+pub(crate) use check_others::Rejected;
 pub use check_plans::CheckedStatement;
 pub(super) use complete::Completed;
 pub use detect::open_all;

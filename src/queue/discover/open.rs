@@ -360,7 +360,7 @@ impl Queue {
             }
         };
         let trials = if checks_plans { builder.trials() } else { Vec::new() };
-        let mut missing = find_missing(session, missing, &trials, &library).await?;
+        let mut missing = find_missing(session, missing, &trials, &library, &relation).await?;
         if has_pages {
             Box::pin(place_states(session, &builder, &mut missing)).await?;
         }

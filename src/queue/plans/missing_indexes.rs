@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::future::try_join_all;
 
 use super::explain::{AS_MONITOR, Affordable, flaw, relations, sizes};
+use super::present_indexes::PresentIndexes;
 use crate::model::{JobState, Trouble, text_enum};
 use crate::postgres::{Error, Session};
 use crate::queue::profile::{Library, Profile, UnknownTimes};
@@ -211,6 +212,7 @@ pub(in crate::queue) async fn find_missing(
     mut missing: MissingFigures,
     trials: &[(Part, String)],
     library: &Library,
+    relation: &str,
 ) -> Result<MissingFigures, Error> {
     if trials.is_empty() {
         return Ok(missing);
@@ -229,12 +231,13 @@ pub(in crate::queue) async fn find_missing(
         plans => plans?,
     };
     let names: BTreeSet<_> = plans.iter().flat_map(|(_, plan)| relations(&plan[0]["Plan"])).collect();
-    let sizes = sizes(session, &names).await?;
+    let (sizes, present) = tokio::join!(sizes(session, &names), PresentIndexes::read(session, relation));
+    let sizes = sizes?;
     for (figure, plan) in plans {
         let plan = &plan[0]["Plan"];
         if let Some(flaw) = flaw(plan, &sizes, Affordable::every_second(library)) {
-            let todo =
-                library.index_for(figure.key()).map_or_else(String::new, |sql| format!("; add: {sql}"));
+            let index = library.index_for(figure.key()).filter(|sql| !present.has(sql));
+            let todo = index.map_or_else(String::new, |sql| format!("; add: {sql}"));
             missing.unindexed.insert(figure, format!("no index: {flaw}{todo}"));
         }
     }

@@ -450,7 +450,8 @@ impl<'a> LayoutSql<'a> {
 
     /// One index that serves every figure.
     fn indexes(self) -> BTreeMap<String, String> {
-        let columns = [Role::Status, Role::RunAt].map(|role| self.layout.column(role).map(quote_ident));
+        let due = if self.layout.has(Role::RunAt) { Role::RunAt } else { Role::CreatedAt };
+        let columns = [Role::Status, due].map(|role| self.layout.column(role).map(quote_ident));
         let mut columns: Vec<String> = columns.into_iter().flatten().collect();
         if columns.is_empty() {
             columns.extend(self.shape.columns.first().map(|column| quote_ident(&column.name)));
