@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::model::{Audited, Pause, Reading, Rebuilt, Sample};
+use crate::model::{Audited, Pause, Quality, Reading, Rebuilt, Sample};
 use crate::text::{age, count, counted};
 
 const HOUR: TimeDelta = TimeDelta::hours(1);
@@ -49,15 +49,20 @@ pub(crate) fn describe_past(reading: &Reading<Rebuilt>) -> Option<String> {
         return reading.trouble().map(|why| format!("can't read the last hour from the table: {why}"));
     };
     past.stretches.first()?;
+    // Failures outlive the successes of their time.
+    let done = Quality::of_list(past.stretches.iter().any(|s| s.done.is_none() && s.failed > Some(0)));
+    let failed = Quality::of_list(past.lacks_failures);
     let totals = [
         past.total(|s| s.arrived).map(|jobs| format!("{} in", count(jobs))),
-        past.total(|s| s.done).map(|jobs| format!("{} done", count(jobs))),
-        past.total(|s| s.failed).map(|attempts| counted(attempts, "failed attempt")),
+        past.total(|s| s.done).map(|jobs| format!("{} done", done.count(jobs))),
+        past.total(|s| s.failed)
+            .map(|attempts| format!("{}{}", failed.mark(), counted(attempts, "failed attempt"))),
     ];
     let totals = totals.into_iter().flatten().collect::<Vec<_>>().join(", ");
     let cut = past.cut_at_s.map(|_| "older rows weren't read".to_owned());
+    let unseen = past.lacks_failures.then(|| "can't see every failure".to_owned());
     let notes: String =
-        [cut, past.gap.clone()].into_iter().flatten().map(|note| format!("; {note}")).collect();
+        [cut, past.gap.clone(), unseen].into_iter().flatten().map(|note| format!("; {note}")).collect();
     Some(format!("in the {} before pgwake started: {totals}{notes}", age(past.length_s())))
 }
 

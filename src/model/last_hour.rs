@@ -21,6 +21,9 @@ pub struct Rebuilt {
     pub cut_at_s: Option<f64>,
     /// Why finished jobs are missing, if they are.
     pub gap: Option<String>,
+    /// Whether attempts may have failed that the stretches don't count.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_failures: bool,
     pub failing: Vec<FailingSince>,
 }
 

@@ -10,10 +10,11 @@
 
 use std::collections::HashMap;
 
+use super::jobs::logged_failures;
 use super::recent::start;
 use super::{History, time};
 use crate::model::{FailingSince, Rebuilt, Stretch};
-use crate::queue::{End, Ends, EndsOfType, OpenJobs, Outcome};
+use crate::queue::{End, Ends, EndsOfType, LISTED_JOBS, OpenJobs, Outcome};
 
 const HOUR_S: f64 = Stretch::IN_AN_HOUR as f64 * Stretch::SECONDS;
 /// Where successes leave no trace, failures belong together if they're at most this many seconds apart.
@@ -76,6 +77,8 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
     }
     // Without the finished jobs, only those that still wait are known.
     let jobs_reach_s = done_reach_s.unwrap_or(0.0).max(longest_wait_s.min(reach_s));
+    let lacks_failures = history.as_ref().is_some_and(History::lacks_failures);
+    let shows_failures = history.is_some() && (!lacks_failures || failed.0.iter().any(|jobs| *jobs > 0));
     let mut stretches = Vec::new();
     for at in 0..Stretch::IN_AN_HOUR {
         let from_s = at as f64 * Stretch::SECONDS;
@@ -83,7 +86,7 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
         stretches.push(Stretch {
             arrived: has_jobs.then_some(arrived.0[at]),
             done: (Some(from_s) < done_reach_s).then_some(done.0[at]),
-            failed: (history.is_some() && from_s < reach_s).then_some(failed.0[at]),
+            failed: (shows_failures && from_s < reach_s).then_some(failed.0[at]),
             waiting: has_jobs.then_some(waiting),
         });
         waiting = (waiting + started.0[at]).saturating_sub(due.0[at]);
@@ -93,6 +96,7 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
     let better = history.as_ref().and_then(|history| history.ends.gap.clone());
     Rebuilt {
         stretches,
+        lacks_failures,
         cut_at_s: (reach_s < HOUR_S).then_some(reach_s),
         gap: done_reach_s
             .is_none()
@@ -116,7 +120,27 @@ impl History {
         let retried = of.retried.iter().filter(move |end| {
             end.outcome == Outcome::WaitsForRetry && end.at.is_some() && !record.has_retries
         });
-        logged.chain(retried)
+        logged.chain(retried).chain(self.unlogged_deaths(of).filter(|end| end.at.is_some()))
+    }
+
+    fn unlogged_deaths<'a>(&self, of: &'a EndsOfType) -> impl Iterator<Item = &'a End> + use<'a> {
+        let logged = logged_failures(of);
+        self.deaths_beside_record(of).filter(move |end| !logged.contains(&end.job))
+    }
+
+    /// Whether failures leave no row, have no time, or are more than were listed.
+    fn lacks_failures(&self) -> bool {
+        let Ends { record, types, .. } = &self.ends;
+        if record.has_retries {
+            return false;
+        }
+        let deaths = || types.iter().flat_map(|of| &of.failed);
+        let retries =
+            || types.iter().flat_map(|of| &of.retried).filter(|end| end.outcome == Outcome::WaitsForRetry);
+        let logs_deaths = types.iter().flat_map(|of| &of.logged).any(End::has_failed);
+        let is_list_whole = record.has_failed_jobs && deaths().count() < LISTED_JOBS;
+        let has_all_rows = (logs_deaths || is_list_whole) && retries().count() < LISTED_JOBS;
+        !has_all_rows || deaths().chain(retries()).any(|end| end.at.is_none())
     }
 
     /// For the queue, and for the types that failed last.

@@ -49,19 +49,19 @@ impl JobEnd {
     }
 }
 
+/// The jobs that have a failure in the record.
+pub(super) fn logged_failures(of: &EndsOfType) -> HashSet<i64> {
+    of.logged.iter().filter(|end| end.has_failed()).map(|end| end.job).collect()
+}
+
 impl History {
     /// Newest first.
     pub(super) fn jobs_of(&self, of: &EndsOfType) -> Vec<JobEnd> {
         let mut jobs: Vec<JobEnd> = Vec::with_capacity(of.logged.len());
         // The newest entry of each job that has ever failed.
         let mut places: HashMap<i64, usize> = HashMap::new();
-        let failures: Vec<&End> = of.logged.iter().filter(|end| end.has_failed()).collect();
-        let ever_failed: HashSet<i64> = failures.iter().map(|end| end.job).collect();
-        // A whole record has these, too, and perhaps under other ids.
-        let logged_from = failures.last().filter(|_| self.ends.record.is_whole).map(|end| time(end) - 1.0);
-        let unlogged =
-            of.failed.iter().filter(|end| logged_from.is_none() || end.at.or(end.due) < logged_from);
-        for end in of.retried.iter().chain(unlogged) {
+        let ever_failed = logged_failures(of);
+        for end in of.retried.iter().chain(self.deaths_beside_record(of)) {
             if places.insert(end.job, jobs.len()).is_none() {
                 jobs.push(self.listed_job(end));
             }
@@ -104,6 +104,18 @@ impl History {
         }
         jobs.sort_by(|a, b| a.ago_s.total_cmp(&b.ago_s));
         jobs
+    }
+
+    /// The listed failed jobs, without those that a whole record has too, perhaps under other ids.
+    pub(super) fn deaths_beside_record<'a>(
+        &self,
+        of: &'a EndsOfType,
+    ) -> impl Iterator<Item = &'a End> + use<'a> {
+        let mut logged_from = None;
+        if self.ends.record.is_whole {
+            logged_from = of.logged.iter().rfind(|end| end.has_failed()).map(|end| time(end) - 1.0);
+        }
+        of.failed.iter().filter(move |end| logged_from.is_none() || end.at.or(end.due) < logged_from)
     }
 
     /// How far back a type's successes are known. A library may delete those of one type only, or sooner than the failures.

@@ -248,3 +248,20 @@ fn the_example_of_unbroken_ids() {
         assert_eq!(jobs.iter().filter(|job| job.has_share).count(), with_share, "{last_id:?}");
     }
 }
+
+#[test]
+fn the_last_hour_counts_deaths_outside_the_record_and_does_not_deny_undated_ones() {
+    let failures = |times: &[Option<f64>]| {
+        let mut read = read(&ends(10, Outcome::Succeeded, 1.0, 60.0), NOW, 100, None);
+        read.record.has_failed_jobs = true;
+        for (job, at) in (1..).zip(times) {
+            read.types[0].failed.push(End { job, outcome: Outcome::Failed, at: *at, ..End::default() });
+        }
+        let hour = last_hour(Some(read), &OpenJobs::default());
+        (hour.total(|stretch| stretch.failed), hour.lacks_failures)
+    };
+    assert_eq!(failures(&[]), (Some(0), false));
+    assert_eq!(failures(&[Some(NOW - 90.0)]), (Some(1), false));
+    assert_eq!(failures(&[Some(NOW - 90.0), None]), (Some(1), true));
+    assert_eq!(failures(&[None]), (None, true));
+}
