@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::past::PastRead;
-use crate::model::{Activity, Holder, JobState, LibraryWorker, Reading, Sample, Trouble, Ways};
+use crate::model::{Activity, Holder, JobState, LibraryWorker, Limited, Reading, Sample, Trouble, Ways};
 use crate::queue::{Connected, Ends, FirstJob, FoundJob, StoredSchedule};
 
 /// The first round.
@@ -37,7 +37,7 @@ pub(crate) struct Followed {
     pub ends: Option<Result<Option<Ends>, Trouble>>,
     /// These two only if they were read in this pass.
     pub past: Option<Result<PastRead, Trouble>>,
-    pub schedules: Option<Result<Vec<StoredSchedule>, Trouble>>,
+    pub schedules: Option<Result<Limited<StoredSchedule>, Trouble>>,
     /// Seconds since a person last gave up a job. It's read only while jobs wait, and where no count shows that.
     pub last_give_up_s: Option<f64>,
     /// Whether other queues take their ids from the same sequence.

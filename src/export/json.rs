@@ -7,6 +7,7 @@ use super::old_keys::with_old_keys;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::figures::{Source, TABLE};
 use crate::diagnosis::leases::counts::LeaseCounts;
+use crate::diagnosis::views::remembered::cut_of_schedules;
 use crate::diagnosis::{Facts, Finding, Phase, Problem, Reconnects, Stage, State, Verdicts, Watch};
 use crate::model::{
     Backlog, Lease, LibraryWorker, NotifyLock, OtherStates, Pause, Quality, Reading, Sample, ScanReason,
@@ -54,6 +55,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Watch) -> Value {
         "work": *assessment.work,
         "last_successes": s.activity.successes.by_type.iter().map(|(name, at)| json!({ "type": name, "at": at })).collect::<Vec<_>>(),
         "recurring": super::types::recurring(&assessment.schedules),
+        "recurring_is_cut": cut_of_schedules(s).is_some(),
         "pauses": s.pauses.value(),
         "pauses_are_cut": s.pauses.value().is_some_and(|all| Pause::is_list_cut(all.len())),
         "queue_growth_per_second": reading(&s.evidence.queue_growth),

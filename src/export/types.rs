@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use serde_json::{Value, json};
 
-use crate::diagnosis::views::remembered::{ended_jobs, reach, time_ago};
+use crate::diagnosis::views::remembered::{cut_of_schedules, ended_jobs, reach, time_ago};
 use crate::diagnosis::{Schedule, Timing, Watch};
 use crate::model::{EndedJobs, Reach, Sample, TypeRecord};
 use crate::text::{age, fit, width};
@@ -56,7 +56,8 @@ pub(crate) fn text(watch: &Watch) -> String {
 
 fn recurring_text(watch: &Watch, sample: &Sample) -> String {
     let (now, assessment) = (sample.taken_at, watch.assessment(sample));
-    let mut out = format!("\n{}: recurring jobs\n", sample.queue);
+    let note = cut_of_schedules(sample).map_or_else(String::new, |cut| format!(" ({cut})"));
+    let mut out = format!("\n{}: recurring jobs{note}\n", sample.queue);
     let mut rows = vec![["name", "schedule", "last run", "result", "next run"].map(str::to_owned).to_vec()];
     for of in &assessment.schedules {
         let last_run = time_ago(of.job.last_run, now);
@@ -130,6 +131,7 @@ pub(crate) fn json(watch: &Watch) -> Value {
             "types_reason": reason(activity.past.trouble(), activity.past.is_unread()),
             "types": records(sample).iter().map(record).collect::<Vec<_>>(),
             "recurring_reason": reason(activity.recurring.trouble(), activity.recurring.is_unread()),
+            "recurring_is_cut": cut_of_schedules(sample).is_some(),
             "recurring": recurring(&watch.assessment(sample).schedules),
         }));
     }

@@ -1,11 +1,12 @@
 //! A list of jobs: what was asked for, what was found, and how far the search got.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{JobRow, JobState, Reading, Trouble};
+use super::{JobRow, JobState, Limited, Reading, Trouble};
 
 /// Filter for a job list. An empty filter matches all jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -104,6 +105,30 @@ pub struct Sums {
     pub by_state: BTreeMap<JobState, u64>,
     pub by_type: BTreeMap<String, u64>,
     pub by_cause: BTreeMap<String, u64>,
+    /// Whether rare types were dropped on the way. The counts of the others are then lower bounds.
+    pub are_types_cut: bool,
+    pub are_causes_cut: bool,
+}
+
+impl Sums {
+    pub(crate) fn count_type(&mut self, name: String) {
+        count_name(&mut self.by_type, name, &mut self.are_types_cut);
+    }
+
+    pub(crate) fn count_cause(&mut self, name: String) {
+        count_name(&mut self.by_cause, name, &mut self.are_causes_cut);
+    }
+}
+
+/// With too many names, the rarer half makes room. So a common name is counted however late it comes.
+fn count_name(counts: &mut BTreeMap<String, u64>, name: String, is_cut: &mut bool) {
+    const MOST_NAMES: usize = 1_000;
+    if counts.len() >= MOST_NAMES && !counts.contains_key(&name) {
+        let mut all = Vec::from_iter(std::mem::take(counts));
+        all.sort_by_key(|(_, jobs)| Reverse(*jobs));
+        counts.extend(Limited::new(all, MOST_NAMES / 2).into_items(is_cut));
+    }
+    *counts.entry(name).or_default() += 1;
 }
 
 impl JobRow {
@@ -111,7 +136,7 @@ impl JobRow {
     pub(crate) fn sort_by_recency(jobs: &mut [&Self]) {
         jobs.sort_by_key(|job| {
             let is_finished = job.state.is_some_and(JobState::is_finished);
-            is_finished.then(|| std::cmp::Reverse(job.ended.or(job.due)))
+            is_finished.then(|| Reverse(job.ended.or(job.due)))
         });
     }
 }

@@ -27,6 +27,7 @@ mod lease;
 mod lesson;
 mod lesson_script;
 mod libpq_keyword;
+mod limited;
 mod moment;
 mod operation;
 mod past;
@@ -84,6 +85,7 @@ pub use lesson::*;
 pub use lesson_script::*;
 #[doc(hidden)]
 pub use libpq_keyword::*;
+pub(crate) use limited::{Limited, rows_to_read};
 #[doc(hidden)]
 pub use moment::Moment;
 pub(crate) use moment::{clock_span, end_after, start_before};

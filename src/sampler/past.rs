@@ -9,7 +9,7 @@ use chrono::{DateTime, Utc};
 
 use super::readings::{Audience, Budget};
 use crate::estimate::PastRead;
-use crate::model::{Reach, Sample, Trouble};
+use crate::model::{Limited, Reach, Sample, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, PastPart, PastSource, Queue, StoredSchedule};
 
@@ -73,7 +73,7 @@ struct Round {
 
 pub(super) struct Found {
     pub past: Option<Result<PastRead, Trouble>>,
-    pub schedules: Option<Result<Vec<StoredSchedule>, Trouble>>,
+    pub schedules: Option<Result<Limited<StoredSchedule>, Trouble>>,
 }
 
 impl PastReader {
@@ -185,7 +185,7 @@ impl PastReader {
         session: &Session,
         queue: &Queue,
         first_rows: u64,
-    ) -> Option<Result<Vec<StoredSchedule>, Trouble>> {
+    ) -> Option<Result<Limited<StoredSchedule>, Trouble>> {
         if self.schedules_due.is_some_and(|at| Instant::now() < at) {
             return None;
         }

@@ -105,3 +105,15 @@ async fn a_db_scheduler_task_warns_if_three_runs_have_failed_or_one_hangs() {
     let ran = table.run(Whole, &["check"]);
     assert!(ran.code == 1 && ran.out.contains("night/shop-7"), "{ran:?}");
 }
+
+#[tokio::test]
+async fn a_day_with_too_many_sums_has_lower_bounds() {
+    let table = Table::of("oban").await;
+    add_ended(&table, "old", "completed", "generate_series(3000, 3000)").await;
+    let sql = "select public.add_jobs(1, 'type' || n, 'completed', at, at, at, null)
+               from generate_series(60, 1, -1) m, generate_series(1, 180) n,
+                    lateral (select now() - m * interval '1 min') times(at)";
+    table.sql(sql).await;
+    let day = &record(&table, "type7")["last_day"];
+    assert!(day["successes"] == 60 || day["is_lower_bound"] == true, "{day}");
+}

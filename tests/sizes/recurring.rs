@@ -127,3 +127,21 @@ async fn without_the_right_to_read_schedules_the_verdict_says_so_and_the_doctor_
         ran[2]
     );
 }
+
+#[tokio::test]
+async fn a_cut_list_of_schedules_says_so_and_keeps_the_overdue_one() {
+    let (table, _) = with_schedule(&LIBRARIES[2]).await;
+    for (numbers, is_cut) in [("1, 199", false), ("200, 250", true)] {
+        let sql = format!(
+            "insert into pgqueuer_schedules
+             select 'a' || n, '0 * * * *', 'queued', now(), now() + interval '1 h', now(), now(), now()
+             from generate_series({numbers}) n"
+        );
+        table.sql(&sql).await;
+        let ran = table.run_all(&[(Whole, &["job", "--types", "--json"]), (Whole, &["job", "--types"])]);
+        let said = &json(&ran[0])[0];
+        assert_eq!(said["recurring_is_cut"], is_cut);
+        assert_eq!(said["recurring"][0]["name"], "report");
+        assert_eq!(ran[1].out.contains("list cut at 200"), is_cut);
+    }
+}

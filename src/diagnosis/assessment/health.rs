@@ -156,6 +156,8 @@ fn remarks(facts: Facts<'_>) -> Vec<String> {
     let recurring = &facts.sample.activity.recurring;
     if !recurring.is_unread() && !recurring.is_current() {
         remarks.push("can't see the schedules".to_owned());
+    } else if recurring.is_bound() {
+        remarks.push(format!("only {} of the schedules are checked", schedules.len()));
     }
     remarks
 }

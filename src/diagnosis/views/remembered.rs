@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use crate::diagnosis::state::jobs::schedules::{Schedule, Timing};
-use crate::model::{EndedJobs, Past, Quality, Reach, Reading, RunResult};
+use crate::model::{EndedJobs, Past, Quality, Reach, Reading, Recurring, RunResult, Sample};
 use crate::text::{age, ago};
 
 pub(crate) const UNKNOWN: &str = "—";
@@ -31,10 +31,24 @@ pub(crate) fn reach(past: &Reading<std::sync::Arc<Past>>, now: DateTime<Utc>) ->
     };
     let more = if past.is_reading { " so far" } else { "" };
     match past.reach {
+        Reach::All | Reach::Since(_) if past.is_cut && past.types.len() < Past::MOST_TYPES => {
+            Some(format!("only some finished jobs counted{more}"))
+        }
         Reach::All => past.is_cut.then(|| format!("finished jobs of {} types only", past.types.len())),
+        Reach::Since(at) if past.is_cut => Some(format!(
+            "past of {}{more}, {} types only",
+            age((now - at).as_seconds_f64()),
+            past.types.len()
+        )),
         Reach::Since(at) => Some(format!("past of {}{more}", age((now - at).as_seconds_f64()))),
         Reach::Some => Some(format!("only some finished jobs read{more}")),
     }
+}
+
+/// `list cut at 200`, if there are more recurring jobs.
+pub(crate) fn cut_of_schedules(sample: &Sample) -> Option<String> {
+    (sample.activity.recurring.quality() == Quality::AtLeast)
+        .then(|| format!("list cut at {}", Recurring::MOST))
 }
 
 impl Schedule {

@@ -15,7 +15,7 @@ use chrono::{DateTime, Utc};
 use super::PastRead;
 use super::record::{Knowledge, TypeEnds};
 use crate::estimate::times::{epoch_s, from_epoch_s, latest};
-use crate::model::{Deaths, Past, Reach, TypeRecord};
+use crate::model::{Deaths, Limited, Past, Reach, TypeRecord};
 use crate::queue::{End, EndSums, Ends, EndsOfType, Times};
 
 /// The types that are summed up. Only [`Past::MOST_TYPES`] of them get a record.
@@ -35,6 +35,8 @@ pub(super) struct Ledger {
     deaths_until: f64,
     /// Some ends before this time were missed.
     missed_until: f64,
+    /// Some ends before this time were read, but a limit kept them out of the sums.
+    uncounted_until: f64,
 }
 
 impl Ledger {
@@ -50,6 +52,7 @@ impl Ledger {
             successes_until: epoch_s(until),
             deaths_until: epoch_s(until),
             missed_until: 0.0,
+            uncounted_until: 0.0,
         }
     }
 
@@ -58,7 +61,10 @@ impl Ledger {
         self.is_reading = !read.is_over;
         self.has_successes = read.has_successes;
         for part in read.parts {
-            self.is_cut |= part.is_cut;
+            if part.is_cut {
+                self.is_cut = true;
+                self.uncounted_until = self.uncounted_until.max(epoch_s(self.until));
+            }
             self.note_success(part.oldest_success);
             for of in part.sums {
                 let Some(ends) = self.entry(&of.key, &of.job_type, of.named_queue.as_ref()) else {
@@ -80,8 +86,12 @@ impl Ledger {
         if let Some(oldest) = read.oldest_at.filter(|at| read.is_cut && *at > self.successes_until) {
             self.missed_until = oldest;
         }
-        for of in read.types.iter().filter(|of| !of.is_of_other_types()) {
-            self.add_ends_of(of, read);
+        for of in &read.types {
+            if !of.is_of_other_types() {
+                self.add_ends_of(of, read);
+            } else if of.logged.iter().chain(&of.failed).any(|end| end.at > Some(self.successes_until)) {
+                self.uncounted_until = read.now;
+            }
         }
         self.successes_until = self.successes_until.max(read.now);
         if has_deaths {
@@ -147,13 +157,14 @@ impl Ledger {
             now: epoch_s(now),
             read_since: self.read_since(),
             missed_until: self.missed_until,
+            uncounted_until: self.uncounted_until,
             oldest_success: self.oldest_success.filter(|_| self.has_successes),
             has_all_successes,
         };
         let mut types: Vec<_> = self.types.iter().map(|(key, ends)| ends.record(key, &knowledge)).collect();
-        let is_cut = self.is_cut || types.len() > Past::MOST_TYPES;
+        let mut is_cut = self.is_cut;
         types.sort_by_key(|record| Reverse(urgency(record)));
-        types.truncate(Past::MOST_TYPES);
+        let mut types = Limited::new(types, Past::MOST_TYPES).into_items(&mut is_cut);
         types.sort_by(|a, b| a.job_type.cmp(&b.job_type));
         Past { types, is_cut, lacks_types: self.is_cut, reach: self.reach, is_reading: self.is_reading }
     }

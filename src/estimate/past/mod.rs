@@ -24,7 +24,7 @@ use self::last_successes::LastSuccesses;
 use self::ledger::Ledger;
 use self::schedules::Schedules;
 use crate::model::constants::{DEATHS_IN_A_ROW, LAST_JOBS};
-use crate::model::{Deaths, Past, Reach, Reading, Sample, Trouble};
+use crate::model::{Deaths, Limited, Past, Reach, Reading, Sample, Trouble};
 use crate::queue::{Ends, PastPart, StoredSchedule};
 
 /// What one pass has read of the finished jobs.
@@ -74,7 +74,11 @@ impl Remembered {
         }
     }
 
-    pub(super) fn add_schedules(&mut self, read: Result<Vec<StoredSchedule>, Trouble>, now: DateTime<Utc>) {
+    pub(super) fn add_schedules(
+        &mut self,
+        read: Result<Limited<StoredSchedule>, Trouble>,
+        now: DateTime<Utc>,
+    ) {
         self.schedules.add(read, now);
         self.is_outdated = true;
     }

@@ -36,6 +36,7 @@ pub(super) struct Knowledge {
     /// `None` if any time may have ends that weren't read.
     pub read_since: Option<f64>,
     pub missed_until: f64,
+    pub uncounted_until: f64,
     pub oldest_success: Option<f64>,
     pub has_all_successes: bool,
 }
@@ -122,7 +123,9 @@ impl TypeEnds {
 
     fn ended(&self, seconds: f64, oldest_success: Option<f64>, known: &Knowledge) -> EndedJobs {
         let from = known.now - seconds;
-        let is_read = known.read_since.is_some_and(|since| since.max(known.missed_until) <= from);
+        let is_read = known
+            .read_since
+            .is_some_and(|since| since.max(known.missed_until).max(known.uncounted_until) <= from);
         let may_be_pruned = known.oldest_success.is_some_and(|oldest| oldest > from);
         EndedJobs {
             successes: oldest_success.map(|_| self.after(from, |sums| sums.successes)),

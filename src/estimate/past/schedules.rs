@@ -17,7 +17,9 @@ use croner::parser::{CronParser, Year};
 
 use super::record::rhythm;
 use crate::estimate::times::{latest, seconds_before, seconds_between};
-use crate::model::{JobState, Past, Reach, Reading, Recurring, RunResult, Sample, Trouble, TypeRecord};
+use crate::model::{
+    JobState, Limited, Past, Reach, Reading, Recurring, RunResult, Sample, Trouble, TypeRecord,
+};
 use crate::queue::{StoredSchedule, ZONE_AGES};
 
 /// The runs that are remembered of each, to learn its gap where the table keeps no jobs. Three gaps are enough.
@@ -34,6 +36,7 @@ const EARLY_SHARE: f64 = 0.8;
 pub(super) struct Schedules {
     /// By name.
     known: BTreeMap<String, Known>,
+    is_cut: bool,
     read_at: Option<DateTime<Utc>>,
     trouble: Option<Trouble>,
     pub list: Reading<Arc<[Recurring]>>,
@@ -46,12 +49,15 @@ struct Known {
 }
 
 impl Schedules {
-    pub(super) fn add(&mut self, read: Result<Vec<StoredSchedule>, Trouble>, now: DateTime<Utc>) {
+    pub(super) fn add(&mut self, read: Result<Limited<StoredSchedule>, Trouble>, now: DateTime<Utc>) {
         let rows = match read {
             Ok(rows) => rows,
             Err(why) => return self.trouble = Some(why),
         };
         self.trouble = None;
+        // Those that are only known by their jobs add up over the reads.
+        self.is_cut &= self.known.values().any(|known| !known.row.is_stored);
+        let rows = rows.into_items(&mut self.is_cut);
         if self.read_at.replace(now).is_some_and(|before| now - before > PRUNED_WITHIN) {
             self.known.retain(|_, known| known.row.is_stored);
         }
@@ -59,6 +65,7 @@ impl Schedules {
         self.known.retain(|name, known| !known.row.is_stored || rows.iter().any(|row| row.name == *name));
         for row in rows {
             if self.known.len() >= Recurring::MOST && !self.known.contains_key(&row.name) {
+                self.is_cut = true;
                 continue;
             }
             let known = self.known.entry(row.name.clone()).or_default();
@@ -83,12 +90,12 @@ impl Schedules {
                 list.push(by_gap(record, sample));
             }
         }
-        list.truncate(Recurring::MOST);
-        let now = sample.taken_at;
+        let is_unread = list.is_empty() && self.read_at.is_none();
+        let list = Limited::new(list, Recurring::MOST).cut_if(self.is_cut).into_reading(sample.taken_at);
         self.list = match self.trouble.clone() {
-            Some(why) => Reading::unknown(why).or_last(&Reading::exact(list.into(), now)),
-            None if list.is_empty() && self.read_at.is_none() => Reading::default(),
-            None => Reading::exact(list.into(), now),
+            Some(why) => Reading::unknown(why).or_last(&list),
+            None if is_unread => Reading::default(),
+            None => list,
         };
     }
 }

@@ -4,7 +4,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::{PastRead, Remembered};
 use crate::estimate::times::epoch_s;
-use crate::model::{Attempts, Reach, Reading, Sample, TypeRecord};
+use crate::model::{Attempts, Limited, Reach, Reading, Sample, TypeRecord};
 use crate::queue::{
     End, EndSums, Ends, EndsOfType, PastPart, Record, Span, StoredSchedule, Times, TypeSums,
 };
@@ -145,7 +145,7 @@ fn stored(schedule: &str, offsets: &[i32], last_run: &str) -> StoredSchedule {
 }
 
 fn next_run_in(mut remembered: Remembered, row: StoredSchedule) -> Option<DateTime<Utc>> {
-    remembered.add_schedules(Ok(vec![row]), now());
+    remembered.add_schedules(Ok(Limited::new(vec![row], 1)), now());
     sample(&mut remembered).activity.recurring.current().unwrap()[0].next_run
 }
 

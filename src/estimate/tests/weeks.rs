@@ -9,7 +9,7 @@ use crate::config::Thresholds;
 use crate::diagnosis::{Level, Watch};
 use crate::estimate::past::{PastRead, Remembered};
 use crate::estimate::times::epoch_s;
-use crate::model::{Attempts, Pause, Reach, Reading, Sample};
+use crate::model::{Attempts, Limited, Pause, Reach, Reading, Sample};
 use crate::queue::{EndSums, PastPart, StoredSchedule, Times, TypeSums, ZONE_AGES};
 
 const DAY: TimeDelta = TimeDelta::days(1);
@@ -175,7 +175,7 @@ impl Weeks {
             is_over: true,
             has_successes: true,
         }));
-        remembered.add_schedules(Ok(self.schedules(now)), now);
+        remembered.add_schedules(Ok(Limited::new(self.schedules(now), usize::MAX)), now);
         let mut sample = Sample::empty("jobs", now);
         let attempts = Attempts { has_successes: true, has_all_successes: true, ..Attempts::default() };
         sample.activity.attempts = Reading::exact(attempts, now);

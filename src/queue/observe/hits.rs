@@ -12,9 +12,6 @@ use crate::postgres::{Error, column, text_column};
 use crate::queue::compare_ids;
 use crate::text::error::cause_of;
 
-/// Further types and causes are left out of the sums.
-const MOST_NAMES: usize = 200;
-
 pub(super) struct Hit {
     pub job: JobRow,
     pub error: String,
@@ -51,9 +48,9 @@ impl Hits {
         for Hit { job, error, .. } in found {
             let Some(state) = job.state else { continue };
             *sums.by_state.entry(state).or_default() += 1;
-            count_name(&mut sums.by_type, job.job_type.clone());
+            sums.count_type(job.job_type.clone());
             if !error.is_empty() && state != JobState::Done {
-                count_name(&mut sums.by_cause, cause_of(error));
+                sums.count_cause(cause_of(error));
             }
         }
     }
@@ -88,11 +85,5 @@ impl Hits {
         let all = self.by_state.values().flatten().map(|it| &it.job);
         let named = all.clone().find(is_named).or(self.named.as_ref());
         named.into_iter().chain(all.filter(|job| !is_named(job))).cloned().collect()
-    }
-}
-
-fn count_name(counts: &mut BTreeMap<String, u64>, name: String) {
-    if counts.len() < MOST_NAMES || counts.contains_key(&name) {
-        *counts.entry(name).or_default() += 1;
     }
 }

@@ -8,7 +8,7 @@ use super::activity::chosen;
 use super::activity_plan::ActivityPlan;
 use super::slices::{Slice, Slicer};
 use super::sql::MOST_SUMS;
-use crate::model::JobState;
+use crate::model::{JobState, Limited, Recurring};
 use crate::postgres::{Error, Param, Session, column, text_column};
 use crate::queue::{Queue, used_params};
 use crate::text::clean;
@@ -160,11 +160,11 @@ impl Queue {
         &self,
         session: &Session,
         job_rows: i64,
-    ) -> Result<Option<Vec<StoredSchedule>>, Error> {
+    ) -> Result<Option<Limited<StoredSchedule>>, Error> {
         let Some(recurring) = self.inner.library.recurring.first() else { return Ok(None) };
         let sql = &self.inner.sql.activity.recurring;
         session.doubt(sql);
-        let mut all = Vec::new();
+        let mut all = Limited::new(Vec::new(), Recurring::MOST);
         for row in session.query(sql, &[(&job_rows, Type::INT8)]).await? {
             let text = |name: &str| Ok::<_, Error>(text_column(&row, name)?.as_deref().map(clean));
             all.push(StoredSchedule {
@@ -201,9 +201,11 @@ async fn read_part(
         [(&limit, Type::INT8), (&until, Type::FLOAT8), (&low, Type::TEXT), (&high, Type::TEXT)];
     let found =
         session.query(sql, if slice.is_some() { used_params(sql, &params) } else { &params[..2] }).await?;
+    let mut is_cut = false;
+    let found = Limited::new(found, MOST_SUMS).into_items(&mut is_cut);
     let Some(first) = found.first() else { return Ok(PastPart::default()) };
     Ok(PastPart {
-        is_cut: found.len() >= MOST_SUMS,
+        is_cut,
         ends: column::<i64>(first, "ends")?.unsigned_abs(),
         oldest_success: column(first, "oldest_success")?,
         oldest_end: column(first, "oldest_end")?,

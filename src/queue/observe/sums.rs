@@ -4,7 +4,9 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::groups::{Errors, Group, Kind};
-use crate::model::{ByType, Cause, Causes, FailureTimes, JobState, Quality, TimeSpan, TypeCount, as_age};
+use crate::model::{
+    ByType, Cause, Causes, FailureTimes, JobState, Limited, Quality, TimeSpan, TypeCount, as_age,
+};
 
 const MAX_CAUSES: usize = 500;
 
@@ -64,8 +66,8 @@ pub(crate) fn sum_by_cause(shares: &[Share<'_>]) -> Causes {
     }
     let mut causes: Vec<Cause> = by_cause.values().filter_map(|shares| sum_up(shares)).collect();
     causes.sort_by_key(|cause| (cause.is_given_up(), Reverse((cause.jobs, cause.retrying))));
-    let is_cut = causes.len() > MAX_CAUSES;
-    causes.truncate(MAX_CAUSES);
+    let mut is_cut = false;
+    let causes = Limited::new(causes, MAX_CAUSES).into_items(&mut is_cut);
     Causes { causes, is_cut, ..Causes::default() }
 }
 

@@ -3,9 +3,9 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::diagnosis::views::remembered::time_ago;
+use crate::diagnosis::views::remembered::{cut_of_schedules, time_ago};
 use crate::diagnosis::{Level, Schedule, Timing};
-use crate::model::{Recurring, RunResult};
+use crate::model::RunResult;
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::List;
 use crate::tui::state::table::Row;
@@ -15,8 +15,8 @@ use crate::tui::{Role, Ui};
 pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let mut title = vec![ui.piece("Recurring jobs", Role::Title)];
     title.extend(filter_title(ui, List::Recurring));
-    if ui.app.table(List::Recurring).total >= Recurring::MOST {
-        title.push(ui.piece(format!(" · list cut at {}", Recurring::MOST), Role::Accent));
+    if let Some(cut) = ui.app.sample().and_then(cut_of_schedules) {
+        title.push(ui.piece(format!(" · {cut}"), Role::Accent));
     }
     if let Some(why) = ui.app.sample().and_then(|sample| sample.activity.recurring.trouble()) {
         title.push(ui.piece(format!(" · can't see the schedules: {why}"), Role::Unknown));

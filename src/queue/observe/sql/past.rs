@@ -1,7 +1,7 @@
 //! The statements that sum up finished jobs, and the one that lists the recurring jobs.
 
 use super::ends::HistorySource;
-use crate::model::{JobState, Recurring};
+use crate::model::{JobState, Recurring, rows_to_read};
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::RecurringSql;
 use crate::queue::sql::{LibraryBuilder, NAME, fill};
@@ -70,7 +70,7 @@ impl LibraryBuilder<'_> {
                 ("kind", &self.types.excerpt("r.kind", NAME)),
                 ("queue", &self.types.excerpt("r.queue", NAME)),
                 ("buckets", &MOST_BUCKETS.to_string()),
-                ("rows", &MOST_SUMS.to_string()),
+                ("rows", &rows_to_read(MOST_SUMS).to_string()),
             ],
         )
     }
@@ -135,10 +135,11 @@ impl LibraryBuilder<'_> {
                select date_part('epoch', (z.at at time zone r.zone::text) - (z.at at time zone 'UTC'))::int4\n         \
                from unnest(array{ZONE_AGES:?}) d(days), lateral (select now() - d.days * interval '24 hours') z(at)\n         \
                order by d.days) end as offsets\n\
-             from ({select}) r\nwhere $1::int8 > 0{is_own} order by r.name limit {most}",
+             from ({select}) r\nwhere $1::int8 > 0{is_own}\n\
+             order by (r.next_run::timestamptz < now()) is not true, r.name limit {most}",
             texts = ["name", "queue", "type", "schedule", "zone"].map(text).join(", "),
             times = ["last_run", "next_run", "known_since"].map(time).join(",\n       "),
-            most = Recurring::MOST,
+            most = rows_to_read(Recurring::MOST),
         )
     }
 }
