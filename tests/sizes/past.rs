@@ -117,3 +117,14 @@ async fn a_day_with_too_many_sums_has_lower_bounds() {
     let day = &record(&table, "type7")["last_day"];
     assert!(day["successes"] == 60 || day["is_lower_bound"] == true, "{day}");
 }
+
+#[tokio::test]
+async fn the_first_expiry_is_that_of_all_leases_that_are_counted() {
+    let table = Table::of("river").await;
+    let sql = "insert into river_job (state, kind, args, max_attempts, attempt, attempted_at, attempted_by)
+               select 'running', 'mail', '{}', 25, 1, now() - make_interval(days => n, hours => 5), array['web']
+               from generate_series(1, 90) n";
+    table.sql(sql).await;
+    let ran = table.run(Whole, &["status"]);
+    assert!(ran.out.contains("90 leases, the first expired 90d"), "{ran:?}");
+}

@@ -2,7 +2,7 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::rows as stuck_jobs;
-use crate::model::Rescuer;
+use crate::model::{Quality, Rescuer, Sample};
 use crate::text::{ago, counted};
 
 finding! {
@@ -30,7 +30,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     if *expired > 0 && !s.leases.is_current() {
         return Judged::unread(&s.leases);
     }
-    let figure = counted(*expired, "lease");
+    let figure = format!("{}{}", reading.quality().mark(), counted(*expired, "lease"));
     let first = facts.expired_leases().filter_map(|l| l.expires).min();
     let overdue = first.map_or(0.0, |at| (s.taken_at - at).as_seconds_f64());
     // Ready jobs and expired leases share one claim order, so a lease behind older jobs is just waiting its turn.
@@ -45,7 +45,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let culprits = earliest.into_iter().flat_map(Culprit::of_lease);
     let is_cause = facts.is_owed_for(&Vec::from_iter(facts.expired_leases()));
     if !is_by_claim {
-        let detail = format!("{figure}, the first expired {} · {}", ago(overdue), facts.about_rescue());
+        let detail = format!("{figure}, the first expired {} · {}", first_expiry(s), facts.about_rescue());
         let judged = Judged::bad(figure).blaming(culprits).because(detail).about_leases(facts);
         return super::as_cause_if(is_cause, judged);
     }
@@ -56,10 +56,24 @@ fn judge(facts: Facts<'_>) -> Judged {
         Some(at) => format!(" · {} was last seen {}", h.name, ago((s.taken_at - at).as_seconds_f64())),
         None => format!(" · {} doesn't report", h.name),
     });
-    let detail =
-        format!("{figure}, the first expired {}, and no worker has claimed its job{holder}", ago(overdue));
+    let detail = format!(
+        "{figure}, the first expired {}, and no worker has claimed its job{holder}",
+        first_expiry(s)
+    );
     let judged = Judged::bad(figure).blaming(named.into_iter().chain(culprits));
     super::as_cause_if(is_cause, judged.because(detail).about_leases(facts))
+}
+
+/// `3d ago`. It's about all leases that are counted, also leftovers and those beyond the list.
+fn first_expiry(s: &Sample) -> String {
+    let listed = s.leases.current().into_iter().flatten().filter(|lease| lease.has_lapsed(s.taken_at));
+    let mut times: Vec<_> = listed.filter_map(|lease| lease.expires).collect();
+    if s.counts.expired.current() > Some(&(times.len() as u64)) {
+        let holders = s.holders.current().into_iter().flatten();
+        times.extend(holders.filter_map(|holder| holder.next_expiry));
+    }
+    let first = ago(times.into_iter().min().map_or(0.0, |at| (s.taken_at - at).as_seconds_f64()));
+    if s.counts.expired.quality() == Quality::Exact { first } else { format!("at least {first}") }
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
