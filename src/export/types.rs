@@ -21,8 +21,7 @@ fn records(sample: &Sample) -> Vec<TypeRecord> {
         }
     }
     for record in &mut all {
-        record.last_success =
-            record.last_success.or(activity.successes.by_type.get(&record.job_type).copied());
+        record.last_success = record.last_success.or(activity.successes.time_of(&record.job_type));
     }
     all.sort_by(|a, b| a.job_type.cmp(&b.job_type));
     all

@@ -1,6 +1,6 @@
 //! How the last jobs ended. Times that are called `…_s` are seconds before the moment of the reading that holds them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
@@ -90,9 +90,21 @@ pub struct Successes {
     pub untyped: Option<DateTime<Utc>>,
     /// Since when no success can have been missed.
     pub known_since: Option<DateTime<Utc>>,
+    /// The types whose time is only that at which the job became due. It proves a later success, and isn't shown.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub undated: BTreeSet<String>,
 }
 
 impl Successes {
+    /// The last success of each type, where its time is known.
+    pub(crate) fn dated(&self) -> impl Iterator<Item = (&String, &DateTime<Utc>)> {
+        self.by_type.iter().filter(|(name, _)| !self.undated.contains(*name))
+    }
+
+    pub(crate) fn time_of(&self, job_type: &str) -> Option<DateTime<Utc>> {
+        if self.undated.contains(job_type) { None } else { self.by_type.get(job_type).copied() }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         *self == Self::default()
     }

@@ -39,6 +39,9 @@ pub struct TypeRecord {
     pub key: String,
     pub named_queue: Option<String>,
     pub last_success: Option<DateTime<Utc>>,
+    /// In place of a `last_success` that has no time: when that job became due.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub succeeded_after: Option<DateTime<Utc>>,
     pub last_death: Option<DateTime<Utc>>,
     /// When its newest finished job was added.
     pub last_added: Option<DateTime<Utc>>,

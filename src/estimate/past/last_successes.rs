@@ -25,8 +25,14 @@ impl LastSuccesses {
     /// `since`: from when the past has every success.
     pub(super) fn add_past(&mut self, sample: &Sample, past: &Past, since: Option<DateTime<Utc>>) {
         for record in &past.types {
-            self.note(sample, &record.job_type, record.last_success);
+            self.note(sample, &record.job_type, record.last_success.or(record.succeeded_after));
+            if record.succeeded_after.is_some()
+                && self.known.by_type.get(&record.job_type).copied() <= record.succeeded_after
+            {
+                self.known.undated.insert(record.job_type.clone());
+            }
         }
+        self.known.undated.retain(|name| self.known.by_type.contains_key(name));
         if let Some(since) = since {
             self.cover(since, sample.activity.attempts.at().unwrap_or(sample.taken_at));
         }
@@ -97,6 +103,7 @@ impl LastSuccesses {
             // A recorded time is worked out anew from each read, so it may seem to move a little.
             if at > *known + TimeDelta::milliseconds(500) {
                 *known = at;
+                self.known.undated.remove(job_type);
             }
         } else if by_type.len() < Attempts::MAX_TYPES as usize * if is_expected { 2 } else { 1 } {
             by_type.insert(job_type.to_owned(), at);

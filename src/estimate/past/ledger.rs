@@ -29,6 +29,7 @@ pub(super) struct Ledger {
     reach: Reach,
     is_reading: bool,
     has_successes: bool,
+    lacks_deaths: bool,
     oldest_success: Option<f64>,
     /// Later successes and deaths aren't counted yet.
     successes_until: f64,
@@ -48,6 +49,7 @@ impl Ledger {
             reach: Reach::Some,
             is_reading: true,
             has_successes: false,
+            lacks_deaths: false,
             oldest_success: None,
             successes_until: epoch_s(until),
             deaths_until: epoch_s(until),
@@ -65,6 +67,7 @@ impl Ledger {
                 self.is_cut = true;
                 self.uncounted_until = self.uncounted_until.max(epoch_s(self.until));
             }
+            self.lacks_deaths |= part.lacks_deaths;
             self.note_success(part.oldest_success);
             for of in part.sums {
                 let Some(ends) = self.entry(&of.key, &of.job_type, of.named_queue.as_ref()) else {
@@ -72,7 +75,10 @@ impl Ledger {
                 };
                 match of.start {
                     Some(start) => ends.add(start, &of.sums),
-                    None => ends.undated_deaths += of.sums.deaths.jobs,
+                    None => {
+                        ends.undated_deaths += of.sums.deaths.jobs;
+                        ends.undated_successes += of.sums.successes.jobs;
+                    }
                 }
             }
         }
@@ -111,6 +117,10 @@ impl Ledger {
                 continue;
             }
             let Some(ends) = self.entry(&of.key, &of.job_type, of.named_queue.as_ref()) else { return };
+            if end.has_failed() && read.record.lacks_end_times && end.at == end.due {
+                ends.undated_deaths += 1;
+                continue;
+            }
             // A success may be committed long after the time that it records.
             if is_new || ends.last_success().is_none_or(|last| at > last + 1.0) {
                 ends.add((at / 60.0).floor() as i64 * 60, &sums_of(end, at, read.record.lacks_end_times));
@@ -160,6 +170,7 @@ impl Ledger {
             uncounted_until: self.uncounted_until,
             oldest_success: self.oldest_success.filter(|_| self.has_successes),
             has_all_successes,
+            lacks_deaths: self.lacks_deaths,
         };
         let mut types: Vec<_> = self.types.iter().map(|(key, ends)| ends.record(key, &knowledge)).collect();
         let mut is_cut = self.is_cut;
@@ -183,7 +194,8 @@ fn urgency(record: &TypeRecord) -> Urgency {
     Urgency {
         deaths: jobs(record.deaths_in_a_row).max(jobs(record.recent_deaths)),
         is_clockwork: record.is_clockwork,
-        last_end: latest([record.last_success, record.last_death]).unwrap_or_default(),
+        last_end: latest([record.last_success, record.succeeded_after, record.last_death])
+            .unwrap_or_default(),
     }
 }
 
@@ -194,6 +206,7 @@ fn sums_of(end: &End, at: f64, lacks_end_times: bool) -> EndSums {
         return sums;
     }
     sums.successes = Times::one(at);
+    sums.by_due_time = u64::from(lacks_end_times && end.started.is_none());
     if let Some(started) = end.started.filter(|started| *started <= at && !lacks_end_times) {
         sums.runs = 1;
         sums.run_s = at - started;

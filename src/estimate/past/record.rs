@@ -39,6 +39,7 @@ pub(super) struct Knowledge {
     pub uncounted_until: f64,
     pub oldest_success: Option<f64>,
     pub has_all_successes: bool,
+    pub lacks_deaths: bool,
 }
 
 pub(super) struct TypeEnds {
@@ -47,6 +48,7 @@ pub(super) struct TypeEnds {
     /// By their start.
     sums: BTreeMap<i64, EndSums>,
     pub undated_deaths: u64,
+    pub undated_successes: u64,
 }
 
 pub(super) struct Rhythm {
@@ -56,7 +58,13 @@ pub(super) struct Rhythm {
 
 impl TypeEnds {
     pub(super) fn new(job_type: &str, named_queue: Option<String>) -> Self {
-        Self { job_type: job_type.to_owned(), named_queue, sums: BTreeMap::new(), undated_deaths: 0 }
+        Self {
+            job_type: job_type.to_owned(),
+            named_queue,
+            sums: BTreeMap::new(),
+            undated_deaths: 0,
+            undated_successes: 0,
+        }
     }
 
     pub(super) fn add(&mut self, start: i64, sums: &EndSums) {
@@ -101,11 +109,14 @@ impl TypeEnds {
         };
         let shown_since = oldest_success.zip(known.read_since).map(|(kept, read)| kept.max(read));
         let rhythm = self.rhythm();
+        let newest = self.sums.values().rfind(|sums| sums.successes.jobs > 0);
+        let is_dated = newest.is_some_and(|sums| sums.by_due_time == 0);
         TypeRecord {
             job_type: self.job_type.clone(),
             key: key.to_owned(),
             named_queue: self.named_queue.clone(),
-            last_success: last(successes),
+            last_success: if is_dated { last(successes) } else { None },
+            succeeded_after: if is_dated { None } else { last(successes) },
             last_death: last(self.total(|sums| sums.deaths)),
             last_added: last(self.total(|sums| sums.added)),
             deaths_in_a_row: shown_since
@@ -127,11 +138,19 @@ impl TypeEnds {
             .read_since
             .is_some_and(|since| since.max(known.missed_until).max(known.uncounted_until) <= from);
         let may_be_pruned = known.oldest_success.is_some_and(|oldest| oldest > from);
-        EndedJobs {
-            successes: oldest_success.map(|_| self.after(from, |sums| sums.successes)),
-            deaths: (self.undated_deaths == 0).then(|| self.after(from, |sums| sums.deaths)),
-            is_bound: !is_read || may_be_pruned,
-        }
+        let lacks_successes =
+            self.undated_successes > 0 || self.sums.values().any(|sums| sums.by_due_time > 0);
+        let mut is_bound = !is_read || may_be_pruned;
+        // If jobs are missing, those that were found are a bound. Finding none says nothing.
+        let mut count = |of: fn(&EndSums) -> Times, lacks_some: bool| {
+            let jobs = self.after(from, of);
+            is_bound |= lacks_some && jobs > 0;
+            (jobs > 0 || !lacks_some).then_some(jobs)
+        };
+        let successes =
+            if oldest_success.is_some() { count(|sums| sums.successes, lacks_successes) } else { None };
+        let deaths = count(|sums| sums.deaths, known.lacks_deaths || self.undated_deaths > 0);
+        EndedJobs { successes, deaths, is_bound }
     }
 
     fn deaths_in_a_row(&self, shown_since: f64) -> Option<Deaths> {

@@ -222,8 +222,9 @@ fn open_result(sample: &Sample, job_type: &str) -> Option<RunResult> {
 }
 
 fn last_result(record: &TypeRecord) -> Option<RunResult> {
-    let last = latest([record.last_success, record.last_death])?;
-    Some(if Some(last) == record.last_success { RunResult::Succeeded } else { RunResult::Failed })
+    let success = record.last_success.or(record.succeeded_after);
+    let last = latest([success, record.last_death])?;
+    Some(if Some(last) == success { RunResult::Succeeded } else { RunResult::Failed })
 }
 
 fn after_gap(last_run: Option<DateTime<Utc>>, gap_s: Option<f64>) -> Option<DateTime<Utc>> {

@@ -20,6 +20,7 @@ pub(crate) enum PastSource {
     /// The library deletes them, and keeps a log. That can only be read from its newest entry.
     Log {
         statement: String,
+        tells_deaths: bool,
     },
     /// Only the failed jobs are kept.
     Deaths,
@@ -29,6 +30,8 @@ pub(crate) enum PastSource {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct EndSums {
     pub successes: Times,
+    /// The successes that are placed by their due time. They may have happened at any time since.
+    pub by_due_time: u64,
     pub deaths: Times,
     /// When all of them were added.
     pub added: Times,
@@ -60,6 +63,8 @@ pub(crate) struct TypeSums {
 pub(crate) struct PastPart {
     pub sums: Vec<TypeSums>,
     pub is_cut: bool,
+    /// Whether jobs may have died that no part has.
+    pub lacks_deaths: bool,
     pub ends: u64,
     pub oldest_success: Option<f64>,
     pub oldest_end: Option<f64>,
@@ -101,7 +106,8 @@ impl Queue {
             return Ok(Some(PastSource::Table(self.slicer(session).await?)));
         }
         if let Some(select) = history.and_then(|source| builder.ends_in_log(source)) {
-            return Ok(Some(PastSource::Log { statement: builder.sums_of(&[select]) }));
+            let tells_deaths = history.is_some_and(|source| source.record.tells_deaths);
+            return Ok(Some(PastSource::Log { statement: builder.sums_of(&[select]), tells_deaths }));
         }
         let has_deaths = !builder.ends_beside(false, &self.inner.missing).is_empty();
         Ok(has_deaths.then_some(PastSource::Deaths))
@@ -134,7 +140,10 @@ impl Queue {
     ) -> Result<PastPart, Error> {
         let builder = self.builder();
         let selects = match source {
-            PastSource::Log { statement } => return read_part(session, statement, rows, until, None).await,
+            PastSource::Log { statement, tells_deaths } => {
+                let part = read_part(session, statement, rows, until, None).await?;
+                return Ok(PastPart { lacks_deaths: !tells_deaths, ..part });
+            }
             PastSource::Deaths => builder.ends_beside(false, &self.inner.missing),
             // Slices by the time of the end lack the deaths that have another time, or none.
             PastSource::Table(slicer) => {
@@ -150,9 +159,12 @@ impl Queue {
             }
         };
         if selects.is_empty() {
-            return Ok(PastPart::default());
+            let has_all_rows = matches!(source, PastSource::Table(slicer) if slicer.outside().is_none());
+            let has_deaths = has_all_rows && builder.has_state_in_table(JobState::Failed);
+            return Ok(PastPart { lacks_deaths: !has_deaths, ..PastPart::default() });
         }
-        read_part(session, &builder.sums_of(&selects), rows, until, None).await
+        let part = read_part(session, &builder.sums_of(&selects), rows, until, None).await?;
+        Ok(PastPart { lacks_deaths: part.ends >= rows || !self.has_state(JobState::Failed), ..part })
     }
 
     /// `None` if the library stores nothing about recurring jobs. It reads at most `job_rows` of the job table.
@@ -206,6 +218,7 @@ async fn read_part(
     let Some(first) = found.first() else { return Ok(PastPart::default()) };
     Ok(PastPart {
         is_cut,
+        lacks_deaths: false,
         ends: column::<i64>(first, "ends")?.unsigned_abs(),
         oldest_success: column(first, "oldest_success")?,
         oldest_end: column(first, "oldest_end")?,
@@ -234,6 +247,7 @@ fn type_sums(row: &Row) -> Result<TypeSums, Error> {
             successes: times(successes, "first_success", "last_success")?,
             deaths: times(deaths, "first_death", "last_death")?,
             added: times(successes + deaths, "first_added", "last_added")?,
+            by_due_time: jobs("by_due_time")?,
             runs: jobs("runs")?,
             run_s: seconds("run_s")?.unwrap_or(0.0),
         },
@@ -274,6 +288,7 @@ impl EndSums {
         self.successes.add(other.successes);
         self.deaths.add(other.deaths);
         self.added.add(other.added);
+        self.by_due_time += other.by_due_time;
         self.runs += other.runs;
         self.run_s += other.run_s;
     }

@@ -29,8 +29,8 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         );
     }
     page.fields([("waited", spread(&line.times.wait)), ("ran", spread(&line.times.run))]);
-    if let Some(at) = ui.app.sample().and_then(|s| s.activity.successes.by_type.get(name)) {
-        page.fields([("succeeded", ago((ui.app.server_now(ui.now) - *at).as_seconds_f64().max(0.0)))]);
+    if let Some(at) = ui.app.sample().and_then(|s| s.activity.successes.time_of(name)) {
+        page.fields([("succeeded", ago((ui.app.server_now(ui.now) - at).as_seconds_f64().max(0.0)))]);
     }
     if let Some(record) = &line.record {
         let now = ui.app.server_now(ui.now);

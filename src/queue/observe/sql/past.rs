@@ -56,7 +56,7 @@ impl LibraryBuilder<'_> {
         let death = if source.record.tells_deaths { "false" } else { "null" };
         Some(format!(
             "(select kind, queue, case outcome when 'succeeded' then true when 'failed' then {death} end, \
-             {now} - ago, {now} - started, {now} - due\n   from {} l(job, kind, queue, outcome, ago, due, started))",
+             {now} - ago, {now} - started, {now} - due, false\n   from {} l(job, kind, queue, outcome, ago, due, started))",
             self.logged(select),
             now = "date_part('epoch', now())",
         ))
@@ -108,9 +108,14 @@ impl LibraryBuilder<'_> {
         } else {
             "null::text".to_owned()
         };
+        let is_due_time = match (&job.finished_at, &job.started_at) {
+            (Some(_), _) => "false".to_owned(),
+            (None, Some(started)) => format!("({started}) is null"),
+            (None, None) => "true".to_owned(),
+        };
         // The sums use each column several times, and mustn't work it out again.
         format!(
-            "(select {kind}, {queue}, {outcome}, date_part('epoch', {end}), {started}, {added}\n   from {rows} offset 0)",
+            "(select {kind}, {queue}, {outcome}, date_part('epoch', {end}), {started}, {added}, {is_due_time}\n   from {rows} offset 0)",
             kind = self.kind(),
             started = seconds(job.started_at.as_ref().filter(|_| job.finished_at.is_some())),
             added = seconds(job.created_at.as_ref().or(Some(&job.run_at))),

@@ -88,11 +88,13 @@ pub(super) fn shown_types(app: &App) -> Vec<TypeLine> {
         }
         for line in &mut lines {
             line.rates = TypeRates::of_type(sample, &line.job_type);
-            let seen = sample.activity.successes.by_type.get(&line.job_type).copied();
+            let seen = sample.activity.successes.time_of(&line.job_type);
             line.last_success = line.record.as_ref().and_then(|record| record.last_success).or(seen);
             let has_jobs =
                 line.jobs.iter().chain([&line.blocked]).any(|jobs| jobs.is_some_and(|jobs| jobs > 0));
-            let is_over = line.last_success.is_some_and(|at| sample.taken_at - at > MATTERS_FOR);
+            let done_after = line.record.as_ref().and_then(|record| record.succeeded_after);
+            let is_over =
+                line.last_success.or(done_after).is_some_and(|at| sample.taken_at - at > MATTERS_FOR);
             let is_marked =
                 app.type_mark(&line.job_type).is_some() || app.pause_of(&line.job_type).is_some();
             line.is_only_remembered = line.record.is_some() && is_over && !has_jobs && !is_marked;

@@ -8,10 +8,11 @@ with sums as (
          min(at) filter (where not has_succeeded) as first_death, max(at) filter (where not has_succeeded) as last_death,
          min(coalesce(added, at)) as first_added, max(coalesce(added, at)) as last_added,
          count(*) filter (where has_succeeded and at >= started) as runs,
+         count(*) filter (where has_succeeded and is_due_time) as by_due_time,
          sum(at - started) filter (where has_succeeded and at >= started) as run_s
   from (
   {ends}
-  ) e(kind, queue, has_succeeded, at, started, added)
+  ) e(kind, queue, has_succeeded, at, started, added, is_due_time)
   where (at <= $2::float8 and at > 0 or at is null) and has_succeeded is not null
   group by 1, 2, 3
 ), ranked as (
@@ -21,5 +22,6 @@ with sums as (
   from sums s
 )
 select md5(r.kind) as key, {kind} as kind, {queue} as queue, r.start, r.successes, r.deaths, r.first_success, r.last_success,
-       r.first_death, r.last_death, r.first_added, r.last_added, r.runs, r.run_s, r.oldest_success, r.oldest_end, r.ends
+       r.first_death, r.last_death, r.first_added, r.last_added, r.runs, r.run_s, r.oldest_success, r.oldest_end, r.ends,
+       r.by_due_time
 from ranked r where r.place <= {buckets} order by r.place, r.start desc limit {rows}
