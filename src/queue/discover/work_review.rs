@@ -88,7 +88,7 @@ impl Queue {
         let comparison = Box::pin(Comparison::read(session, table.sql(), &[at])).await?;
         for difference in &comparison.differences {
             match difference.harm {
-                Harm::StillWaits if difference.fix.is_none() => {
+                Harm::StillWaits if !difference.has_fix() => {
                     let way_out = "if it doesn't go by that column, set the column to \"keep\" under [writes.give_up]";
                     review.refusal.get_or_insert(format!("{}; {way_out}", difference.describe()));
                 }

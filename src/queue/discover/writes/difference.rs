@@ -34,6 +34,10 @@ pub(in crate::queue) struct Difference {
 }
 
 impl Difference {
+    pub(in crate::queue) fn has_fix(&self) -> bool {
+        self.fix.is_some()
+    }
+
     /// A sentence without its capital and its full stop.
     pub(in crate::queue) fn describe(&self) -> String {
         let subject = match self.at {
