@@ -7,6 +7,7 @@ use crate::model::{JobAction, JobMatch, JobState, ShownJob};
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::plans::Part;
 use crate::queue::profile::ActionCase;
+use crate::queue::sql::filter_params::FilterValues;
 use crate::queue::{Queue, used_params};
 
 #[derive(Clone, Debug)]
@@ -32,6 +33,13 @@ pub(crate) enum Spared {
     Running,
 }
 
+/// The jobs that one statement looks at.
+#[derive(Clone, Copy)]
+enum Candidates {
+    Of(ActionCase),
+    GivenUp,
+}
+
 impl Queue {
     /// Finds matching jobs among the first `limit` candidates for an action. The flag says whether there may be more.
     pub async fn matching(
@@ -53,20 +61,19 @@ impl Queue {
         only: &JobMatch,
         limit: i64,
     ) -> Result<Matches, Error> {
-        let sql = &self.inner.sql;
-        let mut statements = vec![sql.matching[ActionCase::of(action, None) as usize].as_str()];
+        let mut candidates = vec![Candidates::Of(ActionCase::of(action, None))];
         match action {
             // Blocked jobs go first. Giving up a ready job may let one of them start.
-            JobAction::GiveUp => statements.insert(0, &sql.matching[ActionCase::GiveUpBlocked as usize]),
+            JobAction::GiveUp => candidates.insert(0, Candidates::Of(ActionCase::GiveUpBlocked)),
             JobAction::Retry if only.cancelled && !only.careful => {
-                statements.push(&sql.match_given_up);
+                candidates.push(Candidates::GivenUp);
                 if self.case(ActionCase::RetryCancelled).is_offered() {
-                    statements.push(&sql.matching[ActionCase::RetryCancelled as usize]);
+                    candidates.push(Candidates::Of(ActionCase::RetryCancelled));
                 }
             }
             _ => {}
         }
-        let mut found = self.find_matches(session, &statements, only, limit).await?;
+        let mut found = self.find_matches(session, &candidates, only, limit).await?;
         let most = usize::try_from(limit).unwrap_or(usize::MAX);
         found.more |= found.jobs.len() > most;
         found.jobs.truncate(most);
@@ -81,31 +88,38 @@ impl Queue {
         only: &JobMatch,
         limit: i64,
     ) -> Result<Matches, Error> {
-        let sql = &self.inner.sql;
-        let sql = match kind {
+        let candidates = match kind {
             Spared::Cancelled => {
                 self.ensure_shown(Part::Cancelled)?;
-                &sql.matching[ActionCase::RetryCancelled as usize]
+                Candidates::Of(ActionCase::RetryCancelled)
             }
-            Spared::GivenUp => &sql.match_given_up,
-            Spared::Running => &sql.matching[ActionCase::GiveUpRunning as usize],
+            Spared::GivenUp => Candidates::GivenUp,
+            Spared::Running => Candidates::Of(ActionCase::GiveUpRunning),
         };
-        self.find_matches(session, &[sql], only, limit).await
+        self.find_matches(session, &[candidates], only, limit).await
     }
 
     /// Each statement looks at `limit` candidates.
     async fn find_matches(
         &self,
         session: &Session,
-        statements: &[&str],
+        candidates: &[Candidates],
         only: &JobMatch,
         limit: i64,
     ) -> Result<Matches, Error> {
         let conditions = self.conditions(session, only).await?;
-        let params = conditions.params(&limit, &only.live);
+        let values = FilterValues { limit, ..conditions.values.clone() };
+        let params = values.params();
+        let (builder, missing) = (self.builder(), &self.inner.missing);
         let mut found = Matches::default();
-        for sql in statements.iter().filter(|sql| !sql.is_empty()) {
-            let sql = conditions.add_to(sql);
+        for candidates in candidates {
+            let sql = match candidates {
+                Candidates::Of(case) => builder.matching(*case, missing, &conditions.additions),
+                Candidates::GivenUp => builder.match_given_up(missing, &conditions.additions),
+            };
+            if sql.is_empty() {
+                continue;
+            }
             for row in session.query_patiently(&sql, used_params(&sql, &params)).await? {
                 found.more |= row.field::<bool>(4)?;
                 let error = row.text(6)?.unwrap_or_default();

@@ -4,8 +4,10 @@
 //! was shown is never touched.
 
 use crate::model::{JobAction, JobState};
+use crate::queue::observe::Additions;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::{ActionCase, ActionSql, RowSource};
+use crate::queue::sql::filter_params::{CAUSE, ERROR, LIMIT, LIVE};
 use crate::queue::sql::{ID, LibraryBuilder, NAME, Statements, Types};
 use crate::text::quote_literal;
 
@@ -19,17 +21,17 @@ fn shown_job(id: &str, version: &str) -> String {
     format!("{id} as id, t.ctid::text as place, {version} as version")
 }
 
-/// Filters jobs by error. `jobs` selects [`shown_job`], error, state, kind and added. Comparing errors is slow, so at most $1 rows are
-/// checked. Row number $1 is returned even if it doesn't match, to signal that there may be more.
+/// Filters jobs by error. `jobs` selects [`shown_job`], error, state, kind and added. Comparing errors is slow, so at most `LIMIT` rows are
+/// checked. Row number `LIMIT` is returned even if it doesn't match, to signal that there may be more.
 ///
-/// $4 substring of the error, or null. If $6 names a cause, the seventh column has the error, for the caller to compare.
+/// `ERROR` substring of the error, or null. If `CAUSE` names a cause, the seventh column has the error, for the caller to compare.
 fn choose(types: &Types, jobs: &str) -> String {
     format!(
-        "select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then {error} end,\n       \
+        "select id, place, version, fits, n >= {LIMIT}, state, case when fits and {CAUSE} is not null then {error} end,\n       \
          kind, added\n\
          from (\n  select b.*, row_number() over () as n, coalesce(\n    \
-             $4::text is null or strpos(lower(b.error), lower($4::text)) > 0, false) as fits\n  \
-         from (select * from (\n{jobs}\n  ) j limit $1) b\n) s\nwhere fits or n >= $1",
+             {ERROR} is null or strpos(lower(b.error), lower({ERROR})) > 0, false) as fits\n  \
+         from (select * from (\n{jobs}\n  ) j limit {LIMIT}) b\n) s\nwhere fits or n >= {LIMIT}",
         error = types.error_excerpt("s.error")
     )
 }
@@ -69,8 +71,8 @@ impl LibraryBuilder<'_> {
         Statements {
             change: ActionCase::ALL.map(|case| self.change(case, "", "")),
             foresee: ActionCase::ALL.map(|case| self.foresee(case)),
-            matching: ActionCase::ALL.map(|case| self.matching(case, missing)),
-            match_given_up: self.match_given_up(missing),
+            matching: ActionCase::ALL.map(|case| self.matching(case, missing, &Additions::default())),
+            match_given_up: self.match_given_up(missing, &Additions::default()),
             find_to_change: self.find_to_change(),
             ..others
         }
@@ -269,7 +271,12 @@ impl LibraryBuilder<'_> {
 
     /// Finds the jobs for a bulk action, except failed jobs that a person gave up. Cancelled and running jobs are found
     /// even if the action can't change them, because the preview counts them.
-    fn matching(&self, case: ActionCase, missing: &MissingFigures) -> String {
+    pub(super) fn matching(
+        &self,
+        case: ActionCase,
+        missing: &MissingFigures,
+        additions: &Additions,
+    ) -> String {
         let is_counted = match case {
             ActionCase::RetryCancelled => true,
             ActionCase::GiveUpRunning => self.l.give_up.is_offered(),
@@ -279,18 +286,18 @@ impl LibraryBuilder<'_> {
             return String::new();
         }
         let also = match (case, &self.l.job.given_up) {
-            (ActionCase::Release, _) => format!(" and ($7::bool or {})", self.is_expired()),
+            (ActionCase::Release, _) => format!(" and ({LIVE} or {})", self.is_expired()),
             (ActionCase::Retry, Some(given_up)) => format!(" and ({given_up}) is not true"),
             _ => String::new(),
         };
-        self.matching_where(case, &also, missing)
+        self.matching_where(case, &also, missing, additions)
     }
 
     /// Finds the failed jobs that a person gave up.
-    fn match_given_up(&self, missing: &MissingFigures) -> String {
+    pub(super) fn match_given_up(&self, missing: &MissingFigures, additions: &Additions) -> String {
         let given_up = self.l.job.given_up.as_ref().filter(|_| self.l.retry.is_offered());
         given_up.map_or_else(String::new, |given_up| {
-            self.matching_where(ActionCase::Retry, &format!(" and ({given_up})"), missing)
+            self.matching_where(ActionCase::Retry, &format!(" and ({given_up})"), missing, additions)
         })
     }
 
@@ -303,14 +310,20 @@ impl LibraryBuilder<'_> {
     }
 
     /// Its parameters are those of a [`crate::model::JobMatch`]. `also` adds conditions.
-    fn matching_where(&self, case: ActionCase, also: &str, missing: &MissingFigures) -> String {
+    fn matching_where(
+        &self,
+        case: ActionCase,
+        also: &str,
+        missing: &MissingFigures,
+        additions: &Additions,
+    ) -> String {
         let kind = self.kind();
         let added = self.finite(self.l.job.created_at.as_ref());
         let error = self.l.job.error.as_deref().unwrap_or("null");
         let select = |state: JobState| {
             let in_state = self.matches_in(state, case == ActionCase::Release);
             self.select_each(state, "\nunion all\n", |source| {
-                let also = format!("{also}{in_state}{}", self.matches_in_any_state(source));
+                let also = format!("{also}{in_state}{}", self.matches_in_any_state(source, additions));
                 let order = match &source.order {
                     Some(order) => format!(" order by {order}"),
                     None => self.order_by(source, state, missing),
@@ -318,7 +331,7 @@ impl LibraryBuilder<'_> {
                 format!(
                     "    (select {shown}, ({error})::text as error, '{word}'::text as state,\n            \
                      {named} as kind, {added} as added\n     \
-                     from {rows}{also}{order} limit $1)",
+                     from {rows}{also}{order} limit {LIMIT})",
                     word = state.word(),
                     shown = shown_job(&self.types.excerpt(&self.id(), ID), &self.version()),
                     named = self.types.excerpt(&kind, NAME),

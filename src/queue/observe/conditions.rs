@@ -2,13 +2,14 @@
 
 use std::collections::HashSet;
 
-use chrono::{DateTime, Utc};
+use chrono::Utc;
 use tokio_postgres::types::Type;
 
 use super::sql::Additions;
 use crate::model::{JobMatch, JobQuery, JobState};
-use crate::postgres::{Error, Param, Session, column};
+use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
+use crate::queue::sql::filter_params::FilterValues;
 use crate::text::error::has_cause;
 use crate::text::{clean, did_you_mean, quote_ident, quote_literal};
 
@@ -47,14 +48,9 @@ pub(in crate::queue) struct Conditions {
     pub only: JobMatch,
     /// The state that `only.search` names.
     searched_state: Option<JobState>,
-    state: Option<&'static str>,
-    text: Option<String>,
-    in_payload: Option<String>,
-    added: [Option<DateTime<Utc>>; 2],
-    ended: [Option<DateTime<Utc>>; 2],
-    column_values: Vec<String>,
     ids: Option<HashSet<String>>,
-    additions: Additions,
+    pub values: FilterValues,
+    pub additions: Additions,
 }
 
 impl Queue {
@@ -100,35 +96,44 @@ impl Queue {
         only: &JobMatch,
     ) -> Result<Conditions, Error> {
         let query = only.search.as_deref().map(JobQuery::search).unwrap_or_default();
-        let in_payload = query.field().map(|(field, value)| payload_pattern(field, value));
-        let value_in_payload = query.field().map(|(_, value)| value.to_owned());
         let now = Utc::now();
+        let values = FilterValues {
+            job_type: only.job_type.clone(),
+            workers: only.workers.clone(),
+            error: only.error.clone(),
+            older_than_s: only.older_than_s,
+            cause: only.cause.clone(),
+            live: only.live,
+            added_since: only.added_since.map(|it| it.at(now)),
+            added_before: only.added_before.map(|it| it.at(now)),
+            text: if query.field().is_some() { None } else { query.text.clone() },
+            ended_since: only.ended_since.map(|it| it.at(now)),
+            ended_before: only.ended_before.map(|it| it.at(now)),
+            state: only.state.or(query.state).map(|state| state.word().to_owned()),
+            has_failed: only.has_failed,
+            is_unclaimable: only.is_unclaimable,
+            ..FilterValues::default()
+        };
         let mut conditions = Conditions {
             only: only.clone(),
             searched_state: query.state,
-            state: only.state.or(query.state).map(JobState::word),
-            text: query.text.filter(|_| in_payload.is_none()),
-            in_payload,
-            added: [only.added_since, only.added_before].map(|it| Some(it?.at(now))),
-            ended: [only.ended_since, only.ended_before].map(|it| Some(it?.at(now))),
-            column_values: Vec::new(),
+            values,
             ids: only.ids.as_ref().map(|ids| ids.iter().cloned().collect()),
             additions: Additions::default(),
         };
         if !only.columns.is_empty() {
             self.add_columns(session, &mut conditions).await?;
         }
-        if let Some(value) = value_in_payload {
+        if let Some((field, value)) = query.field() {
             let Some(payload) = &self.inner.library.job.payload else {
                 return Err(Error::NotApplicable("this table has no payload".to_owned()));
             };
             // The regular expression is several times slower than a look for the value alone.
-            conditions.column_values.push(value);
-            let has_value =
-                format!("strpos(({payload})::text, ($17::text[])[{}]) > 0", conditions.column_values.len());
-            let matches = format!("case when {has_value} then ({payload})::text ~ $11::text end");
-            conditions.additions.in_job_table.push(matches.clone());
-            conditions.additions.elsewhere.push(matches);
+            let pattern = conditions.values.bind(payload_pattern(field, value));
+            let value = conditions.values.bind(value.to_owned());
+            conditions.additions.payload = Some(format!(
+                "case when strpos(({payload})::text, {value}) > 0 then ({payload})::text ~ {pattern} end"
+            ));
         }
         Ok(conditions)
     }
@@ -145,15 +150,14 @@ impl Queue {
                     clean(&wanted.name)
                 )));
             };
-            let values = &mut conditions.column_values;
-            values.extend([wanted.value.clone(), payload_pattern(&wanted.name, &wanted.value)]);
-            let (value, pattern) = (values.len() - 1, values.len());
-            let or_payload = match self.inner.library.job.payload.as_ref().filter(|_| wanted.or_in_payload)
+            let value = conditions.values.bind(wanted.value.clone());
+            let mut or_payload = String::new();
+            if wanted.or_in_payload
+                && let Some(payload) = &self.inner.library.job.payload
             {
-                Some(payload) => format!(" or ({payload})::text ~ ($17::text[])[{pattern}]"),
-                None => String::new(),
-            };
-            let value = format!("($17::text[])[{value}]");
+                let pattern = conditions.values.bind(payload_pattern(&wanted.name, &wanted.value));
+                or_payload = format!(" or ({payload})::text ~ {pattern}");
+            }
             let name = quote_literal(&wanted.name);
             conditions.additions.in_job_table.push(format!("({}{or_payload})", column.is(&value)));
             conditions.additions.elsewhere.push(format!("(to_jsonb(t) ->> {name} = {value}{or_payload})"));
@@ -163,34 +167,6 @@ impl Queue {
 }
 
 impl Conditions {
-    pub(in crate::queue) fn add_to(&self, sql: &str) -> String {
-        self.additions.add_to(sql)
-    }
-
-    /// `live`: whether leases that haven't expired match.
-    pub(in crate::queue) fn params<'a>(&'a self, limit: &'a i64, live: &'a bool) -> Vec<Param<'a>> {
-        let only = &self.only;
-        vec![
-            (limit, Type::INT8),
-            (&only.job_type, Type::TEXT),
-            (&only.workers, Type::TEXT_ARRAY),
-            (&only.error, Type::TEXT),
-            (&only.older_than_s, Type::FLOAT8),
-            (&only.cause, Type::TEXT),
-            (live, Type::BOOL),
-            (&self.added[0], Type::TIMESTAMPTZ),
-            (&self.added[1], Type::TIMESTAMPTZ),
-            (&self.text, Type::TEXT),
-            (&self.in_payload, Type::TEXT),
-            (&self.ended[0], Type::TIMESTAMPTZ),
-            (&self.ended[1], Type::TIMESTAMPTZ),
-            (&self.state, Type::TEXT),
-            (&only.has_failed, Type::BOOL),
-            (&only.is_unclaimable, Type::BOOL),
-            (&self.column_values, Type::TEXT_ARRAY),
-        ]
-    }
-
     /// What the server doesn't compare.
     pub(in crate::queue) fn accept(&self, id: &str, state: Option<JobState>, error: &str) -> bool {
         self.only.cause.as_ref().is_none_or(|cause| has_cause(error, cause))
@@ -199,13 +175,13 @@ impl Conditions {
     }
 
     pub(super) fn wants(&self, state: JobState) -> bool {
-        self.state.is_none_or(|word| word == state.word())
+        self.values.state.as_deref().is_none_or(|word| word == state.word())
     }
 
     /// The text, if it's the only condition. It may be an id.
     pub(super) fn bare_text(&self) -> Option<&str> {
         let bare = JobMatch { search: self.only.search.clone(), ..JobMatch::default() };
-        self.text.as_deref().filter(|_| self.only == bare)
+        self.values.text.as_deref().filter(|_| self.only == bare)
     }
 }
 

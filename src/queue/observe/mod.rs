@@ -69,9 +69,9 @@ pub(crate) use places::{Places, StatePlaces};
 pub(crate) use question::{Detail, LeaseLimits, Question, Ranges, Rows, Scan, Thinning, Wanted};
 pub(super) use scans::place_states;
 pub(crate) use search::{Search, SearchLimits};
-pub(super) use sql::ActivityStatements;
 #[cfg(test)]
 pub(crate) use sql::Record;
+pub(super) use sql::{ActivityStatements, Additions};
 pub(crate) use sql::{LISTED_JOBS, MOST_BUCKETS, ZONE_AGES};
 pub use step_reader::{StepReader, watch_workers};
 pub(crate) use sums::{Share, sum_by_cause, sum_by_type};

@@ -126,7 +126,7 @@ impl Queue {
         until: DateTime<Utc>,
     ) -> Result<PastPart, Error> {
         let builder = self.builder();
-        let sql = builder.sums_of(&[builder.ends_in_table(&slicer.condition(3))]);
+        let sql = builder.sums_of(&[builder.ends_in_table(&slicer.condition("$3::text", "$4::text"))]);
         read_part(session, &sql, 0, until, Some(slice)).await
     }
 

@@ -8,13 +8,12 @@
 
 use std::time::{Duration, Instant};
 
-use tokio_postgres::types::Type;
-
 use super::conditions::Conditions;
 use super::hits::{Hit, Hits};
 use super::slices::{Slice, Slicer};
 use crate::model::{JobMatch, JobQuery, JobRow, JobState, SearchProgress, Sums, Trouble};
 use crate::postgres::{Error, Session};
+use crate::queue::sql::filter_params::{FilterValues, SLICE_HIGH, SLICE_LOW};
 use crate::queue::{Queue, used_params};
 
 /// A slice starts with the first number of rows. It grows while it's quick, and shrinks if it's too much.
@@ -227,7 +226,12 @@ impl Search {
     }
 
     async fn read_states(&mut self, session: &Session) -> Result<Stage, Error> {
-        let sql = self.queue.builder().search_states(&self.at_once, true, &self.queue.inner.missing);
+        let sql = self.queue.builder().search_states(
+            &self.at_once,
+            true,
+            &self.queue.inner.missing,
+            &self.conditions.additions,
+        );
         match self.read(session, &sql, None, false).await {
             Ok(Some(found)) => self.keep(found),
             Err(e) if e.trouble() != Trouble::TimedOut => return Err(e),
@@ -237,7 +241,12 @@ impl Search {
     }
 
     async fn read_states_again(&mut self, session: &Session) -> Result<Stage, Error> {
-        let sql = self.queue.builder().search_states(&self.at_once, true, &self.queue.inner.missing);
+        let sql = self.queue.builder().search_states(
+            &self.at_once,
+            true,
+            &self.queue.inner.missing,
+            &self.conditions.additions,
+        );
         if let Ok(Some(found)) = self.read(session, &sql, None, false).await {
             self.found.add(found, self.limits.jobs);
         }
@@ -247,14 +256,20 @@ impl Search {
     async fn read_other_tables(&mut self, session: &Session) -> Result<Stage, Error> {
         let states: Vec<JobState> =
             JobState::ALL.into_iter().filter(|it| self.conditions.wants(*it)).collect();
-        let sql = self.queue.builder().search_states(&states, false, &self.queue.inner.missing);
+        let sql = self.queue.builder().search_states(
+            &states,
+            false,
+            &self.queue.inner.missing,
+            &self.conditions.additions,
+        );
         self.read_unsliced(session, &sql).await?;
         Ok(if self.needs_slices() { Stage::OutsideSlices } else { Stage::Over })
     }
 
     async fn read_outside_slices(&mut self, session: &Session) -> Result<Stage, Error> {
         if let Some(outside) = self.slicer.outside() {
-            let sql = self.queue.builder().search_slice(&self.sliced, &outside, None);
+            let sql =
+                self.queue.builder().search_slice(&self.sliced, &outside, None, &self.conditions.additions);
             self.read_unsliced(session, &sql).await?;
         }
         Ok(Stage::Slices)
@@ -275,8 +290,12 @@ impl Search {
         let Some(slice) = self.queue.next_slice(session, &self.slicer, self.slice_rows).await? else {
             return Ok(Stage::Over);
         };
-        let sql =
-            self.queue.builder().search_slice(&self.sliced, &self.slicer.condition(18), self.slicer.id());
+        let sql = self.queue.builder().search_slice(
+            &self.sliced,
+            &self.slicer.condition(SLICE_LOW, SLICE_HIGH),
+            self.slicer.id(),
+            &self.conditions.additions,
+        );
         let (began, can_shrink) = (Instant::now(), self.slice_rows / 4 >= FEWEST_ROWS);
         let found = match self.read(session, &sql, Some(&slice), false).await {
             Ok(Some(found)) => found,
@@ -326,17 +345,19 @@ impl Search {
         // One more than the limit shows that the list is cut.
         let wanted = self.limits.jobs.saturating_add(1);
         let most = if needs_all { wanted.max(MOST_MATCHES) } else { wanted };
-        let (limit, live) = (i64::try_from(most).unwrap_or(i64::MAX), !self.limits.only_expired);
-        let mut params = self.conditions.params(&limit, &live);
-        if let Some(slice) = slice {
-            params.extend([(&slice.low as _, Type::TEXT), (&slice.high as _, Type::TEXT)]);
-        }
-        let sql = self.conditions.add_to(sql);
-        let params = used_params(&sql, &params);
+        let values = FilterValues {
+            limit: i64::try_from(most).unwrap_or(i64::MAX),
+            live: !self.limits.only_expired,
+            slice_low: slice.map(|it| it.low.clone()),
+            slice_high: slice.map(|it| it.high.clone()),
+            ..self.conditions.values.clone()
+        };
+        let params = values.params();
+        let params = used_params(sql, &params);
         let rows = if is_patient {
-            session.query_patiently(&sql, params).await?
+            session.query_patiently(sql, params).await?
         } else {
-            session.query(&sql, params).await?
+            session.query(sql, params).await?
         };
         let mut found = Vec::new();
         for row in &rows {

@@ -183,22 +183,22 @@ impl Slicer {
         if let Order::Ids(id) = &self.order { Some(id) } else { None }
     }
 
-    /// The condition for the rows of a slice. Its bounds are the parameter `first` and the next.
-    pub(super) fn condition(&self, first: usize) -> String {
-        let (cast, second) = (self.cast, first + 1);
+    /// The condition for the rows of a slice. `low` and `high` are the parameters with its bounds, as text.
+    pub(super) fn condition(&self, low: impl std::fmt::Display, high: impl std::fmt::Display) -> String {
+        let cast = self.cast;
         let key = match &self.order {
             Order::Ids(key) => key,
             Order::Pages => "t.ctid",
             // The first slice ends at infinity, which a row may have, too.
             Order::Time(key) => {
-                let (low, high) = (format!("${first}::text::{cast}"), format!("${second}::text::{cast}"));
+                let (low, high) = (format!("{low}::{cast}"), format!("{high}::{cast}"));
                 return format!(
                     "{key} >= {low} and {key} <= {high} and ({key} <> {high} or {high} = 'infinity')"
                 );
             }
-            Order::None => return format!("${first}::text <> ${second}::text"),
+            Order::None => return format!("{low} <> {high}"),
         };
-        format!("{key} >= ${first}::text::{cast} and {key} < ${second}::text::{cast}")
+        format!("{key} >= {low}::{cast} and {key} < {high}::{cast}")
     }
 
     /// The condition for the rows that are in no slice.

@@ -4,6 +4,7 @@
 
 mod due_rows;
 mod expressions;
+pub(super) mod filter_params;
 mod plain;
 mod statements;
 mod template;

@@ -1,5 +1,6 @@
 //! The list of a queue's statements: their names, who runs them, and examples of their parameters.
 
+use super::filter_params::EXAMPLES as MATCHING;
 use crate::queue::observe::ActivityStatements;
 use crate::queue::profile::ActionCase;
 use Usage::{EveryPass, Sometimes, Work};
@@ -10,9 +11,7 @@ pub(in crate::queue) type Example = (&'static str, &'static str);
 /// Stands for an id of whatever type the table has.
 pub(in crate::queue) const ANY_ID: Example = ("text", "{id}");
 const TEXT: Example = ("text", "'x'");
-const NULL: Example = ("text", "null");
 const HEAD: Example = ("float8", "'-infinity'");
-const NEVER: Example = ("timestamptz", "null");
 const NO: Example = ("bool", "false");
 
 pub(in crate::queue) const GROUPS: &[Example] = &[
@@ -24,24 +23,6 @@ pub(in crate::queue) const GROUPS: &[Example] = &[
     ("int8[]", "'{0}'"),
     ("int8", "1"),
     ("int8", "-1"),
-];
-const MATCHING: &[Example] = &[
-    ("int8", "100000"),
-    NULL,
-    ("text[]", "null"),
-    NULL,
-    ("float8", "null"),
-    NULL,
-    NO,
-    NEVER,
-    NEVER,
-    NULL,
-    NULL,
-    NEVER,
-    NEVER,
-    NULL,
-    NO,
-    NO,
 ];
 const CHANGE: &[Example] =
     &[("text[]", "array['(0,1)']"), ("text[]", "array['1 1']"), NO, NO, TEXT, TEXT, TEXT, TEXT];

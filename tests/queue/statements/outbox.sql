@@ -1176,16 +1176,15 @@ select * from (
        null::timestamptz as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
        coalesce(null::timestamptz, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end) as pgwake_recency
        from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and coalesce(($7::bool or (t."locked_until") <= now())
-       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
+       and coalesce($13::text, 'running') = 'running' and (not $14::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
        and ($5::float8 is null or (t."locked_until")::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($12::timestamptz is null or null::timestamptz >= $12) and ($13::timestamptz is null or null::timestamptz < $13)
-       and (not $16::bool or (null) is not null)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and (not $15::bool or (null) is not null)
        and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
-       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and 'pgwake: in the job table' is not null, false) order by t."locked_until", t."id" limit $1) b)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0), false) order by t."locked_until", t."id" limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
@@ -1209,16 +1208,15 @@ union all
        case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
        coalesce(case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end) as pgwake_recency
        from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) and coalesce(($7::bool or false)
-       and coalesce($14::text, 'ready') = 'ready' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and coalesce($13::text, 'ready') = 'ready' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $12) and ($13::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $13)
-       and (not $16::bool or (null) is not null)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and (not $15::bool or (null) is not null)
        and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
-       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and 'pgwake: in the job table' is not null, false) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) b)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0), false) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
@@ -1242,16 +1240,15 @@ union all
        case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
        coalesce(case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end) as pgwake_recency
        from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) and coalesce(($7::bool or false)
-       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $12) and ($13::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $13)
-       and (not $16::bool or (null) is not null)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and (not $15::bool or (null) is not null)
        and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
-       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and 'pgwake: in the job table' is not null, false) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) b)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0), false) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
@@ -1275,16 +1272,15 @@ union all
        coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
        coalesce(coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end), case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end) as pgwake_recency
        from "pgwake"."outbox" t where (t."status" = 'FAILED') and coalesce(($7::bool or false)
-       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
+       and coalesce($13::text, 'failed') = 'failed' and (not $14::bool or true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $13)
-       and (not $16::bool or (null) is not null)
+       and ($11::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz) and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
+       and (not $15::bool or (null) is not null)
        and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
-       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and 'pgwake: in the job table' is not null, false) order by t."id" desc limit $1) b);
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0), false) order by t."id" desc limit $1::int8) b);
 
 -- leases
 (select left((t."id")::text, 1024), left(coalesce((t."lease_token"::text)::text, ''), 1024), left((t."locked_by")::text, 512), left(coalesce((t."topic")::text, ''), 512), case when (t."locked_until") > '-infinity' and (t."locked_until") < '10000-01-01' then (t."locked_until")::timestamptz end, (t."attempts"::int8)::int8, (t."max_attempts"::int8)::int8, null::text, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end, (t."expiries"::int8)::int8 as expiries, case when (t."started_at") is null then greatest(case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end) end, (null)::float8, (null)::bool, null::timestamptz, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end as due from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" >= to_timestamp($2::float8) order by t."locked_until", t."id" limit $1)
@@ -1343,7 +1339,7 @@ on conflict (relation) do update set relation = excluded.relation
 returning 1;
 
 -- match_give_up
-select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+select id, place, version, fits, n >= $1::int8, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -1368,34 +1364,32 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'ready'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now())
-       and coalesce($14::text, 'ready') = 'ready' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and coalesce($13::text, 'ready') = 'ready' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $12) and ($13::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $13)
-       and (not $16::bool or (null) is not null)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
-       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and 'pgwake: in the job table' is not null order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1::int8)
 union all
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now())
-       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $12) and ($13::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $13)
-       and (not $16::bool or (null) is not null)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
-       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and 'pgwake: in the job table' is not null order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
-  ) j limit $1) b
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1::int8)
+  ) j limit $1::int8) b
 ) s
-where fits or n >= $1;
+where fits or n >= $1::int8;
 
 -- match_give_up_running
-select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+select id, place, version, fits, n >= $1::int8, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -1420,21 +1414,20 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PROCESSING')
-       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
+       and coalesce($13::text, 'running') = 'running' and (not $14::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($12::timestamptz is null or null::timestamptz >= $12) and ($13::timestamptz is null or null::timestamptz < $13)
-       and (not $16::bool or (null) is not null)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
-       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and 'pgwake: in the job table' is not null order by t."locked_until", t."id" limit $1)
-  ) j limit $1) b
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by t."locked_until", t."id" limit $1::int8)
+  ) j limit $1::int8) b
 ) s
-where fits or n >= $1;
+where fits or n >= $1::int8;
 
 -- match_given_up
-select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+select id, place, version, fits, n >= $1::int8, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -1459,21 +1452,20 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'FAILED') and (starts_with(t."last_error"::text, 'given up by '))
-       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
+       and coalesce($13::text, 'failed') = 'failed' and (not $14::bool or true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $13)
-       and (not $16::bool or (null) is not null)
+       and ($11::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz) and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
+       and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
-       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and 'pgwake: in the job table' is not null order by t."id" limit $1)
-  ) j limit $1) b
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by t."id" limit $1::int8)
+  ) j limit $1::int8) b
 ) s
-where fits or n >= $1;
+where fits or n >= $1::int8;
 
 -- match_release
-select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+select id, place, version, fits, n >= $1::int8, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -1498,21 +1490,20 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and ($7::bool or (t."locked_until") <= now())
-       and coalesce($14::text, 'running') = 'running' and (not $15::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
+       and coalesce($13::text, 'running') = 'running' and (not $14::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
        and ($5::float8 is null or (t."locked_until")::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($12::timestamptz is null or null::timestamptz >= $12) and ($13::timestamptz is null or null::timestamptz < $13)
-       and (not $16::bool or (null) is not null)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
-       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and 'pgwake: in the job table' is not null order by t."locked_until", t."id" limit $1)
-  ) j limit $1) b
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by t."locked_until", t."id" limit $1::int8)
+  ) j limit $1::int8) b
 ) s
-where fits or n >= $1;
+where fits or n >= $1::int8;
 
 -- match_retry
-select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+select id, place, version, fits, n >= $1::int8, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -1537,21 +1528,20 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'FAILED') and (starts_with(t."last_error"::text, 'given up by ')) is not true
-       and coalesce($14::text, 'failed') = 'failed' and (not $15::bool or true)
+       and coalesce($13::text, 'failed') = 'failed' and (not $14::bool or true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $12) and ($13::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $13)
-       and (not $16::bool or (null) is not null)
+       and ($11::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz) and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
+       and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
-       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and 'pgwake: in the job table' is not null order by t."id" limit $1)
-  ) j limit $1) b
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by t."id" limit $1::int8)
+  ) j limit $1::int8) b
 ) s
-where fits or n >= $1;
+where fits or n >= $1::int8;
 
 -- match_run_now
-select id, place, version, fits, n >= $1, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
+select id, place, version, fits, n >= $1::int8, state, case when fits and $6::text is not null then (select case when e is null or octet_length(e) <= 2000 then e
     when octet_length(e) > 100000 and left(e, 1200) !~ ('^[[{]|' || chr(10)) then left(e, 700)
     when strpos(e, '  File "') > 0 then concat(split_part(left(e, 700), chr(10), 1), chr(10),
       case when strpos(e, E'\n\nTraceback (') > 0 then concat(case when strpos(split_part(e, E'\n\nTraceback (', 1), '  File "') > 0 then '  File "' || left(split_part(split_part(e, E'\n\nTraceback (', 1), '  File "', -1), 1200) end, E'\n\nTraceback (', chr(10)) end,
@@ -1576,18 +1566,17 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now())
-       and coalesce($14::text, 'scheduled') = 'scheduled' and (not $15::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $12) and ($13::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $13)
-       and (not $16::bool or (null) is not null)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9)
-       and ($10::text is null or (t."id")::text = $10 or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10)) > 0)
-       and 'pgwake: in the job table' is not null order by (coalesce(t."next_attempt_at", t."created_at")) limit $1)
-  ) j limit $1) b
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1::int8)
+  ) j limit $1::int8) b
 ) s
-where fits or n >= $1;
+where fits or n >= $1::int8;
 
 -- next_scheduled
 select (select extract(epoch from due - now())::float8 from ((select (coalesce(t."next_attempt_at", t."created_at")) as due from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) and isfinite((coalesce(t."next_attempt_at", t."created_at"))) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1)) firsts order by due limit 1),

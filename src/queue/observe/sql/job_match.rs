@@ -1,47 +1,23 @@
 //! The conditions of a [`crate::model::JobMatch`]. Lists and actions use the same, so that both take the same jobs.
-//!
-//! | parameter | meaning |
-//! |---|---|
-//! | $1 | limit |
-//! | $2, $3 | type or its hash; workers |
-//! | $4, $6 | part of the error; cause. The statements compare these themselves |
-//! | $5 | age in seconds |
-//! | $7 | whether leases that haven't expired match |
-//! | $8, $9 | the times between which jobs were added |
-//! | $10, $11 | an id or a part of the type or error; a pattern for the payload |
-//! | $12, $13 | the times between which jobs ended |
-//! | $14 | a state |
-//! | $15, $16 | whether their last attempt must have failed; whether they must be unclaimable |
-//! | $17 | for each column its value, and a pattern for the payload |
 
 use std::collections::BTreeSet;
 
 use crate::model::JobState;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::LibraryBuilder;
+use crate::queue::sql::filter_params::{
+    ADDED_BEFORE, ADDED_SINCE, ENDED_BEFORE, ENDED_SINCE, HAS_FAILED, IS_UNCLAIMABLE, JOB_TYPE,
+    OLDER_THAN_S, STATE, TEXT, WORKERS,
+};
 
-/// Each stands for conditions that are only added on request. Not every role may read the payload.
-const IN_JOB_TABLE: &str = "'pgwake: in the job table' is not null";
-const ELSEWHERE: &str = "'pgwake: elsewhere' is not null";
-
-/// What takes the place of those two. Another table may lack a column.
+/// Conditions that a statement has only on request. Not every role may read the payload.
 #[derive(Clone, Debug, Default)]
 pub(in crate::queue) struct Additions {
+    /// On columns of the job table.
     pub in_job_table: Vec<String>,
+    /// On columns of the library's other tables, which may lack them.
     pub elsewhere: Vec<String>,
-}
-
-impl Additions {
-    /// It makes one pass, because a column's name may be any text.
-    pub(in crate::queue) fn add_to(&self, sql: &str) -> String {
-        if self.in_job_table.is_empty() {
-            return sql.to_owned();
-        }
-        let elsewhere = self.elsewhere.join(" and ");
-        let parts: Vec<String> =
-            sql.split(IN_JOB_TABLE).map(|part| part.replace(ELSEWHERE, &elsewhere)).collect();
-        parts.join(&self.in_job_table.join(" and "))
-    }
+    pub payload: Option<String>,
 }
 
 impl LibraryBuilder<'_> {
@@ -65,17 +41,25 @@ impl LibraryBuilder<'_> {
     }
 
     /// The conditions that are the same in each state. Each begins with `and`.
-    pub(in crate::queue) fn matches_in_any_state(&self, source: &RowSource) -> String {
+    pub(in crate::queue) fn matches_in_any_state(
+        &self,
+        source: &RowSource,
+        additions: &Additions,
+    ) -> String {
         let (kind, holder) = (self.kind(), &self.l.lease.holder);
         let (only, id, error) = (self.kind_alone(), self.id(), self.error());
         let added = self.finite(self.l.job.created_at.as_ref());
-        let additions = if self.is_in_job_table(source) { IN_JOB_TABLE } else { ELSEWHERE };
+        let columns =
+            if self.is_in_job_table(source) { &additions.in_job_table } else { &additions.elsewhere };
+        let mut more = String::new();
+        for condition in columns.iter().chain(&additions.payload) {
+            more += &format!(" and {condition}");
+        }
         format!(
-            "\n       and ($2::text is null or $2::text in ({kind}, md5({kind}), {only}))\n       \
-             and ($3::text[] is null or ({holder})::text = any ($3::text[]))\n       \
-             and ($8::timestamptz is null or {added} >= $8) and ($9::timestamptz is null or {added} < $9)\n       \
-             and ($10::text is null or {id} = $10 or strpos(lower(concat_ws(' ', {kind}, ({error})::text)), lower($10)) > 0)\n       \
-             and {additions}"
+            "\n       and ({JOB_TYPE} is null or {JOB_TYPE} in ({kind}, md5({kind}), {only}))\n       \
+             and ({WORKERS} is null or ({holder})::text = any ({WORKERS}))\n       \
+             and ({ADDED_SINCE} is null or {added} >= {ADDED_SINCE}) and ({ADDED_BEFORE} is null or {added} < {ADDED_BEFORE})\n       \
+             and ({TEXT} is null or {id} = {TEXT} or strpos(lower(concat_ws(' ', {kind}, ({error})::text)), lower({TEXT})) > 0){more}"
         )
     }
 
@@ -88,10 +72,10 @@ impl LibraryBuilder<'_> {
         let unclaimable =
             self.l.job.unclaimable.as_deref().filter(|_| state == JobState::Ready).unwrap_or("null");
         format!(
-            "\n       and coalesce($14::text, '{word}') = '{word}' and (not $15::bool or {has_failed})\n       \
-             and ($5::float8 is null or {since} <= now() - make_interval(secs => $5::float8))\n       \
-             and ($12::timestamptz is null or {ended} >= $12) and ($13::timestamptz is null or {ended} < $13)\n       \
-             and (not $16::bool or ({unclaimable}) is not null)"
+            "\n       and coalesce({STATE}, '{word}') = '{word}' and (not {HAS_FAILED} or {has_failed})\n       \
+             and ({OLDER_THAN_S} is null or {since} <= now() - make_interval(secs => {OLDER_THAN_S}))\n       \
+             and ({ENDED_SINCE} is null or {ended} >= {ENDED_SINCE}) and ({ENDED_BEFORE} is null or {ended} < {ENDED_BEFORE})\n       \
+             and (not {IS_UNCLAIMABLE} or ({unclaimable}) is not null)"
         )
     }
 

@@ -3,6 +3,7 @@
 //! Every statement reads a limited number of rows from each `RowSource`. Figures without a suitable index are
 //! [`MissingFigures`]: they read as null, and the lists of their states read only the pages that the sampler names.
 
+use super::job_match::Additions;
 use crate::model::{JobState, Trouble};
 use crate::postgres::raw_text;
 use crate::queue::observe::inspect::PAYLOAD;
@@ -34,7 +35,7 @@ impl LibraryBuilder<'_> {
             leases,
             locked_rows: lists.locked_rows(missing),
             job_log: self.job_log(),
-            jobs: self.search_states(&self.indexed_states(missing), true, missing),
+            jobs: self.search_states(&self.indexed_states(missing), true, missing, &Additions::default()),
             first_of_type: self.first_of_type(missing),
             job_lockers: self.job_lockers(),
             ahead: self.ahead(),

@@ -1,8 +1,12 @@
-//! The statements of a search. [`super::job_match`] has their parameters, and $18 and $19 are the bounds of a slice.
+//! The statements of a search.
 
+use super::job_match::Additions;
 use crate::model::JobState;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::RowSource;
+use crate::queue::sql::filter_params::{
+    CAUSE, ENDED_BEFORE, ENDED_SINCE, ERROR, HAS_FAILED, IS_UNCLAIMABLE, LIMIT, LIVE, OLDER_THAN_S, STATE,
+};
 use crate::queue::sql::{LibraryBuilder, NAME};
 
 /// The expressions for a job that depend on its state.
@@ -19,13 +23,14 @@ impl LibraryBuilder<'_> {
         JobState::ALL.into_iter().filter(|state| *state != JobState::Done).filter(has_index).collect()
     }
 
-    /// $1 jobs of each of these states, from the job table or else from the library's other tables. Waiting jobs have the
+    /// `LIMIT` jobs of each of these states, from the job table or else from the library's other tables. Waiting jobs have the
     /// order in which workers take them. Empty if there are no such rows.
     pub(in crate::queue) fn search_states(
         &self,
         states: &[JobState],
         in_job_table: bool,
         missing: &MissingFigures,
+        additions: &Additions,
     ) -> String {
         let mut selects = Vec::new();
         for state in states {
@@ -36,7 +41,7 @@ impl LibraryBuilder<'_> {
                     order if order.is_empty() && state.is_finished() => NEWEST_FIRST.to_owned(),
                     order => order,
                 };
-                selects.push(self.search_source(*state, source, "", &order));
+                selects.push(self.search_source(*state, source, "", &order, additions));
             }
         }
         selects.join("\nunion all\n")
@@ -48,28 +53,42 @@ impl LibraryBuilder<'_> {
         states: &[JobState],
         slice: &str,
         id: Option<&str>,
+        additions: &Additions,
     ) -> String {
         let order = id.map_or_else(|| NEWEST_FIRST.to_owned(), |id| format!(" order by {id} desc"));
-        let mut selects = vec![self.search_table(states, slice, &order)];
+        let mut selects = vec![self.search_table(states, slice, &order, additions)];
         for state in states {
             for source in
                 self.l.sources(*state).iter().filter(|it| it.from.is_some() && self.is_in_job_table(it))
             {
-                selects.push(self.search_source(*state, source, &format!(" and {slice}"), &order));
+                selects.push(self.search_source(
+                    *state,
+                    source,
+                    &format!(" and {slice}"),
+                    &order,
+                    additions,
+                ));
             }
         }
         selects.join("\nunion all\n")
     }
 
-    fn search_source(&self, state: JobState, source: &RowSource, also: &str, order: &str) -> String {
-        let matches = format!("{}{}", self.state_matches(state), self.others_match(source));
+    fn search_source(
+        &self,
+        state: JobState,
+        source: &RowSource,
+        also: &str,
+        order: &str,
+        additions: &Additions,
+    ) -> String {
+        let matches = format!("{}{}", self.state_matches(state), self.others_match(source, additions));
         // COALESCE keeps the order of the conditions, so that the payload comes last.
         let rows = format!("{}{also} and coalesce({matches}, false)", self.rows(source));
         self.select_found(&self.of_state(state), &rows, order)
     }
 
     /// All states that need no other table, in one scan.
-    fn search_table(&self, states: &[JobState], slice: &str, order: &str) -> String {
+    fn search_table(&self, states: &[JobState], slice: &str, order: &str, additions: &Additions) -> String {
         let by_state = |of: &dyn Fn(JobState) -> String, otherwise: &str| {
             let mut cases = String::new();
             for state in JobState::ALL.into_iter().filter(|state| self.has_state_in_table(*state)) {
@@ -85,9 +104,11 @@ impl LibraryBuilder<'_> {
             |state| if states.contains(&state) { self.state_matches(state) } else { "false".to_owned() };
         let has_joins = JobState::ALL.iter().flat_map(|it| self.l.sources(*it)).any(|it| it.from.is_some());
         let in_no_state = match has_joins || !self.l.shows_other_states() {
-            true => "false",
+            true => "false".to_owned(),
             false => {
-                "num_nonnulls($5::float8, $12::timestamptz, $13::timestamptz, $14::text) = 0 and not ($15::bool or $16::bool)"
+                format!(
+                    "num_nonnulls({OLDER_THAN_S}, {ENDED_SINCE}, {ENDED_BEFORE}, {STATE}) = 0 and not ({HAS_FAILED} or {IS_UNCLAIMABLE})"
+                )
             }
         };
         let everywhere = RowSource { condition: "true".to_owned(), ..RowSource::default() };
@@ -95,8 +116,8 @@ impl LibraryBuilder<'_> {
             "{} t where {slice} and coalesce({}{}\n       and {}, false)",
             self.p.relation(),
             self.is(&everywhere),
-            self.others_match(&everywhere),
-            by_state(&is_wanted, in_no_state),
+            self.others_match(&everywhere, additions),
+            by_state(&is_wanted, &in_no_state),
         );
         let of = OfState {
             word: by_state(&|state| self.of_state(state).word, "null::text"),
@@ -109,16 +130,16 @@ impl LibraryBuilder<'_> {
     fn state_matches(&self, state: JobState) -> String {
         let is_running = state == JobState::Running;
         let is_expired = if is_running { self.is_expired() } else { "false".to_owned() };
-        format!("($7::bool or {is_expired}){}", self.matches_in(state, is_running))
+        format!("({LIVE} or {is_expired}){}", self.matches_in(state, is_running))
     }
 
     /// A cause only rules out the jobs without an error. The caller compares the others.
-    fn others_match(&self, source: &RowSource) -> String {
+    fn others_match(&self, source: &RowSource, additions: &Additions) -> String {
         let error = format!("({})::text", self.error());
         format!(
-            "\n       and ($4::text is null or strpos(lower({error}), lower($4::text)) > 0) \
-             and (coalesce($6::text, '') = '' or {error} is not null){}",
-            self.matches_in_any_state(source)
+            "\n       and ({ERROR} is null or strpos(lower({error}), lower({ERROR})) > 0) \
+             and (coalesce({CAUSE}, '') = '' or {error} is not null){}",
+            self.matches_in_any_state(source, additions)
         )
     }
 
@@ -137,7 +158,7 @@ impl LibraryBuilder<'_> {
             "(select b.state, b.id, {kind} as kind, b.due, b.attempts, b.most, b.holder, {error} as error, b.expiries,\n        \
              b.ended, b.started, b.pgwake_recency as recency\n \
              from (select {word} as state, {listed},\n       {ended} as ended, {started} as started,\n       \
-             coalesce({ended}, {added}, {run_at}) as pgwake_recency\n       from {rows}{order} limit $1) b)",
+             coalesce({ended}, {added}, {run_at}) as pgwake_recency\n       from {rows}{order} limit {LIMIT}) b)",
             kind = self.types.excerpt("b.kind", NAME),
             error = self.types.error_excerpt("b.error"),
             word = of.word,
