@@ -15,10 +15,11 @@ use serde_json::json;
 
 use super::options::hints;
 use super::watch::{Look, Waits};
-use super::{Connect, Failure, Options, Outcome, print};
+use super::{Connect, Failure, Options, Outcome, print, print_warnings};
 use crate::diagnosis::views::why_job_waits::{Why, explain, explain_unread, history};
 use crate::export::types;
-use crate::model::{JobAction, JobDetail, JobFacts, JobState};
+use crate::model::{JobAction, JobDetail, JobFacts, JobState, Trouble};
+use crate::postgres::Error;
 use crate::text::{bytes_count, clean, did_you_mean, job_name};
 
 #[derive(Debug, Args)]
@@ -125,20 +126,34 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
     let watch = state.watch().clone();
     let samples = watch.samples();
     let (mut texts, mut values, mut unread) = (Vec::new(), Vec::new(), Vec::new());
+    let mut lacks = String::new();
     for sample in &samples {
         let facts = watch.facts(sample);
         let assessment = watch.assessment(sample);
+        let why_unread = |trouble: &Trouble| {
+            // The queue's verdict can explain a wait, but no other error.
+            let why = match trouble {
+                Trouble::Locked | Trouble::TimedOut => {
+                    explain_unread(&trouble.to_string(), &assessment.verdicts).text
+                }
+                _ => format!("it can't be read: {trouble}"),
+            };
+            format!("{}: {why}", sample.queue)
+        };
         let detail = match slow.find_job(&sample.queue, wanted, with_payload).await {
-            Ok(detail) => detail,
+            Ok(Some(detail)) => detail,
+            Ok(None) => continue,
+            Err(Error::NotApplicable(lack)) => {
+                lacks += &format!("; {}: {lack}", sample.queue);
+                continue;
+            }
             Err(e) => {
-                let why = explain_unread(&e.trouble().to_string(), &assessment.verdicts);
-                unread.push(format!("{}: {}", sample.queue, why.text));
+                unread.push(why_unread(&e.trouble()));
                 continue;
             }
         };
-        let Some((detail, job)) =
-            detail.and_then(|d| d.found.value().cloned().flatten().map(|job| (d, job)))
-        else {
+        let Some(job) = detail.found.value().cloned().flatten() else {
+            unread.extend(detail.found.trouble().map(why_unread));
             continue;
         };
         let why = explain(&job, facts, &assessment.verdicts);
@@ -160,12 +175,16 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
             near = format!("; {COMMANDS}");
         }
         return Err(Failure::failed(match unread.is_empty() {
+            true if !lacks.is_empty() => format!(
+                "no job has the id {name}, and none is known to have that type{hidden}{lacks}{near}"
+            ),
             true => {
                 format!("no job has the id or the type {name}; it may be done and deleted{hidden}{near}")
             }
             false => format!("can't look for job {name}: {}", unread.join("; ")),
         }));
     }
+    print_warnings(&unread);
     if json { print(&format!("{:#}\n", json!(values))) } else { print(&texts.concat()) }
 }
 
