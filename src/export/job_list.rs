@@ -17,6 +17,7 @@ pub(crate) struct Listed {
     pub is_cut: bool,
     pub unread: Option<Trouble>,
     pub lacks_done_jobs: bool,
+    pub unrecorded: Vec<String>,
     pub sums: Option<Sums>,
 }
 
@@ -72,7 +73,13 @@ pub(crate) fn text(all: &[Listed]) -> String {
         }
         out += &table(&rows, "  ");
     }
-    if out.is_empty() { "no job matches\n".to_owned() } else { out }
+    if !out.is_empty() {
+        out
+    } else if all.iter().all(|listed| listed.unrecorded.is_empty()) {
+        "no job matches\n".to_owned()
+    } else {
+        "no job is known to match\n".to_owned()
+    }
 }
 
 fn row(job: &JobRow) -> Vec<String> {

@@ -89,6 +89,9 @@ pub struct SearchProgress {
     pub has_column: bool,
     /// Whether done jobs could have matched, but the table doesn't keep them.
     pub lacks_done_jobs: bool,
+    /// A sentence for each fact that the filter goes by, and that some or all jobs lack.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unrecorded: Vec<String>,
     pub sums: Option<Sums>,
 }
 

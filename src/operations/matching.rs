@@ -68,6 +68,7 @@ pub(super) async fn preview(
         preview.older_jobs = near.older_jobs;
         reasons.push(near.text);
     }
+    reasons.extend(Box::pin(queue.unrecorded(session, action, only)).await?);
     let mut left_out = (!reasons.is_empty()).then(|| reasons.join("; "));
     if only.careful {
         preview.facts.push(careful_retry::fact());
@@ -77,7 +78,7 @@ pub(super) async fn preview(
         let near = nearest_type(session, queue, action, only).await.unwrap_or_default();
         preview.refusal = Some(format!("{}: nothing to {}{others}{near}", preview.target, action.word()));
     }
-    preview.warnings.extend(reasons.iter().map(|others| format!("{others}.")));
+    preview.warnings.extend(reasons.iter().map(|others| sentence(others)));
     if more {
         // Jobs that don't match stay in front, so the same search would end at the same place.
         let goes_by_error = only.error.is_some() || only.cause.is_some();

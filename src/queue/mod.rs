@@ -46,8 +46,8 @@ pub(crate) use observe::{
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};
 pub(crate) use observe::{
-    EndSums, MOST_BUCKETS, PastPart, PastSource, ReportedReconnect, Search, SearchLimits, StoredSchedule,
-    Times, ZONE_AGES,
+    EndSums, Fact, MOST_BUCKETS, PastPart, PastSource, ReportedReconnect, Search, SearchLimits,
+    StoredSchedule, Times, ZONE_AGES,
 };
 #[cfg(test)]
 pub(crate) use observe::{Errors, IdGap, Kind, OpenJob, Record, TypeSums};
@@ -127,6 +127,7 @@ struct Inner {
     profile: Profile,
     /// The table described in SQL. For a plain profile, it's derived from the column names.
     library: Library,
+    records: observe::Records,
     sql: sql::Statements,
     scratch: bool,
     pauses: Option<profile::PausesSql>,

@@ -28,7 +28,7 @@ use crate::model::{
     Reading, Sink, Trouble, VacuumBlocker,
 };
 use crate::postgres::{Error, Session, Slots, sqlstate};
-use crate::queue::{BATCH, Queue, QueueError, SearchLimits};
+use crate::queue::{BATCH, Fact, Queue, QueueError, SearchLimits};
 
 const DEADLINE: Duration = Duration::from_secs(5);
 const DEADLINE_PER_QUEUE: Duration = Duration::from_millis(200);
@@ -316,6 +316,9 @@ impl SlowSampler {
     /// Fails if there's none among the rows that it could read.
     async fn latest_of_type(&mut self, name: &str, job_type: &str) -> Result<Option<String>, Error> {
         let (session, queue) = self.find_queue(name).await?;
+        if let Some(lack) = queue.lack_of(Fact::Type) {
+            return Err(Error::NotApplicable(lack.to_owned()));
+        }
         let only = JobMatch { job_type: Some(job_type.to_owned()), ..JobMatch::default() };
         let limits = SearchLimits { rows: ROWS_FOR_LATEST, ..SearchLimits::whole_table(1) };
         let mut search = queue.search(session, &only, limits).await?;

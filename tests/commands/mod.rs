@@ -48,4 +48,5 @@ mod session_count;
 mod time_zones;
 mod undo;
 mod unread;
+mod unrecorded;
 mod whole_rows;

@@ -98,6 +98,9 @@ pub(super) async fn run(connect: &Connect, args: &ListArgs, json: bool) -> Outco
             all.iter().flat_map(|listed| &listed.jobs).map(|job| job.id.clone()).collect();
         Box::pin(ensure_unambiguous(&session, &setup.profiles, queue, &ids)).await?;
     }
+    for listed in &all {
+        unfit.extend(listed.unrecorded.iter().map(|lack| format!("{}: {lack}", listed.queue)));
+    }
     print_warnings(&unfit);
     if with_jobs.is_empty() {
         let forgetful = all.iter().filter(|listed| listed.lacks_done_jobs);
@@ -147,6 +150,7 @@ async fn search(
         is_cut: progress.is_cut || jobs.len() > limit,
         jobs: jobs.into_iter().take(limit).cloned().collect(),
         unread: progress.unread,
+        unrecorded: progress.unrecorded,
         lacks_done_jobs: progress.lacks_done_jobs,
         sums: progress.sums,
     })

@@ -4,7 +4,7 @@
 //! was shown is never touched.
 
 use crate::model::{JobAction, JobState};
-use crate::queue::observe::Additions;
+use crate::queue::observe::{Additions, Test};
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::{ActionCase, ActionSql, RowSource};
 use crate::queue::sql::filter_params::{CAUSE, ERROR, LIMIT, LIVE};
@@ -321,9 +321,10 @@ impl LibraryBuilder<'_> {
         let added = self.finite(self.l.job.created_at.as_ref());
         let error = self.l.job.error.as_deref().unwrap_or("null");
         let select = |state: JobState| {
-            let in_state = self.matches_in(state, case == ActionCase::Release);
+            let in_state = Test::all(&self.matches_in(state, case == ActionCase::Release));
             self.select_each(state, "\nunion all\n", |source| {
-                let also = format!("{also}{in_state}{}", self.matches_in_any_state(source, additions));
+                let others = Test::all(&self.matches_in_any_state(source, additions));
+                let also = format!("{also}\n       and {in_state}\n       and {others}");
                 let order = match &source.order {
                     Some(order) => format!(" order by {order}"),
                     None => self.order_by(source, state, missing),

@@ -16,7 +16,7 @@ use super::pause_table::find_pauses;
 use super::recognize::{ChannelFinder, Draft};
 use super::skipped::Obstacle;
 use crate::postgres::{Error, Fields, Param, Purpose, Session, Used};
-use crate::queue::observe::{look_up, place_states};
+use crate::queue::observe::{Records, look_up, place_states};
 use crate::queue::plans::{MissingFigures, find_missing};
 use crate::queue::profile::{COLUMNS, Column, Layout, Library, Profile, Shape};
 use crate::queue::sql::{LibraryBuilder, Statements, Types, plain_library};
@@ -178,6 +178,14 @@ impl Table {
             key: type_of(profile.columns.key.as_deref().unwrap_or_default()),
             idempotency_key: type_of(profile.columns.idempotency_key.as_deref().unwrap_or_default()),
             integers: self.shape.columns.iter().filter(is_integer).map(|c| c.name.clone()).collect(),
+            bytes: self
+                .shape
+                .columns
+                .iter()
+                .filter(|c| c.base_type == "bytea")
+                .map(|c| c.name.clone())
+                .collect(),
+            not_null: self.shape.columns.iter().filter(|c| c.not_null).map(|c| c.name.clone()).collect(),
             is_sql_ascii: self.is_sql_ascii,
             is_partitioned: self.kind == "p",
             audit: extras.audit,
@@ -368,7 +376,9 @@ impl Queue {
         // Views are read-only here: they have no ctid for claims, and a rule or join decides what an update does.
         let is_view = table.kind == "v";
         let may_change = !is_view && !profile.is_guessed();
+        let records = Records::of(&builder);
         let inner = Inner {
+            records,
             profile,
             library,
             sql,

@@ -51,6 +51,7 @@ impl Queue {
             missing,
             profile: old.profile.clone(),
             library: old.library.clone(),
+            records: old.records.clone(),
             pauses: old.pauses.clone(),
             types,
             completed: old.completed.clone(),

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use chrono::Utc;
 use tokio_postgres::types::Type;
 
+use super::records::Fact;
 use super::sql::Additions;
 use crate::model::{JobMatch, JobQuery, JobState};
 use crate::postgres::{Error, Session, column};
@@ -19,6 +20,9 @@ select a.attname::text as name, exists (
          where y.oid = a.atttypid and c.casttarget = 'text'::regtype and c.castmethod = 'f') as has_two_forms
 from pg_attribute a
 where a.attrelid = $1::text::regclass and a.attnum > 0 and not a.attisdropped order by a.attnum limit 1600";
+
+/// The hash by which lists name the jobs that have no type.
+const KEY_OF_NO_TYPE: &str = "d41d8cd98f00b204e9800998ecf8427e";
 
 /// A column that jobs can be chosen by.
 pub(super) struct Column {
@@ -56,14 +60,19 @@ pub(in crate::queue) struct Conditions {
 impl Queue {
     /// Fails if the table lacks a time that the jobs are chosen by.
     pub(crate) fn ensure_times_for(&self, only: &JobMatch) -> Result<(), Error> {
-        let why = if only.goes_by_time_added() && self.inner.library.job.created_at.is_none() {
-            "this table doesn't say when a job was added; choose jobs by type or id, or with --older-than"
-        } else if only.goes_by_time_ended() && !self.builder().dates_failures() {
-            "this table doesn't say when a job ended; choose jobs by type, cause or id"
-        } else {
-            return Ok(());
-        };
-        Err(Error::NotApplicable(why.to_owned()))
+        if only.goes_by_time_added()
+            && let Some(lack) = self.lack_of(Fact::Added)
+        {
+            return Err(Error::NotApplicable(format!(
+                "{lack}; choose jobs by type or id, or with --older-than"
+            )));
+        }
+        if only.goes_by_time_ended()
+            && let Some(lack) = self.lack_of(Fact::Ended)
+        {
+            return Err(Error::NotApplicable(format!("{lack}; choose jobs by type, cause or id")));
+        }
+        Ok(())
     }
 
     /// Those of the job table come first.
@@ -125,8 +134,8 @@ impl Queue {
             self.add_columns(session, &mut conditions).await?;
         }
         if let Some((field, value)) = query.field() {
-            let Some(payload) = &self.inner.library.job.payload else {
-                return Err(Error::NotApplicable("this table has no payload".to_owned()));
+            let Some(payload) = self.builder().searched_payload() else {
+                return Err(Error::NotApplicable(Fact::Payload.describe_lack("a job")));
             };
             // The regular expression is several times slower than a look for the value alone.
             let pattern = conditions.values.bind(payload_pattern(field, value));
@@ -153,7 +162,7 @@ impl Queue {
             let value = conditions.values.bind(wanted.value.clone());
             let mut or_payload = String::new();
             if wanted.or_in_payload
-                && let Some(payload) = &self.inner.library.job.payload
+                && let Some(payload) = self.builder().searched_payload()
             {
                 let pattern = conditions.values.bind(payload_pattern(&wanted.name, &wanted.value));
                 or_payload = format!(" or ({payload})::text ~ {pattern}");
@@ -172,6 +181,39 @@ impl Conditions {
         self.only.cause.as_ref().is_none_or(|cause| has_cause(error, cause))
             && self.ids.as_ref().is_none_or(|ids| ids.contains(id))
             && self.searched_state.is_none_or(|wanted| state == Some(wanted))
+    }
+
+    /// The facts that it needs to judge the jobs in these states.
+    pub(super) fn facts(&self, queue: &Queue, states: &[JobState]) -> Vec<Fact> {
+        let values = &self.values;
+        let names_type = values.job_type.as_deref().is_some_and(|it| !["", KEY_OF_NO_TYPE].contains(&it));
+        let goes_by_age = values.older_than_s.is_some();
+        let has_running =
+            states.contains(&JobState::Running) && queue.lack_of(Fact::Jobs(JobState::Running)).is_none();
+        let mut facts = Vec::from_iter(self.only.state.or(self.searched_state).map(Fact::Jobs));
+        for (fact, is_needed) in [
+            (Fact::Type, names_type || values.text.is_some()),
+            (Fact::Error, self.names_error() || values.text.is_some()),
+            (Fact::Payload, self.additions.payload.is_some()),
+            (Fact::Worker, values.workers.is_some()),
+            (Fact::Added, self.only.goes_by_time_added()),
+            (Fact::Due, goes_by_age && states != [JobState::Running]),
+            (Fact::LeaseEnd, has_running && (goes_by_age || !values.live)),
+            (Fact::Ended, self.only.goes_by_time_ended()),
+        ] {
+            if is_needed {
+                facts.push(fact);
+            }
+        }
+        facts
+    }
+
+    pub(super) fn names_error(&self) -> bool {
+        self.only.error.is_some() || self.only.cause.as_ref().is_some_and(|cause| !cause.is_empty())
+    }
+
+    pub(super) fn wanted_states(&self) -> Vec<JobState> {
+        JobState::ALL.into_iter().filter(|state| self.wants(*state)).collect()
     }
 
     pub(super) fn wants(&self, state: JobState) -> bool {

@@ -55,9 +55,35 @@ impl Hits {
         }
     }
 
-    /// A job that's found again may have another state by now.
-    pub(super) fn add(&mut self, found: Vec<Hit>, limit: usize) {
+    pub(super) fn is_empty(&self) -> bool {
+        self.by_state.values().all(Vec::is_empty)
+    }
+
+    /// The ids of `found` that an earlier statement has found, too.
+    pub(super) fn known_ids(&self, found: &[Hit]) -> Vec<String> {
         let ids: HashSet<&String> = found.iter().map(|it| &it.job.id).collect();
+        self.by_state
+            .values()
+            .flatten()
+            .map(|it| &it.job.id)
+            .filter(|id| ids.contains(id))
+            .cloned()
+            .collect()
+    }
+
+    /// Drops the jobs that a second read of these states has found again.
+    pub(super) fn forget(&mut self, found: &[Hit], states: &[JobState]) {
+        let ids: HashSet<&String> = found.iter().map(|it| &it.job.id).collect();
+        for state in states {
+            if let Some(known) = self.by_state.get_mut(&Some(*state)) {
+                known.retain(|it| !ids.contains(&it.job.id));
+            }
+        }
+    }
+
+    /// The jobs with the ids in `moved` replace their earlier rows.
+    pub(super) fn add(&mut self, found: Vec<Hit>, moved: &[String], limit: usize) {
+        let ids: HashSet<&String> = moved.iter().collect();
         for known in self.by_state.values_mut() {
             known.retain(|it| !ids.contains(&it.job.id));
         }
@@ -83,7 +109,10 @@ impl Hits {
     pub(super) fn jobs(&self) -> Vec<JobRow> {
         let is_named = |job: &&JobRow| self.named.as_ref().is_some_and(|named| named.id == job.id);
         let all = self.by_state.values().flatten().map(|it| &it.job);
-        let named = all.clone().find(is_named).or(self.named.as_ref());
-        named.into_iter().chain(all.filter(|job| !is_named(job))).cloned().collect()
+        let (mut named, others): (Vec<&JobRow>, Vec<&JobRow>) = all.partition(is_named);
+        if named.is_empty() {
+            named.extend(&self.named);
+        }
+        named.into_iter().chain(others).cloned().collect()
     }
 }

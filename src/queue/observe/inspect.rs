@@ -84,6 +84,9 @@ impl Queue {
                 Err(e) => return Err(e),
             }
         }
+        if self.inner.sql.first_of_type.is_empty() {
+            return Ok(None);
+        }
         match session.query(&self.inner.sql.first_of_type, &[(&wanted, Type::TEXT)]).await {
             Ok(rows) => rows.first().map(|row| row.field(0)).transpose(),
             // No job has this id, and a large table can't be searched for a type that probably doesn't exist.

@@ -8,11 +8,15 @@
 
 use std::time::{Duration, Instant};
 
+use tokio_postgres::types::Type;
+
 use super::conditions::Conditions;
 use super::hits::{Hit, Hits};
+use super::records::Fact;
 use super::slices::{Slice, Slicer};
+use super::unjudged::{Among, Unjudged};
 use crate::model::{JobMatch, JobQuery, JobRow, JobState, SearchProgress, Sums, Trouble};
-use crate::postgres::{Error, Session};
+use crate::postgres::{Error, Session, column};
 use crate::queue::sql::filter_params::{FilterValues, SLICE_HIGH, SLICE_LOW};
 use crate::queue::{Queue, used_params};
 
@@ -69,6 +73,7 @@ pub(crate) struct Search {
     matches_in_slices: usize,
     failed_tries: u32,
     found: Hits,
+    unjudged: Unjudged,
     error: Option<Error>,
     has_column: bool,
     took: Duration,
@@ -90,6 +95,11 @@ impl Queue {
         let mut search = Box::pin(self.search_as_typed(session, query, limits)).await?;
         Box::pin(search.finish(session)).await;
         search.error.take().map_or_else(|| Ok(search.jobs()), Err)
+    }
+
+    async fn unshared_ids(&self, session: &Session, ids: &[String]) -> Result<Vec<String>, Error> {
+        let rows = session.query(&self.builder().unshared_ids(), &[(&ids, Type::TEXT_ARRAY)]).await?;
+        rows.iter().map(|row| column(row, "pgwake_id")).collect()
     }
 
     /// In the text of a query, `name=value` also means a column, if the table has it.
@@ -117,7 +127,8 @@ impl Queue {
     ) -> Result<Search, Error> {
         let began = Instant::now();
         self.ensure_times_for(only)?;
-        let conditions = self.conditions(session, only).await?;
+        let mut conditions = self.conditions(session, only).await?;
+        conditions.values.live = !limits.only_expired;
         let slicer = self.slicer(session).await?;
         let builder = self.builder();
         let indexed = builder.indexed_states(&self.inner.missing);
@@ -133,12 +144,18 @@ impl Queue {
         let mut found = Hits::default();
         found.sums = limits.has_sums.then(Sums::default);
         if let Some(id) = conditions.bare_text().filter(|text| self.could_be_id(text)) {
-            // An error means that this text can't be an id in this table.
-            found.named = self.job(session, id, false).await.ok().flatten().map(|job| job.row);
+            match self.job(session, id, false).await {
+                Ok(job) => found.named = job.map(|job| job.row),
+                Err(e) if matches!(e.trouble(), Trouble::Failed { .. }) && !e.is_about_a_row() => {
+                    return Err(e);
+                }
+                // This text can't be an id here, or the search itself finds the job or meets the same trouble.
+                Err(_) => {}
+            }
         }
         let lacks_ends = only.goes_by_time_ended() && self.inner.library.job.finished_at.is_none();
         let error = (lacks_ends && sliced.contains(&JobState::Done))
-            .then(|| Error::NotApplicable("this table doesn't say when a job succeeded".to_owned()));
+            .then(|| Error::NotApplicable("this table doesn't record when a job succeeded".to_owned()));
         Ok(Search {
             queue: self.clone(),
             conditions,
@@ -152,6 +169,7 @@ impl Queue {
             matches_in_slices: 0,
             failed_tries: 0,
             found,
+            unjudged: Unjudged::default(),
             error,
             has_column: false,
             took: began.elapsed(),
@@ -181,9 +199,29 @@ impl Search {
             unread: self.error.as_ref().map(Error::trouble),
             took_s: self.took.as_secs_f64(),
             has_column: self.has_column,
+            unrecorded: self.unrecorded(!has_read_all),
             lacks_done_jobs: self.conditions.wants(JobState::Done) && !self.queue.has_state(JobState::Done),
             sums: self.found.sums.clone(),
         }
+    }
+
+    fn unrecorded(&self, is_partial: bool) -> Vec<String> {
+        if self.found.named.is_some() {
+            return Vec::new();
+        }
+        let mut facts = self.conditions.facts(&self.queue, &self.conditions.wanted_states());
+        // A text that has found jobs in a table without errors was meant as a type.
+        if !self.conditions.names_error()
+            && self.queue.lack_of(Fact::Error).is_some()
+            && !self.found.is_empty()
+        {
+            facts.retain(|fact| *fact != Fact::Error);
+        }
+        // `lacks_done_jobs` says this.
+        if !self.queue.has_state(JobState::Done) {
+            facts.retain(|fact| *fact != Fact::Jobs(JobState::Done));
+        }
+        self.unjudged.describe(&self.queue, &facts, is_partial || self.found.is_cut)
     }
 
     /// Ends the search, and keeps what it has found.
@@ -226,14 +264,8 @@ impl Search {
     }
 
     async fn read_states(&mut self, session: &Session) -> Result<Stage, Error> {
-        let sql = self.queue.builder().search_states(
-            &self.at_once,
-            true,
-            &self.queue.inner.missing,
-            &self.conditions.additions,
-        );
-        match self.read(session, &sql, None, false).await {
-            Ok(Some(found)) => self.keep(found),
+        match self.read(session, Among::JobTable, None, false).await {
+            Ok(Some(found)) => self.keep(session, found).await,
             Err(e) if e.trouble() != Trouble::TimedOut => return Err(e),
             Ok(None) | Err(_) => self.sliced.append(&mut self.at_once),
         }
@@ -241,44 +273,29 @@ impl Search {
     }
 
     async fn read_states_again(&mut self, session: &Session) -> Result<Stage, Error> {
-        let sql = self.queue.builder().search_states(
-            &self.at_once,
-            true,
-            &self.queue.inner.missing,
-            &self.conditions.additions,
-        );
-        if let Ok(Some(found)) = self.read(session, &sql, None, false).await {
-            self.found.add(found, self.limits.jobs);
+        if let Ok(Some(found)) = self.read(session, Among::JobTable, None, false).await {
+            self.found.forget(&found, &self.at_once);
+            self.add(session, found).await;
         }
         Ok(Stage::Over)
     }
 
     async fn read_other_tables(&mut self, session: &Session) -> Result<Stage, Error> {
-        let states: Vec<JobState> =
-            JobState::ALL.into_iter().filter(|it| self.conditions.wants(*it)).collect();
-        let sql = self.queue.builder().search_states(
-            &states,
-            false,
-            &self.queue.inner.missing,
-            &self.conditions.additions,
-        );
-        self.read_unsliced(session, &sql).await?;
+        self.read_unsliced(session, Among::OtherTables).await?;
         Ok(if self.needs_slices() { Stage::OutsideSlices } else { Stage::Over })
     }
 
     async fn read_outside_slices(&mut self, session: &Session) -> Result<Stage, Error> {
         if let Some(outside) = self.slicer.outside() {
-            let sql =
-                self.queue.builder().search_slice(&self.sliced, &outside, None, &self.conditions.additions);
-            self.read_unsliced(session, &sql).await?;
+            self.read_unsliced(session, Among::Slice(&outside)).await?;
         }
         Ok(Stage::Slices)
     }
 
     /// For rows that can't be divided. If they can't be read, the search goes on with the others.
-    async fn read_unsliced(&mut self, session: &Session, sql: &str) -> Result<(), Error> {
-        match self.read(session, sql, None, self.limits.rows == u64::MAX).await {
-            Ok(Some(found)) => self.keep(found),
+    async fn read_unsliced(&mut self, session: &Session, among: Among<'_>) -> Result<(), Error> {
+        match self.read(session, among, None, self.limits.rows == u64::MAX).await {
+            Ok(Some(found)) => self.keep(session, found).await,
             Ok(None) => self.error = Some(too_many()),
             Err(e) if e.is_session_lost() => return Err(e),
             Err(e) => self.error = Some(e),
@@ -290,14 +307,9 @@ impl Search {
         let Some(slice) = self.queue.next_slice(session, &self.slicer, self.slice_rows).await? else {
             return Ok(Stage::Over);
         };
-        let sql = self.queue.builder().search_slice(
-            &self.sliced,
-            &self.slicer.condition(SLICE_LOW, SLICE_HIGH),
-            self.slicer.id(),
-            &self.conditions.additions,
-        );
         let (began, can_shrink) = (Instant::now(), self.slice_rows / 4 >= FEWEST_ROWS);
-        let found = match self.read(session, &sql, Some(&slice), false).await {
+        let in_slice = self.slicer.condition(SLICE_LOW, SLICE_HIGH);
+        let found = match self.read(session, Among::Slice(&in_slice), Some(&slice), false).await {
             Ok(Some(found)) => found,
             Ok(None) if !can_shrink => return Err(too_many()),
             Err(e) if !can_shrink || e.trouble() != Trouble::TimedOut => return Err(e),
@@ -312,7 +324,7 @@ impl Search {
         self.slicer.pass(slice);
         self.slices += 1;
         self.matches_in_slices += found.len();
-        self.keep(found);
+        self.keep(session, found).await;
         let has_enough = self.matches_in_slices > self.limits.jobs
             && self.slicer.goes_back_in_time()
             && !self.limits.has_sums;
@@ -324,19 +336,45 @@ impl Search {
         })
     }
 
-    fn keep(&mut self, found: Vec<Hit>) {
+    async fn keep(&mut self, session: &Session, found: Vec<Hit>) {
         self.found.count(&found);
-        self.found.add(found, self.limits.jobs);
+        self.add(session, found).await;
+    }
+
+    /// An id that's found again is a job that has moved, unless the table has two rows with it.
+    async fn add(&mut self, session: &Session, found: Vec<Hit>) {
+        let mut moved = self.found.known_ids(&found);
+        if !moved.is_empty() {
+            // In doubt, a job is rather listed twice than hidden.
+            moved = self.queue.unshared_ids(session, &moved).await.unwrap_or_default();
+        }
+        self.found.add(found, &moved, self.limits.jobs);
+    }
+
+    fn statement(&self, states: &[JobState], among: Among<'_>) -> String {
+        let (builder, missing, additions) =
+            (self.queue.builder(), &self.queue.inner.missing, &self.conditions.additions);
+        match among {
+            Among::JobTable => builder.search_states(states, true, missing, additions),
+            Among::OtherTables => builder.search_states(states, false, missing, additions),
+            Among::Slice(rows) => builder.search_slice(states, rows, self.slicer.id(), additions),
+        }
     }
 
     /// `None` if the statement was cut before it had what the list needs.
     async fn read(
-        &self,
+        &mut self,
         session: &Session,
-        sql: &str,
+        among: Among<'_>,
         slice: Option<&Slice>,
         is_patient: bool,
     ) -> Result<Option<Vec<Hit>>, Error> {
+        let states = match among {
+            Among::JobTable => self.at_once.clone(),
+            Among::Slice(_) => self.sliced.clone(),
+            Among::OtherTables => self.conditions.wanted_states(),
+        };
+        let sql = &self.statement(&states, among);
         if sql.is_empty() {
             return Ok(Some(Vec::new()));
         }
@@ -347,7 +385,7 @@ impl Search {
         let most = if needs_all { wanted.max(MOST_MATCHES) } else { wanted };
         let values = FilterValues {
             limit: i64::try_from(most).unwrap_or(i64::MAX),
-            live: !self.limits.only_expired,
+
             slice_low: slice.map(|it| it.low.clone()),
             slice_high: slice.map(|it| it.high.clone()),
             ..self.conditions.values.clone()
@@ -367,7 +405,17 @@ impl Search {
             }
         }
         let is_enough = !needs_all || rows.len() < most || (found.len() >= wanted && !self.limits.has_sums);
-        Ok(is_enough.then_some(found))
+        if !is_enough {
+            return Ok(None);
+        }
+        if self.stage != Stage::StatesAgain && self.limits.rows == u64::MAX {
+            // Where the list is cut anyway, a count would read more rows than the search did.
+            let mut whole = states;
+            whole.retain(|state| found.iter().filter(|it| it.job.state == Some(*state)).count() < most);
+            let counts = self.queue.gap_counts(&self.conditions, &whole, among);
+            self.unjudged.add(session, &counts, &values, is_patient).await?;
+        }
+        Ok(Some(found))
     }
 }
 

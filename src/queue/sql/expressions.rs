@@ -85,6 +85,12 @@ impl<'a> LibraryBuilder<'a> {
         format!("coalesce(({})::text, '')", self.l.lease.token)
     }
 
+    /// Whether an expression is nothing but one of these columns of `t`.
+    pub(in crate::queue) fn is_one_of(sql: &str, columns: &[String]) -> bool {
+        let Some(name) = sql.trim_matches(['(', ')']).strip_prefix("t.") else { return false };
+        columns.iter().any(|column| column == name || quote_ident(column) == name)
+    }
+
     pub(in crate::queue) fn whole(expression: Option<&String>) -> String {
         expression.map_or_else(|| "null::int8".to_owned(), |e| format!("({e})::int8"))
     }

@@ -28,6 +28,10 @@ pub(super) struct Types {
     pub idempotency_key: String,
     /// Names of the columns with a built-in integer type.
     pub integers: Vec<String>,
+    /// Names of the `bytea` columns.
+    pub bytes: Vec<String>,
+    /// Names of the columns that are never null.
+    pub not_null: Vec<String>,
     /// Whether the table has partitions or children, so that a ctid is unique only within one of them.
     pub is_partitioned: bool,
     /// Whether this is a SQL_ASCII database, where texts may not be valid UTF-8.

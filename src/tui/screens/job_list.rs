@@ -7,7 +7,7 @@ use ratatui::layout::Rect;
 use crate::config::keys::Action;
 use crate::diagnosis::views::sums;
 use crate::model::{Holder, JobList, JobRow, JobState, SearchProgress};
-use crate::text::{age, ago, clean, counted, fit, width};
+use crate::text::{age, ago, clean, counted, fit, width, wrap};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::JobsView;
 use crate::tui::state::lists::List;
@@ -44,10 +44,15 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
             let old = ui.now.mono.saturating_sub(*at).as_secs_f64();
             title.push(ui.piece(format!(" · read {}", ago(old)), Role::Dim));
         }
-        let none =
-            if list.progress.is_running { "none in the rows that were read" } else { "no job matches" };
+        let none = if list.progress.is_running {
+            "none in the rows that were read"
+        } else if list.progress.unrecorded.is_empty() {
+            "no job matches"
+        } else {
+            "no job is known to match"
+        };
         empty = empty_list(Some(&list.jobs), none);
-        notes = self::notes(ui, view, list);
+        notes = self::notes(ui, view, list, usize::from(area.width.saturating_sub(6)).max(1));
     }
     title.push(ui.piece(if view.is_searching() { " · Esc stops" } else { " · Esc back" }, Role::Dim));
     let mut inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Focus);
@@ -81,7 +86,7 @@ fn count_title(ui: Ui<'_>, list: &JobList) -> Option<Piece> {
 }
 
 /// The lines above the list: how the text was understood, how far the search is, and the sums.
-fn notes(ui: Ui<'_>, view: &JobsView, list: &JobList) -> Vec<Vec<Piece>> {
+fn notes(ui: Ui<'_>, view: &JobsView, list: &JobList, width: usize) -> Vec<Vec<Piece>> {
     let progress = &list.progress;
     let mut lines = Vec::from_iter(understood(ui, list).map(|text| vec![ui.piece(text, Role::Dim)]));
     let share = progress.share.unwrap_or(1.0);
@@ -96,6 +101,9 @@ fn notes(ui: Ui<'_>, view: &JobsView, list: &JobList) -> Vec<Vec<Piece>> {
     }
     if let Some(why) = progress.unread.as_ref().filter(|_| list.jobs.value().is_some()) {
         lines.push(vec![ui.piece(format!("not all jobs were searched: {why}"), Role::Unknown)]);
+    }
+    for line in progress.unrecorded.iter().flat_map(|lack| wrap(&clean(lack), width)) {
+        lines.push(vec![ui.piece(line, Role::Unknown)]);
     }
     if progress.lacks_done_jobs && list.jobs.value().is_some_and(Vec::is_empty) {
         lines.push(vec![ui.piece(SearchProgress::DONE_JOBS_UNSEARCHED, Role::Unknown)]);

@@ -978,13 +978,15 @@ order by f.due
 limit $1;
 
 -- first_of_type
-(select (t."id")::text from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and $1 in (coalesce((t."job_type")::text, ''), (t."job_type")::text) order by (t."run_at") limit 1)
+select * from (
+(select pgwake_id from ((select (t."id")::text as pgwake_id, (t."run_at") as pgwake_due from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and $1 in (coalesce((t."job_type")::text, ''), (t."job_type")::text) order by (t."run_at") limit 1)) firsts order by pgwake_due limit 1)
 union all
-(select (t."id")::text from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) and $1 in (coalesce((t."job_type")::text, ''), (t."job_type")::text) order by (t."run_at") limit 1)
+(select pgwake_id from ((select (t."id")::text as pgwake_id, (t."run_at") as pgwake_due from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) and $1 in (coalesce((t."job_type")::text, ''), (t."job_type")::text) order by (t."run_at") limit 1)) firsts order by pgwake_due limit 1)
 union all
-(select (t."id")::text from "pgwake"."jobs" t where (t."status" = 'running') and $1 in (coalesce((t."job_type")::text, ''), (t."job_type")::text) order by t."locked_until", t."id" limit 1)
+(select pgwake_id from ((select (t."id")::text as pgwake_id, (t."run_at") as pgwake_due from "pgwake"."jobs" t where (t."status" = 'running') and $1 in (coalesce((t."job_type")::text, ''), (t."job_type")::text) order by t."locked_until", t."id" limit 1)) firsts order by pgwake_due limit 1)
 union all
-(select (t."id")::text from "pgwake"."jobs" t where (t."status" = 'failed') and $1 in (coalesce((t."job_type")::text, ''), (t."job_type")::text) order by t."id" desc limit 1) limit 1;
+(select pgwake_id from ((select (t."id")::text as pgwake_id, (t."run_at") as pgwake_due from "pgwake"."jobs" t where (t."status" = 'failed') and $1 in (coalesce((t."job_type")::text, ''), (t."job_type")::text) order by t."id" desc limit 1)) firsts order by pgwake_due limit 1)
+) one limit 1;
 
 -- followed_jobs
 select pgwake_followed.id, f.state, f.attempts
@@ -1159,14 +1161,18 @@ select * from (
        null::timestamptz as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
        coalesce(null::timestamptz, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end) as pgwake_recency
        from "pgwake"."jobs" t where (t."status" = 'running') and coalesce(($7::bool or (t."locked_until") <= now())
-       and coalesce($13::text, 'running') = 'running' and (not $14::bool or ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true)
+       and (coalesce($13::text, 'running') = 'running')
+       and (not $14::bool or ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true)
        and ($5::float8 is null or (t."locked_until")::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz)
+       and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
+       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10::text)) > 0), false) order by t."locked_until", t."id" limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
@@ -1191,14 +1197,18 @@ union all
        case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
        coalesce(case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end) as pgwake_recency
        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and coalesce(($7::bool or false)
-       and coalesce($13::text, 'ready') = 'ready' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (coalesce($13::text, 'ready') = 'ready')
+       and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
+       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10::text)) > 0), false) order by (t."run_at") limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
@@ -1223,14 +1233,18 @@ union all
        case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
        coalesce(case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end) as pgwake_recency
        from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now()) and coalesce(($7::bool or false)
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
+       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10::text)) > 0), false) order by (t."run_at") limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
@@ -1255,14 +1269,18 @@ union all
        coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
        coalesce(coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end), case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (t."run_at") > '-infinity' and (t."run_at") < '10000-01-01' then (t."run_at")::timestamptz end) as pgwake_recency
        from "pgwake"."jobs" t where (t."status" = 'failed') and coalesce(($7::bool or false)
-       and coalesce($13::text, 'failed') = 'failed' and (not $14::bool or true)
+       and (coalesce($13::text, 'failed') = 'failed')
+       and (not $14::bool or true)
        and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz) and ($12::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
+       and ($11::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz)
+       and ($12::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
+       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10::text)) > 0), false) order by t."id" desc limit $1::int8) b);
 
 -- leases
@@ -1340,25 +1358,31 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'ready'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now())
-       and coalesce($13::text, 'ready') = 'ready' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (coalesce($13::text, 'ready') = 'ready')
+       and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by (t."run_at") limit $1::int8)
 union all
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now())
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by (t."run_at") limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1390,13 +1414,16 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'running')
-       and coalesce($13::text, 'running') = 'running' and (not $14::bool or ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true)
+       and (coalesce($13::text, 'running') = 'running')
+       and (not $14::bool or ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true)
        and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz)
+       and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by t."locked_until", t."id" limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1428,13 +1455,16 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'failed') and (starts_with(t."last_error"::text, 'given up by '))
-       and coalesce($13::text, 'failed') = 'failed' and (not $14::bool or true)
+       and (coalesce($13::text, 'failed') = 'failed')
+       and (not $14::bool or true)
        and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz) and ($12::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
+       and ($11::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz)
+       and ($12::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by t."id" limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1466,13 +1496,16 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'running') and ($7::bool or (t."locked_until") <= now())
-       and coalesce($13::text, 'running') = 'running' and (not $14::bool or ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true)
+       and (coalesce($13::text, 'running') = 'running')
+       and (not $14::bool or ((t."attempts"::int8) > 1 and (t."last_error")::text <> '') is true)
        and ($5::float8 is null or (t."locked_until")::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz)
+       and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by t."locked_until", t."id" limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1504,13 +1537,16 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'failed') and (starts_with(t."last_error"::text, 'given up by ')) is not true
-       and coalesce($13::text, 'failed') = 'failed' and (not $14::bool or true)
+       and (coalesce($13::text, 'failed') = 'failed')
+       and (not $14::bool or true)
        and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz) and ($12::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
+       and ($11::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz)
+       and ($12::timestamptz is null or coalesce(case when (t."finished_at") > '-infinity' and (t."finished_at") < '10000-01-01' then (t."finished_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by t."id" limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1542,13 +1578,16 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
             left(coalesce((t."job_type")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" > now())
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((t."run_at"))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."job_type")::text, ''), md5(coalesce((t."job_type")::text, '')), (t."job_type")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."job_type")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by (t."run_at") limit $1::int8)
   ) j limit $1::int8) b
 ) s

@@ -995,13 +995,15 @@ order by f.due
 limit $1;
 
 -- first_of_type
-(select (t."id")::text from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) and $1 in (coalesce((t."topic")::text, ''), (t."topic")::text) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1)
+select * from (
+(select pgwake_id from ((select (t."id")::text as pgwake_id, (coalesce(t."next_attempt_at", t."created_at")) as pgwake_due from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) and $1 in (coalesce((t."topic")::text, ''), (t."topic")::text) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1)) firsts order by pgwake_due limit 1)
 union all
-(select (t."id")::text from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) and $1 in (coalesce((t."topic")::text, ''), (t."topic")::text) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1)
+(select pgwake_id from ((select (t."id")::text as pgwake_id, (coalesce(t."next_attempt_at", t."created_at")) as pgwake_due from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) and $1 in (coalesce((t."topic")::text, ''), (t."topic")::text) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1)) firsts order by pgwake_due limit 1)
 union all
-(select (t."id")::text from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and $1 in (coalesce((t."topic")::text, ''), (t."topic")::text) order by t."locked_until", t."id" limit 1)
+(select pgwake_id from ((select (t."id")::text as pgwake_id, (coalesce(t."next_attempt_at", t."created_at")) as pgwake_due from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and $1 in (coalesce((t."topic")::text, ''), (t."topic")::text) order by t."locked_until", t."id" limit 1)) firsts order by pgwake_due limit 1)
 union all
-(select (t."id")::text from "pgwake"."outbox" t where (t."status" = 'FAILED') and $1 in (coalesce((t."topic")::text, ''), (t."topic")::text) order by t."id" desc limit 1) limit 1;
+(select pgwake_id from ((select (t."id")::text as pgwake_id, (coalesce(t."next_attempt_at", t."created_at")) as pgwake_due from "pgwake"."outbox" t where (t."status" = 'FAILED') and $1 in (coalesce((t."topic")::text, ''), (t."topic")::text) order by t."id" desc limit 1)) firsts order by pgwake_due limit 1)
+) one limit 1;
 
 -- followed_jobs
 select pgwake_followed.id, f.state, f.attempts
@@ -1176,14 +1178,18 @@ select * from (
        null::timestamptz as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
        coalesce(null::timestamptz, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end) as pgwake_recency
        from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and coalesce(($7::bool or (t."locked_until") <= now())
-       and coalesce($13::text, 'running') = 'running' and (not $14::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
+       and (coalesce($13::text, 'running') = 'running')
+       and (not $14::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
        and ($5::float8 is null or (t."locked_until")::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz)
+       and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
+       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0), false) order by t."locked_until", t."id" limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
@@ -1208,14 +1214,18 @@ union all
        case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
        coalesce(case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end) as pgwake_recency
        from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) and coalesce(($7::bool or false)
-       and coalesce($13::text, 'ready') = 'ready' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (coalesce($13::text, 'ready') = 'ready')
+       and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
+       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0), false) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
@@ -1240,14 +1250,18 @@ union all
        case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
        coalesce(case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end) as pgwake_recency
        from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) and coalesce(($7::bool or false)
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
+       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0), false) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
@@ -1272,14 +1286,18 @@ union all
        coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) as ended, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end as started,
        coalesce(coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end), case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end, case when (coalesce(t."next_attempt_at", t."created_at")) > '-infinity' and (coalesce(t."next_attempt_at", t."created_at")) < '10000-01-01' then (coalesce(t."next_attempt_at", t."created_at"))::timestamptz end) as pgwake_recency
        from "pgwake"."outbox" t where (t."status" = 'FAILED') and coalesce(($7::bool or false)
-       and coalesce($13::text, 'failed') = 'failed' and (not $14::bool or true)
+       and (coalesce($13::text, 'failed') = 'failed')
+       and (not $14::bool or true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz) and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
+       and ($11::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz)
+       and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
+       and ($4::text is null or strpos(lower((t."last_error")::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (t."last_error")::text is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0), false) order by t."id" desc limit $1::int8) b);
 
 -- leases
@@ -1364,25 +1382,31 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'ready'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now())
-       and coalesce($13::text, 'ready') = 'ready' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (coalesce($13::text, 'ready') = 'ready')
+       and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1::int8)
 union all
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now())
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1414,13 +1438,16 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PROCESSING')
-       and coalesce($13::text, 'running') = 'running' and (not $14::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
+       and (coalesce($13::text, 'running') = 'running')
+       and (not $14::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz)
+       and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by t."locked_until", t."id" limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1452,13 +1479,16 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'FAILED') and (starts_with(t."last_error"::text, 'given up by '))
-       and coalesce($13::text, 'failed') = 'failed' and (not $14::bool or true)
+       and (coalesce($13::text, 'failed') = 'failed')
+       and (not $14::bool or true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz) and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
+       and ($11::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz)
+       and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by t."id" limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1490,13 +1520,16 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'running'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and ($7::bool or (t."locked_until") <= now())
-       and coalesce($13::text, 'running') = 'running' and (not $14::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
+       and (coalesce($13::text, 'running') = 'running')
+       and (not $14::bool or ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true)
        and ($5::float8 is null or (t."locked_until")::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz)
+       and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by t."locked_until", t."id" limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1528,13 +1561,16 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'failed'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'FAILED') and (starts_with(t."last_error"::text, 'given up by ')) is not true
-       and coalesce($13::text, 'failed') = 'failed' and (not $14::bool or true)
+       and (coalesce($13::text, 'failed') = 'failed')
+       and (not $14::bool or true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz) and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
+       and ($11::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) >= $11::timestamptz)
+       and ($12::timestamptz is null or coalesce(case when (t."sent_at") > '-infinity' and (t."sent_at") < '10000-01-01' then (t."sent_at")::timestamptz end, case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end) < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by t."id" limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1566,13 +1602,16 @@ from (
     (select left((t."id")::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t."lease_token"::text)::text, '') as version, (t."last_error")::text as error, 'scheduled'::text as state,
             left(coalesce((t."topic")::text, ''), 512) as kind, case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end as added
      from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now())
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true)
        and ($5::float8 is null or ((coalesce(t."next_attempt_at", t."created_at")))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true then case when (t."started_at") > '-infinity' and (t."started_at") < '10000-01-01' then (t."started_at")::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (coalesce((t."topic")::text, ''), md5(coalesce((t."topic")::text, '')), (t."topic")::text))
        and ($3::text[] is null or (t."locked_by")::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t."created_at") > '-infinity' and (t."created_at") < '10000-01-01' then (t."created_at")::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t."id")::text = $10::text or strpos(lower(concat_ws(' ', coalesce((t."topic")::text, ''), (t."last_error")::text)), lower($10::text)) > 0) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1::int8)
   ) j limit $1::int8) b
 ) s

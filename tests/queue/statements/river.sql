@@ -521,21 +521,23 @@ order by f.due
 limit $1;
 
 -- first_of_type
-(select (t.id)::text from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)
+select * from (
+(select pgwake_id from ((select (t.id)::text as pgwake_id, (t.scheduled_at) as pgwake_due from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)) firsts order by pgwake_due limit 1)
 union all
-(select (t.id)::text from "public"."river_job" t where (t.state = 'scheduled') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)
+(select pgwake_id from ((select (t.id)::text as pgwake_id, (t.scheduled_at) as pgwake_due from "public"."river_job" t where (t.state = 'scheduled') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)
 union all
-(select (t.id)::text from "public"."river_job" t where (t.state = 'retryable') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)
+(select (t.id)::text as pgwake_id, (t.scheduled_at) as pgwake_due from "public"."river_job" t where (t.state = 'retryable') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)
 union all
-(select (t.id)::text from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)
+(select (t.id)::text as pgwake_id, (t.scheduled_at) as pgwake_due from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) order by (t.scheduled_at) limit 1)) firsts order by pgwake_due limit 1)
 union all
-(select (t.id)::text from "public"."river_job" t where (t.state = 'running') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) limit 1)
+(select pgwake_id from ((select (t.id)::text as pgwake_id, (t.scheduled_at) as pgwake_due from "public"."river_job" t where (t.state = 'running') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) limit 1)) firsts order by pgwake_due limit 1)
 union all
-(select (t.id)::text from "public"."river_job" t where (t.state = 'discarded') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) limit 1)
+(select pgwake_id from ((select (t.id)::text as pgwake_id, (t.scheduled_at) as pgwake_due from "public"."river_job" t where (t.state = 'discarded') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) limit 1)) firsts order by pgwake_due limit 1)
 union all
-(select (t.id)::text from "public"."river_job" t where (t.state = 'pending') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) limit 1)
+(select pgwake_id from ((select (t.id)::text as pgwake_id, (t.scheduled_at) as pgwake_due from "public"."river_job" t where (t.state = 'pending') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) limit 1)) firsts order by pgwake_due limit 1)
 union all
-(select (t.id)::text from "public"."river_job" t where (t.state = 'cancelled') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) limit 1) limit 1;
+(select pgwake_id from ((select (t.id)::text as pgwake_id, (t.scheduled_at) as pgwake_due from "public"."river_job" t where (t.state = 'cancelled') and $1 in (concat_ws('/', (t.queue)::text, (t.kind)::text), (t.kind)::text) limit 1)) firsts order by pgwake_due limit 1)
+) one limit 1;
 
 -- followed_jobs
 select pgwake_followed.id, f.state, f.attempts
@@ -717,14 +719,18 @@ select * from (
        null::timestamptz as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
        coalesce(null::timestamptz, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
        from "public"."river_job" t where (t.state = 'running') and coalesce(($7::bool or (t.attempted_at + '3600 seconds'::interval) <= now())
-       and coalesce($13::text, 'running') = 'running' and (not $14::bool or ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true)
+       and (coalesce($13::text, 'running') = 'running')
+       and (not $14::bool or ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true)
        and ($5::float8 is null or (t.attempted_at + '3600 seconds'::interval)::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz)
+       and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0), false) limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
@@ -749,14 +755,18 @@ union all
        case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
        coalesce(case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
        from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and coalesce(($7::bool or false)
-       and coalesce($13::text, 'ready') = 'ready' and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (coalesce($13::text, 'ready') = 'ready')
+       and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0), false) order by (t.scheduled_at) limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
@@ -781,14 +791,18 @@ union all
        case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
        coalesce(case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
        from "public"."river_job" t where (t.state = 'scheduled') and coalesce(($7::bool or false)
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0), false) order by (t.scheduled_at) limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
@@ -813,14 +827,18 @@ union all
        case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
        coalesce(case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
        from "public"."river_job" t where (t.state = 'retryable') and coalesce(($7::bool or false)
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0), false) order by (t.scheduled_at) limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
@@ -845,14 +863,18 @@ union all
        case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
        coalesce(case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
        from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) and coalesce(($7::bool or false)
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0), false) order by (t.scheduled_at) limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
@@ -877,14 +899,18 @@ union all
        coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
        coalesce(coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end), case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
        from "public"."river_job" t where (t.state = 'discarded') and coalesce(($7::bool or false)
-       and coalesce($13::text, 'failed') = 'failed' and (not $14::bool or true)
+       and (coalesce($13::text, 'failed') = 'failed')
+       and (not $14::bool or true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) >= $11::timestamptz) and ($12::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) < $12::timestamptz)
+       and ($11::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) >= $11::timestamptz)
+       and ($12::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0), false) order by pgwake_recency desc nulls last limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
@@ -909,14 +935,18 @@ union all
        case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
        coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
        from "public"."river_job" t where (t.state = 'cancelled') and coalesce(($7::bool or false)
-       and coalesce($13::text, 'cancelled') = 'cancelled' and (not $14::bool or false)
+       and (coalesce($13::text, 'cancelled') = 'cancelled')
+       and (not $14::bool or false)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end >= $11::timestamptz) and ($12::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end < $12::timestamptz)
+       and ($11::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0), false) order by pgwake_recency desc nulls last limit $1::int8) b)
 union all
 (select b.state, b.id, left(b.kind, 512) as kind, b.due, b.attempts, b.most, b.holder, (select case when e is null or octet_length(e) <= 2000 then e
@@ -941,14 +971,18 @@ union all
        null::timestamptz as ended, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end as started,
        coalesce(null::timestamptz, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end, case when (t.scheduled_at) > '-infinity' and (t.scheduled_at) < '10000-01-01' then (t.scheduled_at)::timestamptz end) as pgwake_recency
        from "public"."river_job" t where (t.state = 'pending') and coalesce(($7::bool or false)
-       and coalesce($13::text, 'blocked') = 'blocked' and (not $14::bool or false)
+       and (coalesce($13::text, 'blocked') = 'blocked')
+       and (not $14::bool or false)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz)
+       and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
        and (not $15::bool or (null) is not null)
-       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0) and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
+       and ($4::text is null or strpos(lower((coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text), lower($4::text)) > 0)
+       and (coalesce($6::text, '') = '' or (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0), false) limit $1::int8) b);
 
 -- leases
@@ -1004,49 +1038,61 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'ready'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now())
-       and coalesce($13::text, 'ready') = 'ready' and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (coalesce($13::text, 'ready') = 'ready')
+       and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0) order by (t.scheduled_at) limit $1::int8)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'scheduled')
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0) order by (t.scheduled_at) limit $1::int8)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'retryable')
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0) order by (t.scheduled_at) limit $1::int8)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now())
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0) order by (t.scheduled_at) limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1078,13 +1124,16 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'blocked'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'pending')
-       and coalesce($13::text, 'blocked') = 'blocked' and (not $14::bool or false)
+       and (coalesce($13::text, 'blocked') = 'blocked')
+       and (not $14::bool or false)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz)
+       and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0) limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1116,13 +1165,16 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'running'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'running')
-       and coalesce($13::text, 'running') = 'running' and (not $14::bool or ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true)
+       and (coalesce($13::text, 'running') = 'running')
+       and (not $14::bool or ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz)
+       and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0) limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1154,13 +1206,16 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'running'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'running') and ($7::bool or (t.attempted_at + '3600 seconds'::interval) <= now())
-       and coalesce($13::text, 'running') = 'running' and (not $14::bool or ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true)
+       and (coalesce($13::text, 'running') = 'running')
+       and (not $14::bool or ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true)
        and ($5::float8 is null or (t.attempted_at + '3600 seconds'::interval)::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz) and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
+       and ($11::timestamptz is null or null::timestamptz >= $11::timestamptz)
+       and ($12::timestamptz is null or null::timestamptz < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0) limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1192,13 +1247,16 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'failed'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'discarded')
-       and coalesce($13::text, 'failed') = 'failed' and (not $14::bool or true)
+       and (coalesce($13::text, 'failed') = 'failed')
+       and (not $14::bool or true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) >= $11::timestamptz) and ($12::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) < $12::timestamptz)
+       and ($11::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) >= $11::timestamptz)
+       and ($12::timestamptz is null or coalesce(case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end, case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end) < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0) limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1230,13 +1288,16 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'cancelled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'cancelled')
-       and coalesce($13::text, 'cancelled') = 'cancelled' and (not $14::bool or false)
+       and (coalesce($13::text, 'cancelled') = 'cancelled')
+       and (not $14::bool or false)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end >= $11::timestamptz) and ($12::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end < $12::timestamptz)
+       and ($11::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when (t.finalized_at) > '-infinity' and (t.finalized_at) < '10000-01-01' then (t.finalized_at)::timestamptz end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0) limit $1::int8)
   ) j limit $1::int8) b
 ) s
@@ -1268,37 +1329,46 @@ from (
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'scheduled')
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0) order by (t.scheduled_at) limit $1::int8)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'retryable')
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0) order by (t.scheduled_at) limit $1::int8)
 union all
     (select left((t.id)::text, 1024) as id, t.ctid::text as place, t.tableoid::text || ' ' || t.ctid::text || ' ' || t.xmin::text || ' ' || date_part('epoch', pg_postmaster_start_time())::text || ' ' || coalesce((t.attempt || '#' || coalesce(t.attempted_at::text, ''))::text, '') as version, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text as error, 'scheduled'::text as state,
             left(concat_ws('/', (t.queue)::text, (t.kind)::text), 512) as kind, case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end as added
      from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now())
-       and coalesce($13::text, 'scheduled') = 'scheduled' and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
+       and (coalesce($13::text, 'scheduled') = 'scheduled')
+       and (not $14::bool or ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true)
        and ($5::float8 is null or ((t.scheduled_at))::timestamptz <= now() - make_interval(secs => $5::float8))
-       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz) and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
+       and ($11::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end >= $11::timestamptz)
+       and ($12::timestamptz is null or case when ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true then case when (t.attempted_at) > '-infinity' and (t.attempted_at) < '10000-01-01' then (t.attempted_at)::timestamptz end end < $12::timestamptz)
        and (not $15::bool or (null) is not null)
        and ($2::text is null or $2::text in (concat_ws('/', (t.queue)::text, (t.kind)::text), md5(concat_ws('/', (t.queue)::text, (t.kind)::text)), (t.kind)::text))
        and ($3::text[] is null or (coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text = any ($3::text[]))
-       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz) and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
+       and ($8::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end >= $8::timestamptz)
+       and ($9::timestamptz is null or case when (t.created_at) > '-infinity' and (t.created_at) < '10000-01-01' then (t.created_at)::timestamptz end < $9::timestamptz)
        and ($10::text is null or (t.id)::text = $10::text or strpos(lower(concat_ws(' ', concat_ws('/', (t.queue)::text, (t.kind)::text), (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text)), lower($10::text)) > 0) order by (t.scheduled_at) limit $1::int8)
   ) j limit $1::int8) b
 ) s

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::model::JobState;
+use crate::queue::observe::records::Fact;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::LibraryBuilder;
 use crate::queue::sql::filter_params::{
@@ -18,6 +19,23 @@ pub(in crate::queue) struct Additions {
     /// On columns of the library's other tables, which may lack them.
     pub elsewhere: Vec<String>,
     pub payload: Option<String>,
+}
+
+/// One condition of a filter, and the facts that it goes by.
+pub(in crate::queue) struct Test {
+    pub facts: &'static [Fact],
+    pub sql: String,
+}
+
+impl Test {
+    pub(super) fn on(facts: &'static [Fact], sql: String) -> Self {
+        Self { facts, sql }
+    }
+
+    pub(in crate::queue) fn all(tests: &[Self]) -> String {
+        let each: Vec<String> = tests.iter().map(|test| format!("({})", test.sql)).collect();
+        each.join("\n       and ")
+    }
 }
 
 impl LibraryBuilder<'_> {
@@ -40,43 +58,54 @@ impl LibraryBuilder<'_> {
         all
     }
 
-    /// The conditions that are the same in each state. Each begins with `and`.
+    /// The conditions that are the same in each state. The payload comes last.
     pub(in crate::queue) fn matches_in_any_state(
         &self,
         source: &RowSource,
         additions: &Additions,
-    ) -> String {
+    ) -> Vec<Test> {
         let (kind, holder) = (self.kind(), &self.l.lease.holder);
         let (only, id, error) = (self.kind_alone(), self.id(), self.error());
         let added = self.finite(self.l.job.created_at.as_ref());
         let columns =
             if self.is_in_job_table(source) { &additions.in_job_table } else { &additions.elsewhere };
-        let mut more = String::new();
-        for condition in columns.iter().chain(&additions.payload) {
-            more += &format!(" and {condition}");
-        }
-        format!(
-            "\n       and ({JOB_TYPE} is null or {JOB_TYPE} in ({kind}, md5({kind}), {only}))\n       \
-             and ({WORKERS} is null or ({holder})::text = any ({WORKERS}))\n       \
-             and ({ADDED_SINCE} is null or {added} >= {ADDED_SINCE}) and ({ADDED_BEFORE} is null or {added} < {ADDED_BEFORE})\n       \
-             and ({TEXT} is null or {id} = {TEXT} or strpos(lower(concat_ws(' ', {kind}, ({error})::text)), lower({TEXT})) > 0){more}"
-        )
+        let has_text = format!("strpos(lower(concat_ws(' ', {kind}, ({error})::text)), lower({TEXT})) > 0");
+        let mut tests = vec![
+            Test::on(
+                &[Fact::Type],
+                format!("{JOB_TYPE} is null or {JOB_TYPE} in ({kind}, md5({kind}), {only})"),
+            ),
+            Test::on(&[Fact::Worker], format!("{WORKERS} is null or ({holder})::text = any ({WORKERS})")),
+            Test::on(&[Fact::Added], format!("{ADDED_SINCE} is null or {added} >= {ADDED_SINCE}")),
+            Test::on(&[Fact::Added], format!("{ADDED_BEFORE} is null or {added} < {ADDED_BEFORE}")),
+            Test::on(&[Fact::Type, Fact::Error], format!("{TEXT} is null or {id} = {TEXT} or {has_text}")),
+        ];
+        tests.extend(columns.iter().map(|sql| Test::on(&[], sql.clone())));
+        tests.extend(additions.payload.clone().map(|sql| Test::on(&[Fact::Payload], sql)));
+        tests
     }
 
     /// The other conditions. With `by_lease`, a job's age counts from the end of its lease.
-    pub(in crate::queue) fn matches_in(&self, state: JobState, by_lease: bool) -> String {
+    pub(in crate::queue) fn matches_in(&self, state: JobState, by_lease: bool) -> Vec<Test> {
         let waits_since = self.waits_since(&RowSource::default());
         let since = self.l.to_timestamptz(if by_lease { &self.l.lease.until } else { &waits_since });
         let (ended, word) = (self.last_end(state), state.word());
         let has_failed = self.has_failed_in(state).unwrap_or_else(|| "false".to_owned());
         let unclaimable =
             self.l.job.unclaimable.as_deref().filter(|_| state == JobState::Ready).unwrap_or("null");
-        format!(
-            "\n       and coalesce({STATE}, '{word}') = '{word}' and (not {HAS_FAILED} or {has_failed})\n       \
-             and ({OLDER_THAN_S} is null or {since} <= now() - make_interval(secs => {OLDER_THAN_S}))\n       \
-             and ({ENDED_SINCE} is null or {ended} >= {ENDED_SINCE}) and ({ENDED_BEFORE} is null or {ended} < {ENDED_BEFORE})\n       \
-             and (not {IS_UNCLAIMABLE} or ({unclaimable}) is not null)"
-        )
+        vec![
+            Test::on(&[], format!("coalesce({STATE}, '{word}') = '{word}'")),
+            Test::on(&[], format!("not {HAS_FAILED} or {has_failed}")),
+            Test::on(
+                if by_lease { &[Fact::LeaseEnd] } else { &[Fact::Due] },
+                format!(
+                    "{OLDER_THAN_S} is null or {since} <= now() - make_interval(secs => {OLDER_THAN_S})"
+                ),
+            ),
+            Test::on(&[Fact::Ended], format!("{ENDED_SINCE} is null or {ended} >= {ENDED_SINCE}")),
+            Test::on(&[Fact::Ended], format!("{ENDED_BEFORE} is null or {ended} < {ENDED_BEFORE}")),
+            Test::on(&[], format!("not {IS_UNCLAIMABLE} or ({unclaimable}) is not null")),
+        ]
     }
 
     /// When a job ended, or when the last attempt of a waiting one failed.

@@ -294,17 +294,22 @@ impl LibraryBuilder<'_> {
     fn first_of_type(&self, missing: &MissingFigures) -> String {
         let only = self.kind_alone();
         let first = |state| {
-            self.select_each(state, "\nunion all\n", |source| {
-                let (id, rows, kind) = (self.id(), self.rows(source), self.kind());
-                let order = self.order_by(source, state, missing);
-                format!("(select {id} from {rows} and $1 in ({kind}, {only}){order} limit 1)")
-            })
+            let of_sources = self.select_each(state, "\nunion all\n", |source| {
+let (id, rows, kind) = (self.id(), self.rows(source), self.kind());
+let (due, order) = (self.due(source), self.order_by(source, state, missing));
+format!("(select {id} as pgwake_id, {due} as pgwake_due from {rows} and $1 in ({kind}, {only}){order} limit 1)")
+});
+            format!("(select pgwake_id from ({of_sources}) firsts order by pgwake_due limit 1)")
         };
         let usual = [JobState::Ready, JobState::Scheduled, JobState::Running, JobState::Failed];
         let optional = [JobState::Blocked, JobState::Cancelled].into_iter();
         let states = usual.into_iter().chain(optional.filter(|state| !missing.lacks_state(*state)));
-        let firsts = states.map(first).filter(|sql| !sql.is_empty());
-        format!("{} limit 1", firsts.collect::<Vec<_>>().join("\nunion all\n"))
+        let firsts: Vec<String> =
+            states.filter(|state| !self.l.sources(*state).is_empty()).map(first).collect();
+        if firsts.is_empty() {
+            return String::new();
+        }
+        format!("select * from (\n{}\n) one limit 1", firsts.join("\nunion all\n"))
     }
 
     /// The condition that a job is paused.
@@ -368,12 +373,15 @@ impl LibraryBuilder<'_> {
     /// The columns of one job in full. `pgwake_state` is its state.
     fn all_columns(&self, payload: bool) -> String {
         let j = &self.l.job;
-        let payload = match &j.payload {
-            Some(e) if payload => format!(
-                "pg_column_size({e})::int8 as p1, octet_length(({e})::text)::int8 as p2, {} as p3",
-                self.text(Some(e), PAYLOAD)
+        let stored = self.payload_bytes().or(j.payload.as_deref());
+        let payload = match stored.zip(self.shown_payload()) {
+            Some((stored, shown)) if payload => format!(
+                "pg_column_size({stored})::int8 as p1, octet_length(({shown})::text)::int8 as p2, {} as p3",
+                self.text(Some(&shown), PAYLOAD)
             ),
-            Some(e) => format!("pg_column_size({e})::int8 as p1, null::int8 as p2, null::text as p3"),
+            Some((stored, _)) => {
+                format!("pg_column_size({stored})::int8 as p1, null::int8 as p2, null::text as p3")
+            }
             None => "null::int8 as p1, null::int8 as p2, null::text as p3".to_owned(),
         };
         format!(

@@ -1,7 +1,8 @@
 //! The statements of a search.
 
-use super::job_match::Additions;
+use super::job_match::{Additions, Test};
 use crate::model::JobState;
+use crate::queue::observe::records::Fact;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::filter_params::{
@@ -73,6 +74,16 @@ impl LibraryBuilder<'_> {
         selects.join("\nunion all\n")
     }
 
+    /// Those of the ids in $1 that at most one row of the job table has.
+    pub(in crate::queue) fn unshared_ids(&self) -> String {
+        format!(
+            "select pgwake_id from unnest($1::text[]) pgwake_id\n\
+             where not exists (select from {} t where {} offset 1)",
+            self.p.relation(),
+            self.by_id("pgwake_id")
+        )
+    }
+
     fn search_source(
         &self,
         state: JobState,
@@ -81,7 +92,11 @@ impl LibraryBuilder<'_> {
         order: &str,
         additions: &Additions,
     ) -> String {
-        let matches = format!("{}{}", self.state_matches(state), self.others_match(source, additions));
+        let matches = format!(
+            "{}\n       and {}",
+            Test::all(&self.state_tests(state)),
+            Test::all(&self.other_tests(source, additions))
+        );
         // COALESCE keeps the order of the conditions, so that the payload comes last.
         let rows = format!("{}{also} and coalesce({matches}, false)", self.rows(source));
         self.select_found(&self.of_state(state), &rows, order)
@@ -100,8 +115,9 @@ impl LibraryBuilder<'_> {
                 format!("case{cases} else {otherwise} end")
             }
         };
-        let is_wanted =
-            |state| if states.contains(&state) { self.state_matches(state) } else { "false".to_owned() };
+        let is_wanted = |state| {
+            if states.contains(&state) { Test::all(&self.state_tests(state)) } else { "false".to_owned() }
+        };
         let has_joins = JobState::ALL.iter().flat_map(|it| self.l.sources(*it)).any(|it| it.from.is_some());
         let in_no_state = match has_joins || !self.l.shows_other_states() {
             true => "false".to_owned(),
@@ -113,10 +129,10 @@ impl LibraryBuilder<'_> {
         };
         let everywhere = RowSource { condition: "true".to_owned(), ..RowSource::default() };
         let rows = format!(
-            "{} t where {slice} and coalesce({}{}\n       and {}, false)",
+            "{} t where {slice} and coalesce({}\n       and {}\n       and {}, false)",
             self.p.relation(),
             self.is(&everywhere),
-            self.others_match(&everywhere, additions),
+            Test::all(&self.other_tests(&everywhere, additions)),
             by_state(&is_wanted, &in_no_state),
         );
         let of = OfState {
@@ -127,20 +143,26 @@ impl LibraryBuilder<'_> {
         self.select_found(&of, &rows, order)
     }
 
-    fn state_matches(&self, state: JobState) -> String {
+    pub(in crate::queue) fn state_tests(&self, state: JobState) -> Vec<Test> {
         let is_running = state == JobState::Running;
         let is_expired = if is_running { self.is_expired() } else { "false".to_owned() };
-        format!("({LIVE} or {is_expired}){}", self.matches_in(state, is_running))
+        let mut tests = vec![Test::on(&[Fact::LeaseEnd], format!("{LIVE} or {is_expired}"))];
+        tests.extend(self.matches_in(state, is_running));
+        tests
     }
 
     /// A cause only rules out the jobs without an error. The caller compares the others.
-    fn others_match(&self, source: &RowSource, additions: &Additions) -> String {
+    pub(in crate::queue) fn other_tests(&self, source: &RowSource, additions: &Additions) -> Vec<Test> {
         let error = format!("({})::text", self.error());
-        format!(
-            "\n       and ({ERROR} is null or strpos(lower({error}), lower({ERROR})) > 0) \
-             and (coalesce({CAUSE}, '') = '' or {error} is not null){}",
-            self.matches_in_any_state(source, additions)
-        )
+        let mut tests = vec![
+            Test::on(
+                &[Fact::Error],
+                format!("{ERROR} is null or strpos(lower({error}), lower({ERROR})) > 0"),
+            ),
+            Test::on(&[Fact::Error], format!("coalesce({CAUSE}, '') = '' or {error} is not null")),
+        ];
+        tests.extend(self.matches_in_any_state(source, additions));
+        tests
     }
 
     fn of_state(&self, state: JobState) -> OfState {

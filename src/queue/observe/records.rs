@@ -1,0 +1,164 @@
+//! What a queue records about its jobs, with the reason for each lack. It's made when the queue is opened.
+
+use std::collections::BTreeMap;
+
+use crate::model::{JobState, Trouble};
+use crate::queue::Queue;
+use crate::queue::profile::RowSource;
+use crate::queue::sql::LibraryBuilder;
+
+/// Something that a queue may not record.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Fact {
+    /// Which jobs are in a state. For failed jobs, that's whether it records failures.
+    Jobs(JobState),
+    Schedules,
+    Claims,
+    Type,
+    Error,
+    Payload,
+    Worker,
+    Added,
+    Due,
+    LeaseEnd,
+    Ended,
+}
+
+impl Fact {
+    const OF_A_JOB: [Self; 8] = [
+        Self::Type,
+        Self::Error,
+        Self::Payload,
+        Self::Worker,
+        Self::Added,
+        Self::Due,
+        Self::LeaseEnd,
+        Self::Ended,
+    ];
+
+    /// Says that it isn't recorded for `jobs`, such as `3 done jobs`.
+    pub(super) fn describe_lack(self, jobs: &str) -> String {
+        let what = match self {
+            Self::Jobs(state) => format!("{} jobs", state.word()),
+            Self::Schedules => "schedules".to_owned(),
+            Self::Claims => "claims".to_owned(),
+            Self::Type => format!("the type of {jobs}"),
+            Self::Error => format!("the error of {jobs}"),
+            Self::Payload => format!("a readable payload for {jobs}"),
+            Self::Worker => format!("the worker of {jobs}"),
+            Self::Added => format!("the creation time of {jobs}"),
+            Self::Due => format!("when {jobs} became due"),
+            Self::LeaseEnd => format!("when the lease ends for {jobs}"),
+            Self::Ended => format!("when {jobs} ended"),
+        };
+        format!("this table doesn't record {what}")
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::queue) struct Records {
+    /// The facts that no row has, each with its reason.
+    lacks: BTreeMap<Fact, String>,
+    /// The condition for the jobs of a state that lack a fact. Only the rows show whether there are any.
+    gaps: BTreeMap<Fact, BTreeMap<JobState, String>>,
+}
+
+impl Records {
+    pub(in crate::queue) fn of(builder: &LibraryBuilder<'_>) -> Self {
+        let mut records = Self::default();
+        let of_queue = JobState::ALL.map(Fact::Jobs).into_iter().chain([Fact::Schedules, Fact::Claims]);
+        for fact in of_queue.chain(Fact::OF_A_JOB) {
+            if !builder.has_place_for(fact) {
+                records.lacks.insert(fact, builder.why_unrecorded(fact));
+                continue;
+            }
+            for state in JobState::ALL {
+                if builder.has_place_for(Fact::Jobs(state))
+                    && let Some(condition) = builder.gap(fact, state)
+                {
+                    records.gaps.entry(fact).or_default().insert(state, condition);
+                }
+            }
+        }
+        records
+    }
+
+    pub(super) fn gap(&self, fact: Fact, state: JobState) -> Option<&str> {
+        self.gaps.get(&fact)?.get(&state).map(String::as_str)
+    }
+}
+
+impl Queue {
+    /// The reason, if the queue records this fact for no job.
+    pub(crate) fn lack_of(&self, fact: Fact) -> Option<&str> {
+        self.inner.records.lacks.get(&fact).map(String::as_str)
+    }
+}
+
+/// Whether a profile's expression only stands in for a column.
+fn is_absent(sql: &str) -> bool {
+    sql == "null" || sql.starts_with("null::")
+}
+
+impl LibraryBuilder<'_> {
+    fn has_place_for(&self, fact: Fact) -> bool {
+        let (job, lease) = (&self.l.job, &self.l.lease);
+        match fact {
+            Fact::Jobs(state) => self.l.sources(state).iter().any(|source| source.condition != "false"),
+            Fact::Schedules => !self.l.recurring.is_empty(),
+            Fact::Claims => self.has_place_for(Fact::Jobs(JobState::Running)) || job.started_at.is_some(),
+            Fact::Type => job.kind.is_some() || job.queue.is_some(),
+            Fact::Error => job.error.is_some(),
+            Fact::Payload => job.payload.is_some(),
+            Fact::Worker => !is_absent(&lease.holder),
+            Fact::Added => job.created_at.is_some(),
+            Fact::Due => !is_absent(&job.run_at),
+            Fact::LeaseEnd => !is_absent(&lease.until),
+            Fact::Ended => self.dates_failures(),
+        }
+    }
+
+    fn why_unrecorded(&self, fact: Fact) -> String {
+        let lack = fact.describe_lack("a job");
+        let times = &self.l.unknown_times;
+        let detail = match (fact, &times.due, &times.lease_end) {
+            (Fact::Jobs(state), ..) => self.l.unknown.get(&state),
+            (Fact::Due, Some(Trouble::Skipped(why)), _)
+            | (Fact::LeaseEnd, _, Some(Trouble::Skipped(why))) => Some(why),
+            _ => None,
+        };
+        match detail {
+            Some(detail) => format!("{lack} ({detail})"),
+            None => lack,
+        }
+    }
+
+    /// `None` if every job in this state has the fact, or if a null is an answer: a ready job has no worker.
+    fn gap(&self, fact: Fact, state: JobState) -> Option<String> {
+        let (job, lease) = (&self.l.job, &self.l.lease);
+        let is_running = state == JobState::Running;
+        match fact {
+            Fact::Type if job.queue.is_none() => self.where_null(job.kind.as_ref()?),
+            Fact::Error if state == JobState::Failed => {
+                Some(format!("{} and not {}", self.where_null(job.error.as_ref()?)?, self.is_given_up()))
+            }
+            Fact::Payload => self.where_null(&self.decoded_payload()?),
+            Fact::Worker if matches!(state, JobState::Running | JobState::Done | JobState::Failed) => {
+                self.where_null(job.worker.as_ref().unwrap_or(&lease.holder))
+            }
+            Fact::Added => self.where_null(job.created_at.as_ref()?),
+            Fact::Due if !is_running => self.where_null(&self.waits_since(&RowSource::default())),
+            // In a library's profile, a null means that the lease doesn't end.
+            Fact::LeaseEnd if is_running && self.p.is_hand_written() => self.where_null(&lease.until),
+            Fact::Ended if state.is_finished() => self.where_null(&self.ended(state)),
+            Fact::Ended if !is_running => {
+                Some(format!("{} and {}", self.has_failed_in(state)?, self.where_null(&self.ended(state))?))
+            }
+            _ => None,
+        }
+    }
+
+    fn where_null(&self, sql: &str) -> Option<String> {
+        if Self::is_one_of(sql, &self.types.not_null) { None } else { Some(format!("({sql}) is null")) }
+    }
+}
