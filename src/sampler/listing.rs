@@ -32,7 +32,11 @@ impl Listing {
         brief_rows: u64,
     ) -> Result<Self, Error> {
         let limits = match query.is_brief {
-            true => SearchLimits { rows: brief_rows, ..SearchLimits::whole_table(BRIEF) },
+            true => SearchLimits {
+                rows: brief_rows,
+                counts_unjudged: false,
+                ..SearchLimits::whole_table(BRIEF)
+            },
             false => SearchLimits { has_sums: query.goes_by_time(), ..SearchLimits::whole_table(LISTED) },
         };
         Ok(Self {

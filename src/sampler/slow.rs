@@ -333,7 +333,8 @@ impl SlowSampler {
                 "there's none in {} rows; pgwake job --list --type reads them all",
                 crate::text::count(ROWS_FOR_LATEST)
             ))),
-            (None, None) => Ok(None),
+            (None, None) if progress.unrecorded.is_empty() => Ok(None),
+            (None, None) => Err(Error::NotApplicable(progress.unrecorded.join("; "))),
         }
     }
 

@@ -62,3 +62,9 @@ async fn two_rows_with_one_id_are_both_listed() {
         assert_eq!(job(&db, command).out, "7\n7\n", "{command}");
     }
 }
+
+#[tokio::test]
+async fn a_type_is_not_denied_while_jobs_have_none() {
+    let ran = job(&mails("(1, 'pending', 'a'), (2, 'sent', null)").await, "invoice");
+    assert!(ran.code == 1 && ran.err.contains("doesn't record the type of 1 done job"), "{ran:?}");
+}

@@ -60,7 +60,7 @@ impl Hits {
     }
 
     /// The ids of `found` that an earlier statement has found, too.
-    pub(super) fn known_ids(&self, found: &[Hit]) -> Vec<String> {
+    pub(super) fn ids_again(&self, found: &[Hit]) -> Vec<String> {
         let ids: HashSet<&String> = found.iter().map(|it| &it.job.id).collect();
         self.by_state
             .values()

@@ -114,7 +114,7 @@ impl LibraryBuilder<'_> {
             Fact::Added => job.created_at.is_some(),
             Fact::Due => !is_absent(&job.run_at),
             Fact::LeaseEnd => !is_absent(&lease.until),
-            Fact::Ended => self.dates_failures(),
+            Fact::Ended => self.dates_failures() || job.cancelled_at.is_some(),
         }
     }
 

@@ -17,6 +17,7 @@ use super::slices::{Slice, Slicer};
 use super::unjudged::{Among, Unjudged};
 use crate::model::{JobMatch, JobQuery, JobRow, JobState, SearchProgress, Sums, Trouble};
 use crate::postgres::{Error, Session, column};
+use crate::queue::profile::Role;
 use crate::queue::sql::filter_params::{FilterValues, SLICE_HIGH, SLICE_LOW};
 use crate::queue::{Queue, used_params};
 
@@ -41,11 +42,13 @@ pub(crate) struct SearchLimits {
     pub rows: u64,
     pub has_sums: bool,
     pub only_expired: bool,
+    /// Whether to count the jobs that the filter can't judge.
+    pub counts_unjudged: bool,
 }
 
 impl SearchLimits {
     pub(crate) fn whole_table(jobs: usize) -> Self {
-        Self { jobs, rows: u64::MAX, has_sums: false, only_expired: false }
+        Self { jobs, rows: u64::MAX, has_sums: false, only_expired: false, counts_unjudged: true }
     }
 }
 
@@ -90,6 +93,7 @@ impl Queue {
     ) -> Result<Vec<JobRow>, Error> {
         let limits = SearchLimits {
             rows: among.unsigned_abs(),
+            counts_unjudged: false,
             ..SearchLimits::whole_table(limit.unsigned_abs() as usize)
         };
         let mut search = Box::pin(self.search_as_typed(session, query, limits)).await?;
@@ -153,7 +157,10 @@ impl Queue {
                 Err(_) => {}
             }
         }
-        let lacks_ends = only.goes_by_time_ended() && self.inner.library.job.finished_at.is_none();
+        // With a column for any end, undated successes are only a warning.
+        let has_end_column = self.inner.library.job.finished_at.is_some()
+            || self.profile().layout.as_ref().is_some_and(|layout| layout.has(Role::FailedAt));
+        let lacks_ends = only.goes_by_time_ended() && !has_end_column;
         let error = (lacks_ends && sliced.contains(&JobState::Done))
             .then(|| Error::NotApplicable("this table doesn't record when a job succeeded".to_owned()));
         Ok(Search {
@@ -343,7 +350,7 @@ impl Search {
 
     /// An id that's found again is a job that has moved, unless the table has two rows with it.
     async fn add(&mut self, session: &Session, found: Vec<Hit>) {
-        let mut moved = self.found.known_ids(&found);
+        let mut moved = self.found.ids_again(&found);
         if !moved.is_empty() {
             // In doubt, a job is rather listed twice than hidden.
             moved = self.queue.unshared_ids(session, &moved).await.unwrap_or_default();
@@ -408,7 +415,7 @@ impl Search {
         if !is_enough {
             return Ok(None);
         }
-        if self.stage != Stage::StatesAgain && self.limits.rows == u64::MAX {
+        if self.stage != Stage::StatesAgain && self.limits.counts_unjudged {
             // Where the list is cut anyway, a count would read more rows than the search did.
             let mut whole = states;
             whole.retain(|state| found.iter().filter(|it| it.job.state == Some(*state)).count() < most);
