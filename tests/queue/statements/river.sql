@@ -249,7 +249,7 @@ with logged as materialized (
           case when ((t.state = 'completed')) then 'succeeded' when ((t.state = 'discarded')) and (false) is not true then 'failed' end,
           coalesce(t.finalized_at, case when ((t.state = 'discarded')) and (false) is not true then t.attempted_at end), greatest(t.scheduled_at, t.created_at), t.attempted_at, (t.attempt)::int8,
           case when ((t.state = 'discarded')) and (false) is not true then (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text end
-   from (select * from "public"."river_job" t where (t.finalized_at) is not null order by (t.finalized_at) desc limit $1) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
+   from (select t.* from "public"."river_job" t where (t.finalized_at) is not null order by (t.finalized_at) desc limit $1) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), ends as materialized (
   select * from logged where outcome in ('succeeded', 'failed', 'retried')
