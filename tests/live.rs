@@ -45,6 +45,7 @@ mod commands;
 mod connection;
 mod dashboard;
 mod demo;
+mod holds;
 mod hostile;
 mod outages;
 mod promises;

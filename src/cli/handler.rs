@@ -182,6 +182,10 @@ impl Handler for JobHandler {
         self.exec().is_some()
     }
 
+    fn command_deadline(&self) -> Option<Duration> {
+        self.exec()?.command_deadline()
+    }
+
     async fn wait_for_leftovers(&self) {
         if let Some(exec) = self.exec() {
             exec.wait_for_leftovers().await;

@@ -32,7 +32,8 @@ pub struct WorkArgs {
     /// be marked as scratch.
     #[arg(long, value_name = "HANDLER")]
     pub handler: Option<config::HandlerKind>,
-    /// With --handler exec: time limit for a command. After that it's stopped, and the attempt has failed.
+    /// With --handler exec: time limit for a command. After that it's stopped, and the attempt has failed
+    /// [default: none; under a row lock 5m].
     #[arg(long, value_name = "TIME", value_parser = parse_time)]
     pub job_timeout: Option<Duration>,
     /// Program and arguments to run for each job.
@@ -50,7 +51,7 @@ pub struct WorkArgs {
     /// Jobs per claim [default: 10].
     #[arg(long, value_name = "N")]
     pub batch: Option<String>,
-    /// Jobs to run at the same time [default: 10].
+    /// Jobs to run at the same time [default: 10; under row locks 1, which keeps their order].
     #[arg(long, value_name = "N")]
     pub concurrency: Option<String>,
     /// Database sessions for claiming and finishing jobs. One is enough for all but the fastest queues [default: 1].
@@ -144,8 +145,14 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
     let writer = Writer::start();
     handler.log = Some(writer.clone());
     let queues = configured_queues(connect, &found.handling);
-    let worker =
-        Worker { setup, queues, handler, sink: log_events(writer.clone()), writer: writer.clone() };
+    let worker = Worker {
+        setup,
+        queues,
+        is_parallel: args.concurrency.is_some() && settings.concurrency > 1,
+        handler,
+        sink: log_events(writer.clone()),
+        writer: writer.clone(),
+    };
     let summary = worker.run().await?;
     let line = totals(&summary, prunes);
     writer.write(move || drop(print(&line)));
@@ -193,6 +200,7 @@ struct Worker {
     setup: worker::Setup,
     /// Empty: all queues of the setup.
     queues: Vec<String>,
+    is_parallel: bool,
     handler: JobHandler,
     sink: Arc<dyn Sink>,
     writer: Writer,
@@ -257,7 +265,11 @@ impl Worker {
         mut stopped: watch::Receiver<bool>,
         was_suspended: bool,
     ) -> Result<Summary, WorkerError> {
-        let scope = worker::Scope { names: &self.queues, ..worker::Scope::default() };
+        let scope = worker::Scope {
+            names: &self.queues,
+            is_parallel: self.is_parallel,
+            ..worker::Scope::default()
+        };
         let mut backoff = Backoff::default();
         loop {
             let (setup, handler, sink) = (self.setup.clone(), self.handler.clone(), self.sink.clone());

@@ -61,6 +61,15 @@ pub struct ColumnChange {
     pub after: String,
 }
 
+/// A job that has failed in a table which can't record that. Its row is as it was.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct UnrecordedFailure {
+    pub queue: String,
+    /// As it's stored, so clean it for the screen.
+    pub id: String,
+    pub error: String,
+}
+
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum DrainEvent {
     /// The error says why no worker can start.
@@ -69,4 +78,6 @@ pub enum DrainEvent {
         reviews: Result<Vec<WorkReview>, String>,
     },
     Tried(FirstJob),
+    /// The worker stops because of it.
+    Failed(UnrecordedFailure),
 }

@@ -55,6 +55,7 @@ pub use clients::*;
 pub use connection_state::*;
 #[doc(hidden)]
 pub use doctor::*;
+pub(crate) use drain::UnrecordedFailure;
 #[doc(hidden)]
 pub use drain::*;
 #[doc(hidden)]

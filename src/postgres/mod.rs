@@ -9,6 +9,7 @@ mod error;
 mod index_paths;
 mod late_commit;
 mod listen;
+mod long_transaction;
 mod outages;
 mod owner_check;
 pub(crate) mod policies;

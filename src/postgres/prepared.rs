@@ -20,6 +20,7 @@ use tokio::time::timeout;
 use tokio_postgres::{SimpleQueryMessage, SimpleQueryRow};
 
 use super::error::{Error, sqlstate};
+use super::owner_check::Guard;
 use super::session_settings::as_sql;
 use super::{DEADLINE, Session};
 use crate::text::quote_literal;
@@ -103,6 +104,8 @@ pub(super) struct Prepared {
     names: Mutex<HashMap<String, String>>,
     /// Set once a pooler has switched backends, which loses prepared statements.
     is_pooled: AtomicBool,
+    /// While a transaction is open: the guard of the statement that will end it.
+    pub(super) open: Mutex<Option<Guard>>,
     has_planner_settings: AtomicBool,
 }
 
@@ -142,6 +145,13 @@ impl Session {
         args: &[Arg<'_>],
         lock_timeout: Option<Duration>,
     ) -> Result<Vec<TextRow>, Error> {
+        let open = self.prepared.open.lock().clone();
+        if let Some(guard) = open {
+            // A short wait would only make the transaction lose its locks.
+            let rows = self.run_between("", &guard, sql, args, "; commit").await;
+            self.prepared.open.lock().take();
+            return rows;
+        }
         self.apply_planner_settings().await?;
         let guard = self.approve(sql, &types(args)).await?;
         let limit = lock_timeout.map(|limit| format!("set local lock_timeout = {}; ", limit.as_millis()));
@@ -186,6 +196,68 @@ impl Session {
                 Err(e)
             }
         }
+    }
+
+    /// Begins a transaction with a prepared statement, and leaves it open. The next prepared statement commits it, and may
+    /// use only what `end` uses. The check of owners runs transactions of its own, so it has to come first.
+    pub(crate) async fn begin_prepared(
+        &self,
+        sql: &str,
+        args: &[Arg<'_>],
+        end: &str,
+        types_of_end: &[&str],
+    ) -> Result<Vec<TextRow>, Error> {
+        self.apply_planner_settings().await?;
+        let guard = self.approve(sql, &types(args)).await?;
+        let guard_of_end = self.approve(end, types_of_end).await?;
+        *self.prepared.open.lock() = Some(guard_of_end);
+        let begin = format!("begin isolation level read committed; {}", self.settings.set_local());
+        self.run_between(&begin, &guard, sql, args, "").await
+    }
+
+    /// Runs a statement as a part of a longer transaction. An error rolls that back.
+    async fn run_between(
+        &self,
+        before: &str,
+        guard: &Guard,
+        sql: &str,
+        args: &[Arg<'_>],
+        after: &str,
+    ) -> Result<Vec<TextRow>, Error> {
+        let is_pooled = self.is_behind_pooler() || self.prepared.is_pooled.load(Ordering::Relaxed);
+        let check = guard.check();
+        let mut calls = Vec::from_iter(check.as_deref().map(|check| self.prepared.call(check, &[])));
+        calls.push(self.prepared.call(sql, args));
+        let mut statements = Vec::new();
+        for call in &mut calls {
+            if is_pooled {
+                (call.name, call.is_new) = (unique_name(), true);
+                statements.push(format!("{}; deallocate {}", call.to_sql(), call.name));
+            } else {
+                statements.push(call.to_sql());
+            }
+        }
+        let rows =
+            self.query_simple(&format!("{before}{}{}{after}", guard.locks, statements.join("; "))).await;
+        match &rows {
+            Ok(_) => {
+                for call in calls.into_iter().filter(|call| call.is_new && !is_pooled) {
+                    self.prepared.names.lock().insert(call.sql.to_owned(), call.name);
+                }
+            }
+            Err(error) if error.is_session_lost() => {}
+            Err(error) => {
+                if error.sqlstate() == Some(sqlstate::NO_SUCH_STATEMENT) {
+                    self.prepared.is_pooled.store(true, Ordering::Relaxed);
+                }
+                self.prepared.open.lock().take();
+                // A rollback doesn't undo PREPARE, and a changed column may have made the statement stale.
+                self.prepared.names.lock().remove(sql);
+                let name = calls.pop().map(|call| call.name).unwrap_or_default();
+                let _ = self.query_simple(&format!("rollback; deallocate {name}")).await;
+            }
+        }
+        rows
     }
 
     async fn apply_planner_settings(&self) -> Result<(), Error> {

@@ -68,7 +68,8 @@ pub use work::{
     upsert_worker, write_steps,
 };
 pub(crate) use work::{
-    ClaimedRow, HeartbeatAnswer, NumberedOutage, RowExcerpt, write_heartbeat, write_reconnects,
+    ClaimedRow, HeartbeatAnswer, Locked, NumberedOutage, RowExcerpt, Waiter, read_waiters, write_heartbeat,
+    write_reconnects,
 };
 
 use crate::model::{JobAction, QueueFacts, WriteNeed};

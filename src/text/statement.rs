@@ -20,10 +20,15 @@ pub fn without_literals(sql: &str) -> String {
 
 /// Replaces `$1` by an expression, but not inside a name, a literal or a comment.
 pub(crate) fn replace_first_parameter(sql: &str, expression: &str) -> String {
+    replace_code(sql, "$1", expression)
+}
+
+/// Replaces whole tokens by an expression, but not inside a name, a literal or a comment.
+pub(crate) fn replace_code(sql: &str, tokens: &str, expression: &str) -> String {
     let mut out = String::with_capacity(sql.len());
     let (mut token, mut rest) = ("", sql);
     while !rest.is_empty() {
-        if let Some(after) = rest.strip_prefix("$1")
+        if let Some(after) = rest.strip_prefix(tokens)
             && !after.starts_with(|c: char| c.is_ascii_digit())
         {
             out += expression;

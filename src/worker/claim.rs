@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use super::inflight::cleanup_time;
 use super::row_file::ROW;
+use super::row_lock::{Taken, Watch, default_time_limit};
 use super::run::{CONTENDED_PAUSE, HandlerResult, Run};
 use super::served_queue::ServedQueue;
 use super::sessions::{NextDueCheck, Outcome, SentClaim, SessionId};
@@ -48,7 +50,8 @@ impl Run {
                 left = self.budget.left(now);
             }
             let left = usize::try_from(left).unwrap_or(usize::MAX);
-            let limit = s.batch.min(room).min(left).min(self.served[at].claim_limit);
+            let batch = if self.served[at].queue.locks_rows() { 1 } else { s.batch };
+            let limit = batch.min(room).min(left).min(self.served[at].claim_limit);
             if limit == 0 {
                 return;
             }
@@ -74,10 +77,12 @@ impl Run {
         let served = &mut self.served[sent.queue];
         served.claims.push(sent.clone());
         let queue = served.queue.clone();
+        let connections = self.sessions.for_row_locks.clone();
         self.sessions.answers.add(id, async move {
             let outcome = match &sent.suspect {
-                Some(job) => queue.claim_by_id(&session, &sent.request, job).await,
-                None => queue.claim_unsuspected(&session, &sent.request).await,
+                Some(job) => queue.claim_by_id(&session, &sent.request, job).await.map(Taken::from),
+                None if queue.locks_rows() => Box::pin(connections.claim(&queue, &sent.request)).await,
+                None => queue.claim_unsuspected(&session, &sent.request).await.map(Taken::from),
             };
             let took = sent.sent_at.elapsed();
             Outcome::Claimed(sent, took, outcome)
@@ -87,7 +92,16 @@ impl Run {
     /// The queues take turns, so that a large backlog in one doesn't hold up the others.
     fn next_queue(&self) -> Option<usize> {
         let n = self.served.len();
-        (0..n).map(|i| (self.turn + i) % n).find(|i| self.served[*i].can_send_claim())
+        (0..n)
+            .map(|i| (self.turn + i) % n)
+            .find(|i| self.served[*i].can_send_claim() && !self.has_all_locks(*i))
+    }
+
+    /// A job counts until its result is committed, because it has a connection, and the next one mustn't overtake it.
+    fn has_all_locks(&self, at: usize) -> bool {
+        let queue = &self.served[at].queue;
+        let most = if queue.keeps_order() { 1 } else { self.setup.settings.concurrency };
+        queue.locks_rows() && self.inflight.in_queue(at).count() >= most
     }
 
     /// How many more jobs to claim: one per free handler, plus some ahead. Unrecorded results count toward an overall
@@ -132,7 +146,7 @@ impl Run {
             types: if is_paused { Some(Vec::new()) } else { (!types.is_empty()).then(|| types.to_vec()) },
             except: unknown.chain(&served.paused).cloned().collect(),
             // While large payloads are queued, claim only small jobs, so that they aren't held up.
-            only_small: self.inflight.has_large(),
+            only_small: self.inflight.has_large() && !served.queue.keeps_order(),
             except_ids,
         };
         let request = ClaimRequest::new(&self.setup.name, limit, self.setup.settings.lease);
@@ -143,6 +157,7 @@ impl Run {
     fn ids_to_skip(&self, at: usize, now: Instant) -> Vec<String> {
         let mut ids = self.inflight.ids_to_skip(at, self.served[at].has_unique_tokens(), now);
         ids.extend(self.suspects.ids_in(at));
+        ids.extend_from_slice(&self.served[at].skipped);
         ids
     }
 
@@ -151,7 +166,7 @@ impl Run {
         id: SessionId,
         sent: SentClaim,
         took: Duration,
-        outcome: Result<Claim, Error>,
+        outcome: Result<Taken, Error>,
     ) {
         self.sessions.finish_claiming(id);
         let served = &mut self.served[sent.queue];
@@ -159,8 +174,8 @@ impl Run {
             return;
         };
         served.claims.swap_remove(open);
-        let mut claim = match outcome {
-            Ok(claim) => claim,
+        let Taken { mut claim, locks, obstacle } = match outcome {
+            Ok(taken) => taken,
             Err(error) => {
                 if let (Error::Deadline(_), Some(lookback)) = (&error, sent.lookback) {
                     served.lookback_was_too_slow(lookback, sent.sent_at, took);
@@ -187,6 +202,10 @@ impl Run {
         served.refused_since = None;
         served.locked_until = None;
         let queue = served.queue.name().to_owned();
+        if let Some(obstacle) = served.note_obstacle(obstacle) {
+            self.note_for_trial(&obstacle);
+            self.warn(sent.queue, obstacle);
+        }
         if !claim.refused.is_empty() {
             self.suspect_change(sent.queue);
         }
@@ -205,6 +224,9 @@ impl Run {
         }
         if taken > 0 {
             self.take_jobs(&sent, claim);
+        }
+        for (id, lock) in locks {
+            self.inflight.set_lock(&(sent.queue, id), lock);
         }
         // Claiming again right away only pays off if this claim was at least half full.
         if 2 * taken < sent.request.limit && sent.suspect.is_none() {
@@ -277,13 +299,24 @@ impl Run {
     /// Starts waiting jobs, as many as may run at once.
     pub(super) fn start_handlers(&mut self) {
         while self.tasks.len() < self.setup.settings.concurrency {
+            let lease = self.setup.settings.lease;
+            let watch = self.inflight.next_lock().map(|lock| Watch {
+                lock,
+                lease,
+                time_limit: default_time_limit(self.handler.as_ref()),
+                cleanup: cleanup_time(lease) * 5 / 4,
+                sink: self.sink.clone(),
+            });
             let (handler, tasks) = (&self.handler, &mut self.tasks);
             let started = self.inflight.start_next(|key, job, row| {
                 let handler = handler.clone();
                 let job_type = job.job_type.clone();
                 tasks.spawn(async move {
                     let began = Instant::now();
-                    let result = ROW.scope(row, handler.start(job)).await;
+                    let result = match watch {
+                        Some(watch) => ROW.scope(row, Box::pin(watch.run(handler.as_ref(), job))).await,
+                        None => Ok(ROW.scope(row, handler.start(job)).await),
+                    };
                     HandlerResult { key, job_type, result, took: began.elapsed() }
                 })
             });

@@ -20,6 +20,7 @@ use super::handler::{Handler, HandlerError};
 use super::inflight::cleanup_time;
 use super::process_group::{self, Groups};
 use super::row_file;
+use super::row_lock::APPLICATION_NAME;
 use crate::queue::Job;
 use crate::text::{clean, clean_block, time_text};
 
@@ -134,6 +135,9 @@ impl Exec {
                 None => command.env_remove(name),
             };
         }
+        if let Ok(name) = APPLICATION_NAME.try_with(String::clone) {
+            command.env("PGAPPNAME", name);
+        }
         command
     }
 }
@@ -175,6 +179,10 @@ impl Handler for Exec {
 
     fn runs_command(&self) -> bool {
         true
+    }
+
+    fn command_deadline(&self) -> Option<Duration> {
+        self.deadline
     }
 
     async fn wait_for_leftovers(&self) {

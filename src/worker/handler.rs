@@ -79,6 +79,12 @@ pub trait Handler: Send + Sync + 'static {
         false
     }
 
+    /// The deadline of its [`Exec`](super::Exec), which replaces the time limit of a job under a row lock.
+    #[doc(hidden)]
+    fn command_deadline(&self) -> Option<Duration> {
+        None
+    }
+
     /// Waits until anything that cancelled handlers left running, such as child processes, has exited. The worker calls
     /// this at shutdown, before it gives unfinished jobs back.
     fn wait_for_leftovers(&self) -> impl Future<Output = ()> + Send {
@@ -92,6 +98,7 @@ pub(super) trait AnyHandler: Send + Sync {
     fn types(&self) -> &[String];
     fn is_practice(&self) -> bool;
     fn runs_command(&self) -> bool;
+    fn time_limit(&self) -> Option<Duration>;
     fn wait_for_leftovers(&self) -> BoxFuture<'_, ()>;
 }
 
@@ -110,6 +117,10 @@ impl<H: Handler> AnyHandler for H {
 
     fn runs_command(&self) -> bool {
         Handler::runs_command(self)
+    }
+
+    fn time_limit(&self) -> Option<Duration> {
+        self.command_deadline()
     }
 
     fn wait_for_leftovers(&self) -> BoxFuture<'_, ()> {

@@ -1,11 +1,13 @@
 //! Jobs that this worker has claimed and whose result isn't recorded yet.
 
 use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::task::{AbortHandle, Id};
 
 use super::handler::HandlerError;
+use super::row_lock::RowLock;
 use crate::queue::{Giveback, Job, Queue};
 
 /// Pause before a result that could not be recorded is sent again.
@@ -62,6 +64,8 @@ pub(super) struct ClaimedJob {
     job: Option<Box<Job>>,
     /// The whole row, for a command.
     row: Option<String>,
+    /// In a queue that locks rows, until the result is sent.
+    lock: Option<Arc<RowLock>>,
     /// The statement that records the result is in flight.
     is_recording: bool,
     /// The server refused to record the result.
@@ -113,6 +117,8 @@ struct Terms {
     has_heartbeat: bool,
     /// No lease ends. Nobody takes a job over, so a job that was stopped would stay running.
     is_endless: bool,
+    /// The job's own task keeps its transaction alive.
+    locks_rows: bool,
 }
 
 impl Terms {
@@ -121,11 +127,14 @@ impl Terms {
     const NEVER: Duration = Duration::from_secs(365 * 86_400);
 
     fn renew_after(self, lease: Duration) -> Duration {
+        if self.locks_rows {
+            return Self::NEVER;
+        }
         if self.has_heartbeat { Self::HEARTBEAT.min(lease / 3) } else { lease / 3 }
     }
 
     fn stop_after(self, lease: Duration) -> Duration {
-        if self.is_endless { Self::NEVER } else { usable(lease) }
+        if self.is_endless || self.locks_rows { Self::NEVER } else { usable(lease) }
     }
 }
 
@@ -167,6 +176,7 @@ impl InFlight {
     pub(super) fn for_queues(queues: &[Queue]) -> Self {
         let terms = queues.iter().map(|queue| Terms {
             has_heartbeat: queue.has_heartbeat_column(),
+            locks_rows: queue.locks_rows(),
             is_endless: !queue.work_profile().has_lease(),
         });
         Self { terms: terms.collect(), ..Self::default() }
@@ -191,6 +201,36 @@ impl InFlight {
         if let Some(claimed) = self.jobs.get_mut(key) {
             claimed.row = Some(row);
         }
+    }
+
+    pub(super) fn set_lock(&mut self, key: &Key, lock: Arc<RowLock>) {
+        if let Some(claimed) = self.jobs.get_mut(key) {
+            claimed.lock = Some(lock);
+        }
+    }
+
+    /// The lock of the job that [`Self::start_next`] would start.
+    pub(super) fn next_lock(&self) -> Option<Arc<RowLock>> {
+        self.jobs.get(self.queue.front()?)?.lock.clone()
+    }
+
+    /// Takes an ended job that still has its row lock, to record its result.
+    pub(super) fn take_ended_lock(&mut self) -> Option<(Key, Arc<RowLock>)> {
+        let has_lock = |key: &Key| {
+            self.terms(key.0).locks_rows
+                && self.jobs.get(key).is_some_and(|job| job.lock.is_some() && job.stage.has_ended())
+        };
+        let key = self.ended.remove(self.ended.iter().position(has_lock)?);
+        if self.ended.is_empty() {
+            self.ended_since = None;
+        }
+        let job = self.jobs.get_mut(&key)?;
+        job.is_recording = true;
+        Some((key, job.lock.take()?))
+    }
+
+    pub(super) fn is_recording_under_lock(&self) -> bool {
+        self.jobs.iter().any(|(key, job)| job.is_recording && self.terms(key.0).locks_rows)
     }
 
     pub(super) fn len(&self) -> usize {
@@ -253,6 +293,7 @@ impl InFlight {
             stage: Stage::Waiting,
             job: Some(Box::new(job)),
             row: None,
+            lock: None,
             is_recording: false,
             is_refused: false,
             unanswered: false,

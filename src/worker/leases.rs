@@ -196,6 +196,10 @@ impl Run {
     /// Abandons a claim's response, and gives back the jobs that the claim took or may still take.
     pub(super) fn undo_claim(&mut self, sent: SentClaim) {
         let at = sent.queue;
+        // Its lock ends with its connection, or when its answer is dropped.
+        if self.served[at].queue.locks_rows() {
+            return;
+        }
         self.served[at].undoing += 1;
         let lost = LostClaim {
             request: sent.request,

@@ -36,6 +36,7 @@ mod record_results;
 mod report;
 mod results;
 mod row_file;
+mod row_lock;
 mod run;
 mod served_queue;
 mod sessions;
@@ -305,6 +306,10 @@ async fn run_any(
     let mut run = run::Run::prepare(setup, handler, session, queues, listener, sink, stop).await;
     run.trial = scope.is_trial.then(trial::Trial::default);
     run.changes = changes;
+    for served in &mut run.served {
+        let skipped = scope.skipped.iter().filter(|job| job.queue == served.queue.name());
+        served.skipped = skipped.map(|job| job.id.clone()).collect();
+    }
     run.heartbeat.report_locally(scope.local);
     let summary = run.run().await;
     let pruned = pruner.stop().await;

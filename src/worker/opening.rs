@@ -5,8 +5,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::handler::AnyHandler;
-use super::{Setup, WorkerError, row_file};
-use crate::model::{Event, Note, Sink, WorkReview};
+use super::{Setup, WorkerError, row_file, row_lock};
+use crate::model::{Event, Note, Sink, UnrecordedFailure, WorkReview};
 use crate::postgres::{Session, Used};
 use crate::queue::profile::Profile;
 use crate::queue::{self, LocalReports, Queue, QueueError, SentRows};
@@ -21,6 +21,10 @@ pub(crate) struct Scope<'a> {
     pub is_trial: bool,
     /// Where it reports if the database has no table for that.
     pub local: Option<&'a LocalReports>,
+    /// Whether a person has asked for several jobs at a time. Otherwise, jobs under row locks keep their order.
+    pub is_parallel: bool,
+    /// Jobs that it leaves alone.
+    pub skipped: &'a [UnrecordedFailure],
 }
 
 pub(super) struct Opened {
@@ -32,7 +36,7 @@ pub(super) struct Opened {
 pub(super) async fn open(
     session: &Session,
     setup: &Setup,
-    Scope { names, is_trial, .. }: Scope<'_>,
+    Scope { names, is_trial, is_parallel, .. }: Scope<'_>,
     handler: &dyn AnyHandler,
     sink: &dyn Sink,
 ) -> Result<Opened, WorkerError> {
@@ -59,7 +63,8 @@ pub(super) async fn open(
     for queue in queues.iter_mut().filter(|queue| queue.profile().is_hand_written()) {
         let support = handler.runs_command().then(row_file::support);
         let has_rows = support.as_ref().is_some_and(|support| support.has_rows);
-        *queue = queue.sending_rows(SentRows { claimed: has_rows, before: is_trial });
+        let keeps_order = queue.locks_rows() && !is_parallel;
+        *queue = queue.with_claims(SentRows { claimed: has_rows, before: is_trial }, keeps_order);
         let Some(mut review) = queue.review_work(session).await? else { continue };
         if let Some(why) = review.refusal {
             return Err(WorkerError::UnfitQueue(review.queue, why));
@@ -73,7 +78,11 @@ pub(super) async fn open(
         if !handler.types().is_empty() {
             review.takes += &clean(&format!("; only of type {}", handler.types().join(", ")));
         }
-        review.order += &format!("; {} at a time", setup.settings.concurrency);
+        review.order +=
+            &format!("; {} at a time", if keeps_order { 1 } else { setup.settings.concurrency });
+        if queue.locks_rows() {
+            row_lock::add_terms(&mut review, queue, handler);
+        }
         if setup.settings.keep.is_some() {
             review.writes += "; done jobs get deleted, because keep is set";
         }
@@ -144,6 +153,8 @@ fn ensure_workable(
     let relation = profile.relation();
     let why = if let Some(why) = queue.work_refusal() {
         why
+    } else if queue.locks_rows() && !queue.profile().is_hand_written() {
+        "pgwake's own queues have leases; remove hold from the profile".to_owned()
     } else if queue.is_view() {
         queue.why_read_only().unwrap_or_default()
     } else if !queue.may_write() {

@@ -8,13 +8,15 @@ use tokio::task::{Id, JoinError};
 use super::handler::HandlerError;
 use super::inflight::{ClaimedJob, Key, Stage};
 use super::results::{JobResults, Kind, retry_delay};
+use super::row_lock::Interruption;
 use super::run::{HandlerResult, Run};
 use super::served_queue::ServedQueue;
 use super::sessions::{Outcome, SessionId};
 use super::table_changes::HOPELESS_AFTER;
-use crate::model::{ErrorDetails, Trouble, WorkerEvent};
+use crate::model::{DrainEvent, ErrorDetails, Event, TableEvent, Trouble, UnrecordedFailure, WorkerEvent};
 use crate::postgres::Error;
 use crate::queue::{self, Failure, Finished};
+use crate::text::{clean, without_secrets};
 
 /// How long a result may wait to be batched with other results.
 const FLUSH: Duration = Duration::from_millis(2);
@@ -41,13 +43,17 @@ impl Run {
         match joined {
             Ok((task, ended)) => {
                 self.pace.record(ended.took);
-                if let Err(error) = &ended.result {
+                let result = match ended.result {
+                    Ok(result) => result,
+                    Err(why) => return self.interrupted(&ended.key, why),
+                };
+                if let Err(error) = &result {
                     self.note_for_trial(error);
                 }
-                if ended.result.as_ref().is_err_and(HandlerError::is_unknown_type) {
+                if result.as_ref().is_err_and(HandlerError::is_unknown_type) {
                     self.skip_type(ended.key.0, ended.job_type, now);
                 }
-                self.inflight.set_handled(ended.key, task, ended.result, now);
+                self.inflight.set_handled(ended.key, task, result, now);
             }
             Err(error) if error.is_cancelled() => {}
             Err(error) => {
@@ -60,9 +66,44 @@ impl Run {
         }
     }
 
+    fn interrupted(&mut self, key @ (at, id): &Key, why: Interruption) {
+        match why {
+            Interruption::LockLost(error) => {
+                self.warn(
+                    *at,
+                    format!("job {id} was stopped, because it lost its row lock: {}", error.details()),
+                );
+                self.stop_lost(*at, id, "renew");
+            }
+            Interruption::WaitsForOwnLock(session) => {
+                let why = format!(
+                    "the command of job {id} updates its own row: {session} waited for the lock that the worker holds. \
+                     That update may still go through. Remove it from the command, because the worker writes the result"
+                );
+                self.inflight.remove(key);
+                self.note_for_trial(&why);
+                self.stop_with_error(*at, &why);
+            }
+        }
+    }
+
+    /// Each goes into the transaction that has locked its row. If that fails, it's sent again like any other result.
+    fn record_under_locks(&mut self) {
+        while let Some((key, lock)) = self.inflight.take_ended_lock() {
+            let Some((at, results)) = self.results_of(vec![key]).pop() else { continue };
+            let queue = self.served[at].queue.clone();
+            self.sessions.answers.add(SessionId::default(), async move {
+                let outcome =
+                    results.record(&queue, lock.session()).await.inspect_err(|error| lock.note(error));
+                Outcome::Recorded(at, results, outcome)
+            });
+        }
+    }
+
     /// Records results when there are enough for a statement, when the oldest has waited long enough, or when no
     /// further result is about to come.
     pub(super) fn record_results(&mut self, now: Instant) {
+        self.record_under_locks();
         while let Some((n, since)) = self.inflight.results_to_record(now) {
             let has_backlog = self.has_backlog();
             let is_idle = !has_backlog && self.tasks.is_empty() && self.inflight.waiting() == 0;
@@ -96,7 +137,8 @@ impl Run {
 
     fn send_results(&mut self) -> bool {
         let Some((id, session)) = self.sessions.free_to_record() else { return false };
-        for (at, results) in self.take_results() {
+        let keys = self.inflight.take_ended(MOST);
+        for (at, results) in self.results_of(keys) {
             let (queue, session) = (self.served[at].queue.clone(), session.clone());
             self.sessions.slots[id.slot].recording += 1;
             self.sessions.answers.add(id, async move {
@@ -110,9 +152,8 @@ impl Run {
         true
     }
 
-    /// Takes results that wait to be recorded, in batches by queue and kind.
-    fn take_results(&mut self) -> Vec<(usize, JobResults)> {
-        let mut keys = self.inflight.take_ended(MOST);
+    /// The results of ended jobs, in batches by queue and kind.
+    fn results_of(&self, mut keys: Vec<Key>) -> Vec<(usize, JobResults)> {
         // Sort by id, so that rows on the same page are written consecutively.
         keys.sort_by(|a, b| queue::compare_ids(&a.1, &b.1));
         let mut batches: BTreeMap<(usize, Kind), Vec<Failure>> = BTreeMap::new();
@@ -155,6 +196,11 @@ impl Run {
                 let gave_up = finished.gave_up.len() as i64;
                 counters.jobs_deferred += n - gave_up;
                 counters.jobs_failed += gave_up;
+            }
+        }
+        if results.kind == Kind::Failed && !self.served[at].queue.records_failures() {
+            for failure in results.all.iter().filter(|job| finished.recorded.contains(&job.id)) {
+                self.stop_at_failure(at, failure);
             }
         }
         if results.kind == Kind::Failed
@@ -201,6 +247,18 @@ impl Run {
         }
         let left = self.inflight.in_queue(at).count() as u64;
         self.served[at].moments.finished(Instant::now(), &finished.recorded, results.word(), left);
+    }
+
+    /// Nothing in the table would show the failure, and later jobs may depend on this one.
+    fn stop_at_failure(&mut self, at: usize, Failure { id, error, .. }: &Failure) {
+        let error = clean(&without_secrets(error));
+        self.stop_with_error(
+            at,
+            &format!("job {id} failed, which the table can't record, so its row stays as it was: {error}"),
+        );
+        let job =
+            UnrecordedFailure { queue: self.served[at].queue.name().to_owned(), id: id.clone(), error };
+        self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Failed(job))));
     }
 
     /// The job isn't given back, because it would run again at once. And the next ones would end the same way.

@@ -2,7 +2,7 @@
 //!
 //! One task owns all state. It sends claims and results to the database sessions, handles the responses, starts
 //! handlers, renews leases, and sleeps until there's more to do. Handlers run on their own tasks, outside any
-//! transaction.
+//! transaction, unless a row lock holds their job.
 
 use std::fmt::Display;
 use std::panic::{AssertUnwindSafe, resume_unwind};
@@ -23,6 +23,7 @@ use super::history_check::HistoryCheck;
 use super::inflight::{InFlight, Key, time_asleep};
 use super::listening::Listening;
 use super::results::Deferrals;
+use super::row_lock::Interruption;
 use super::served_queue::ServedQueue;
 use super::sessions::{Answer, Outcome, Sessions, stop_patience};
 use super::stats::Pace;
@@ -48,7 +49,7 @@ async fn stop_timeout(mut stop: watch::Receiver<bool>, grace: Duration) {
 pub(super) struct HandlerResult {
     pub key: Key,
     pub job_type: String,
-    pub result: Result<(), HandlerError>,
+    pub result: Result<Result<(), HandlerError>, Interruption>,
     pub took: Duration,
 }
 
@@ -108,11 +109,11 @@ impl Run {
             served
         };
         Self {
+            sessions: Sessions::new(&setup, session),
             setup,
             handler,
             sink,
             stop,
-            sessions: Sessions::new(s.sessions, session),
             listening: Listening::new(listener, s.fallback, now),
             heartbeat,
             history: HistoryCheck { is_due: true, ..HistoryCheck::default() },
@@ -218,7 +219,9 @@ impl Run {
             return None;
         }
         if !self.is_stopping()
-            && self.served.iter().all(|s| s.unknown_types.is_empty() && s.paused.is_empty())
+            && self.served.iter().all(|s| {
+                s.unknown_types.is_empty() && s.paused.is_empty() && s.queue.wait_for_first_job().is_none()
+            })
         {
             let refused = self.served.iter().map(|s| s.queue.refused_jobs() as u64).sum::<u64>();
             return Some(refused + unrecorded);

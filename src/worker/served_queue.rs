@@ -77,6 +77,11 @@ pub(super) struct ServedQueue {
     pub results_fail_since: Option<Instant>,
     /// Whether to delete jobs as soon as they are done. Turned off if PostgreSQL refuses the delete.
     pub deletes_done: bool,
+    /// Ids that a person wants left alone.
+    pub skipped: Vec<String>,
+    /// Why the last claims got no row lock, and how many in a row had that reason.
+    obstacle: Option<String>,
+    claims_at_obstacle: u32,
     mark: Mark,
     pub lookbacks: Lookbacks,
     /// Slow next-due checks skip lease expiries until this time.
@@ -110,6 +115,9 @@ impl ServedQueue {
             refused_since: None,
             results_fail_since: None,
             deletes_done,
+            skipped: Vec::new(),
+            obstacle: None,
+            claims_at_obstacle: 0,
             mark: Mark::HEAD,
             lookbacks: Lookbacks::new(Instant::now()),
             check_leases_at: Instant::now(),
@@ -335,6 +343,17 @@ impl ServedQueue {
         let reason = ended.map(|scan| scan.reason).or(self.timed_scan.map(|(_, reason)| reason));
         self.timed_scan = Some((at, reason.unwrap_or(ScanReason::Fallback)));
         ended
+    }
+
+    /// Returns an obstacle once, when it has lasted. Beside a busy relay, most are gone by the next claim.
+    pub(super) fn note_obstacle(&mut self, obstacle: Option<String>) -> Option<String> {
+        const LASTING: u32 = 3;
+        if self.obstacle != obstacle {
+            self.obstacle = obstacle;
+            self.claims_at_obstacle = 0;
+        }
+        self.claims_at_obstacle = self.claims_at_obstacle.saturating_add(1);
+        if self.claims_at_obstacle == LASTING { self.obstacle.clone() } else { None }
     }
 }
 

@@ -15,9 +15,10 @@ use super::Setup;
 use super::handler::HandlerError;
 use super::inflight::Key;
 use super::results::JobResults;
+use super::row_lock::{Connections, Taken};
 use crate::model::ScanReason;
 use crate::postgres::{Backoff, DEADLINE, Error, Outages, Session};
-use crate::queue::{Claim, ClaimRequest, Finished, HistoryPoint, NextDue, ServerClock};
+use crate::queue::{ClaimRequest, Finished, HistoryPoint, NextDue, ServerClock};
 
 /// The shortest wait for a response after the worker has been asked to stop.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -37,18 +38,20 @@ pub(super) struct Sessions {
     pub outages: Outages,
     /// The session for large payloads. A running fetch takes it out of this field.
     pub for_payloads: Option<Session>,
+    pub for_row_locks: Arc<Connections>,
 }
 
 impl Sessions {
-    /// Creates `count` slots, and puts `first` into one of them.
-    pub(super) fn new(count: usize, first: Session) -> Self {
+    /// Creates the slots, and puts `first` into one of them.
+    pub(super) fn new(setup: &Setup, first: Session) -> Self {
         let slot = |slot| SessionSlot { id: SessionId { slot, serial: 0 }, ..SessionSlot::default() };
         let mut sessions = Self {
-            slots: (0..count.max(1)).map(slot).collect(),
+            slots: (0..setup.settings.sessions.max(1)).map(slot).collect(),
             answers: Answers::default(),
             backoff: Backoff::default(),
             outages: Outages::default(),
             for_payloads: None,
+            for_row_locks: Connections::new(setup),
         };
         sessions.connected(0, first);
         sessions
@@ -151,7 +154,8 @@ impl Sessions {
         // Statements in flight hold a reference to their session.
         self.answers.0.shutdown().await;
         let sessions = self.slots.iter_mut().filter_map(|slot| Arc::into_inner(slot.session.take()?));
-        let closed = join_all(sessions.chain(self.for_payloads.take()).map(Session::close));
+        let sessions = sessions.chain(self.for_payloads.take()).chain(self.for_row_locks.take_all());
+        let closed = join_all(sessions.map(Session::close));
         let _ = timeout(CLOSE_TIMEOUT, closed).await;
     }
 }
@@ -223,7 +227,7 @@ pub(super) enum Outcome {
     /// A heartbeat finished. Holds the server's clock if a dashboard is watching, and each queue's paused job types if
     /// they could be read.
     Reported(Result<Option<ServerClock>, Error>, Vec<Option<Vec<String>>>),
-    Claimed(SentClaim, Duration, Result<Claim, Error>),
+    Claimed(SentClaim, Duration, Result<Taken, Error>),
     NextDueChecked(NextDueCheck, Result<NextDue, Error>),
     /// A lost claim was undone. Holds the queue's index and the number of jobs given back.
     ClaimUndone(usize, u64),

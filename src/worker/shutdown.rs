@@ -106,6 +106,7 @@ impl Run {
         self.undo_claims();
         let end = Instant::now() + self.answer_timeout();
         while self.has_open_claims()
+            || self.inflight.is_recording_under_lock()
             || self.sessions.slots.iter().any(|s| s.session.is_some() && s.recording > 0)
         {
             let left = end.saturating_duration_since(Instant::now());
@@ -165,6 +166,10 @@ impl Run {
                     Giveback { id: id.to_owned(), token: job.token.clone(), started }
                 })
                 .collect();
+            if self.served[at].queue.locks_rows() {
+                given_back += self.unlock(at, rest);
+                continue;
+            }
             let Some((id, session)) = self.sessions.any().filter(|_| !rest.is_empty()) else { continue };
             let queue = self.served[at].queue.clone();
             let longest = self.answer_timeout();
@@ -196,6 +201,16 @@ impl Run {
             }
         }
         (given_back, failure)
+    }
+
+    /// Gives back jobs that only a row lock holds, and returns their number.
+    fn unlock(&mut self, at: usize, jobs: Vec<Giveback>) -> u64 {
+        for Giveback { id, .. } in &jobs {
+            if self.inflight.remove(&(at, id.clone())).is_some_and(|job| job.stage.has_ended()) {
+                self.unfinished.note_given_back(id);
+            }
+        }
+        jobs.len() as u64
     }
 
     async fn give_back_all(&mut self) -> u64 {

@@ -70,9 +70,10 @@ impl Run {
         let (setup, handler) = (self.setup.clone(), self.handler.clone());
         let names = [self.served[at].queue.name().to_owned()];
         let is_trial = self.trial.is_some();
+        let is_parallel = !self.served[at].queue.keeps_order();
         async move {
             let session = connect(&setup).await?;
-            let scope = Scope { names: &names, is_trial, local: None };
+            let scope = Scope { names: &names, is_trial, is_parallel, ..Scope::default() };
             Ok(open(&session, &setup, scope, handler.as_ref(), &|_: Event| {}).await?.queues.pop())
         }
     }

@@ -54,7 +54,7 @@ impl Trial {
                 "was taken away while it ran, so it may run twice".to_owned()
             }
             Summary { given_back: 1.., .. } => "was stopped and given back".to_owned(),
-            _ => "has run, but its result wasn't recorded".to_owned(),
+            _ => format!("has run, but its result wasn't recorded{why}"),
         };
         let outcome = format!("Job {} of {} {what}.", clean(&job.id), queue.name());
         let mut report = FirstJob { outcome, is_done: summary.done > 0, ..FirstJob::default() };

@@ -359,7 +359,12 @@ impl EmbeddedWorker {
         let (status, reports) = (self.parts.status.clone(), self.parts.reports.clone());
         status.is_running.store(true, Ordering::Relaxed);
         let task = tokio::spawn(async move {
-            let scope = worker::Scope { names: &queues, is_trial, local: Some(&reports) };
+            let scope = worker::Scope {
+                names: &queues,
+                is_trial,
+                local: Some(&reports),
+                ..worker::Scope::default()
+            };
             let ended = worker::run_on(setup, scope, handler, listener, sink.clone(), stopped).await;
             status.is_running.store(false, Ordering::Relaxed);
             if let Err(error) = ended {

@@ -171,7 +171,7 @@ async fn complete_layout(
             None => WorkPlan::of(session, shape, &layout, &time, &seen).await?,
         };
     }
-    completed.lacks_running_state = sql.lacks_running_state();
+    completed.lacks_running_state = layout.hold.is_none() && sql.lacks_running_state();
     if completed.lacks_running_state
         && let Err(why) = sql.ensure_workable()
     {

@@ -172,6 +172,7 @@ impl Table {
         let type_of = |name: &str| self.shape.column(name).map(|c| c.type_name.clone()).unwrap_or_default();
         let is_integer = |column: &&Column| ["smallint", "integer", "bigint"].contains(&&*column.type_name);
         Types {
+            keeps_order: false,
             id: type_of(&profile.columns.id),
             status: type_of(&profile.columns.status),
             job_type: type_of(profile.columns.job_type.as_deref().unwrap_or_default()),

@@ -38,9 +38,12 @@ impl Queue {
         self.rebuilt(MissingFigures::of_misfit(why), self.inner.types.clone())
     }
 
-    /// The same queue, with claims that also return whole rows.
-    pub(crate) fn sending_rows(&self, sent_rows: SentRows) -> Self {
-        self.rebuilt(self.inner.missing.clone(), Types { sent_rows, ..self.inner.types.clone() })
+    /// The same queue, with claims that also return whole rows, or that keep the order.
+    pub(crate) fn with_claims(&self, sent_rows: SentRows, keeps_order: bool) -> Self {
+        self.rebuilt(
+            self.inner.missing.clone(),
+            Types { sent_rows, keeps_order, ..self.inner.types.clone() },
+        )
     }
 
     fn rebuilt(&self, missing: MissingFigures, types: Types) -> Self {

@@ -1,7 +1,7 @@
 //! Puts into words which jobs a worker takes from a hand-written table, and what it writes. No I/O.
 
 use crate::model::{JobState, WorkReview};
-use crate::queue::profile::{LayoutSql, Role, Transition, Written};
+use crate::queue::profile::{Basis, LayoutSql, Role, Transition, Written};
 use crate::text::{clean, counted};
 
 /// `is_like_own`: the worker uses the statements of pgwake's own queue.
@@ -30,15 +30,27 @@ fn taken_jobs(table: LayoutSql<'_>, is_like_own: bool) -> String {
     if is_like_own {
         words.truncate(1);
     }
-    let mut text = format!("'{}' jobs", words.join("' or '"));
+    let mut text =
+        if words.is_empty() { "jobs".to_owned() } else { format!("'{}' jobs", words.join("' or '")) };
     let due: Vec<&str> = table.due_columns().map(|column| column.name.as_str()).collect();
     if !due.is_empty() {
         text += &format!(" that are due by {}", due.join(" and "));
     }
-    if let Some(end) = layout.column(Role::LockedUntil) {
+    if let Some(end) = layout.column(Role::LockedUntil)
+        && !layout.locks_rows()
+    {
         text += &format!(", and running ones whose {end} has passed");
     }
-    let marks = [layout.all(Role::CancelledAt), layout.all(Role::DeletedAt)].concat();
+    let mut marks = Vec::new();
+    for rule in table.rules() {
+        if let Basis::Column(role) = rule.basis
+            && role != Role::Attempts
+        {
+            marks.extend(
+                layout.all(role).iter().filter(|name| !marks.contains(*name)).cloned().collect::<Vec<_>>(),
+            );
+        }
+    }
     if !marks.is_empty() {
         text += &format!("; none with {}", marks.join(" or "));
     }
@@ -61,26 +73,44 @@ fn order(table: LayoutSql<'_>) -> String {
     keys.join(", then ")
 }
 
+/// How a row shows a state: by its word, or else by this marker.
+fn sign_of(table: LayoutSql<'_>, state: JobState, marker: Option<Role>) -> String {
+    match table.layout.words(state).first() {
+        Some(word) => format!("'{word}'"),
+        None => {
+            marker.and_then(|role| table.layout.column(role)).unwrap_or("what [writes] says").to_owned()
+        }
+    }
+}
+
 fn writes(table: LayoutSql<'_>) -> String {
     let layout = table.layout;
-    let word = |state: JobState| layout.words(state).first().cloned().unwrap_or_default();
-    let failed = word(JobState::Failed);
+    let failed = sign_of(table, JobState::Failed, Some(Role::FailedAt));
     let end =
         match (layout.column(Role::Attempts), layout.column(Role::MaxAttempts), layout.default_limit()) {
-            _ if layout.failure_doubt().is_some() => String::new(),
-            (Some(_), Some(most), _) => format!(", or '{failed}' at {most}"),
+            _ if layout.failure_doubt().is_some() || !table.marks_failed() => String::new(),
+            (Some(_), Some(most), _) => format!(", or {failed} at {most}"),
             (_, _, None) => String::new(),
             (Some(_), None, Some(limit)) => {
-                format!(", or '{failed}' after {}", counted(limit.into(), "attempt"))
+                format!(", or {failed} after {}", counted(limit.into(), "attempt"))
             }
-            (None, _, Some(_)) => format!(", or '{failed}' at the first failure"),
+            (None, _, Some(_)) => format!(", or {failed} at the first failure"),
         };
-    let mut text = format!("'{}', then '{}'{end}", word(JobState::Running), word(JobState::Done));
-    let updates = [table.claiming(), table.finishing(&[]), table.giving_up(&[], "''"), table.backing_off()];
+    let running = match layout.locks_rows() {
+        true => "nothing while the row is locked".to_owned(),
+        false => sign_of(table, JobState::Running, None),
+    };
+    let done = sign_of(table, JobState::Done, table.done_marker());
+    let mut text = format!("{running}, then {done}{end}");
+    let mut updates = vec![table.claiming(), table.finishing(&[])];
+    if table.records_failures() {
+        updates.extend([table.giving_up(&[], "''"), table.backing_off()]);
+    }
     let mut names = Vec::new();
     for column in table.shape.columns.iter().filter(|column| table.is_writable(column)) {
         let is_written = updates.iter().any(|update| update.columns().any(|written| written == column));
-        if is_written || layout.is(&column.name, &[Role::Attempts]) {
+        let is_named = [&running, &done, &failed].contains(&&column.name);
+        if (is_written || layout.is(&column.name, &[Role::Attempts])) && !is_named {
             names.push(column.name.as_str());
         }
     }
@@ -92,8 +122,17 @@ fn writes(table: LayoutSql<'_>) -> String {
 
 fn about_failures(table: LayoutSql<'_>) -> Option<String> {
     let layout = table.layout;
+    if !table.records_failures() {
+        return Some("The table can't record a failure. If a job fails, its row stays as it was, and the worker stops.".to_owned());
+    }
     if let Some(doubt) = layout.failure_doubt() {
         return Some(format!("If a job fails, the worker puts it back and stops, because {doubt}."));
+    }
+    if !table.marks_failed() {
+        let is_endless = table.used_up().is_none() && layout.conditions.failed.is_none();
+        return is_endless.then(|| {
+            "The table has no state for failed jobs, so one that always fails is tried for ever.".to_owned()
+        });
     }
     let is_default =
         layout.has(Role::Attempts) && !layout.has(Role::MaxAttempts) && layout.attempt_limit.is_none();
@@ -118,7 +157,7 @@ fn endless_retries(table: LayoutSql<'_>) -> Option<String> {
 fn ageing_lock(table: LayoutSql<'_>) -> Option<String> {
     let layout = table.layout;
     let has_end = layout.writes_of(Transition::Claim).any(|(_, how)| *how == Written::LeaseEnd);
-    if has_end || layout.has(Role::LockedUntil) || layout.has(Role::HeartbeatAt) {
+    if has_end || layout.locks_rows() || layout.has(Role::LockedUntil) || layout.has(Role::HeartbeatAt) {
         return None;
     }
     let mut starts = [Role::LockedAt, Role::StartedAt, Role::UpdatedAt]

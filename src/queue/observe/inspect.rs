@@ -5,7 +5,8 @@ use tokio_postgres::types::Type;
 
 use super::evidence::read_lockers;
 use crate::model::{
-    Counting, JobFacts, JobRow, JobState, PastRelease, Payload, PlaceInLine, Reading, TableFacts,
+    Counting, JobFacts, JobRow, JobState, LockedRows, PastRelease, Payload, PlaceInLine, Reading,
+    TableFacts,
 };
 use crate::postgres::{Error, Fields, Param, Session, sqlstate};
 use crate::queue::{Queue, shown_id};
@@ -95,18 +96,20 @@ impl Queue {
         }
     }
 
+    /// The session that has locked a job's row.
+    pub(crate) async fn lockers_of(&self, session: &Session, id: &str) -> Result<LockedRows, Error> {
+        read_lockers(
+            &session.query(&self.inner.sql.job_lockers, &[(&1_i64, Type::INT8), (&id, Type::TEXT)]).await?,
+        )
+    }
+
     /// Finds out why a ready job is waiting: a lock on its row, or jobs ahead of it.
     pub async fn place_in_line(&self, session: &Session, job: &JobRow) -> Result<PlaceInLine, Error> {
         let sql = &self.inner.sql;
-        let lockers =
-            session.query(&sql.job_lockers, &[(&1_i64, Type::INT8), (&job.id, Type::TEXT)]).await?;
+        let locked = self.lockers_of(session, &job.id).await?;
         let params: [Param<'_>; 2] = [(&(AHEAD + 1), Type::INT8), (&job.due, Type::TIMESTAMPTZ)];
         let ahead: i64 = session.query(&sql.ahead, &params).await?.first().map_or(Ok(0), |r| r.field(0))?;
-        Ok(PlaceInLine {
-            locked: read_lockers(&lockers)?,
-            ahead: u64::try_from(ahead.min(AHEAD)).unwrap_or(0),
-            more: ahead > AHEAD,
-        })
+        Ok(PlaceInLine { locked, ahead: u64::try_from(ahead.min(AHEAD)).unwrap_or(0), more: ahead > AHEAD })
     }
 
     /// Reads when and by whom one job was released by hand, newest first.

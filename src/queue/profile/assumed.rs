@@ -33,6 +33,9 @@ impl Layout {
     pub(in crate::queue) fn unknowns(&self, need: WriteNeed) -> Vec<Unknown> {
         let mut all = Vec::new();
         for state in self.written_states(need) {
+            if matches!(need, WriteNeed::Work | WriteNeed::Failures) && !self.worker_writes_word(*state) {
+                continue;
+            }
             if self.words(*state).is_empty() || self.assumed_word(*state).is_some() {
                 all.push(Unknown::Word(*state));
             }
@@ -42,6 +45,16 @@ impl Layout {
             (need == WriteNeed::Failures && self.is_limit_assumed()).then_some(Unknown::AttemptLimit),
         );
         all
+    }
+
+    /// With `hold`, a worker does without the words that the application doesn't have.
+    fn worker_writes_word(&self, state: JobState) -> bool {
+        let has_word = !self.words(state).is_empty();
+        match state {
+            JobState::Ready | JobState::Running => self.holds_by_word(),
+            JobState::Done => self.hold.is_none() || has_word || !self.has(Role::DoneAt),
+            _ => self.hold.is_none() || has_word,
+        }
     }
 
     fn written_states(&self, need: WriteNeed) -> &'static [JobState] {
@@ -81,6 +94,9 @@ impl Layout {
                 );
                 if let Some(word) = self.assumed_word(state) {
                     text += &format!(", or remove {} under [assumed] if that's right", toml_text(word));
+                }
+                if state == JobState::Running && self.hold.is_none() {
+                    text += "; if it has no such word, and only locks the row, add this line at the top: hold = \"row-lock\"";
                 }
                 clean(&text)
             }

@@ -6,6 +6,7 @@ use std::fmt::Write;
 use serde::{Deserialize, Deserializer};
 
 use super::Profile;
+use super::hold::Hold;
 use super::vocabulary::usual_words;
 use super::writes::{SortKey, Transition, Writes, Written};
 use crate::model::{Fencing, JobState, text_enum};
@@ -99,6 +100,8 @@ pub struct Layout {
     pub(in crate::queue) doubt: Option<Doubt>,
     /// With this key, pgwake's workers can claim the jobs.
     pub(in crate::queue) fencing: Option<Fencing>,
+    /// Without it, a worker needs words for running, done and failed jobs.
+    pub(in crate::queue) hold: Option<Hold>,
     pub(in crate::queue) attempts_count: Option<AttemptsCount>,
     /// The application's limit, for jobs that have none in a column.
     pub(in crate::queue) attempt_limit: Option<u32>,
@@ -360,6 +363,7 @@ impl Layout {
             ("no_channel".to_owned(), self.no_channel.then(|| "true".to_owned())),
             ("every_row_waits".to_owned(), self.every_row_waits.then(|| "true".to_owned())),
             one("fencing", fencing),
+            one("hold", self.hold.map(Hold::key)),
             one("attempts_count", count),
             ("attempt_limit".to_owned(), self.attempt_limit.map(|limit| limit.to_string())),
             ("order".to_owned(), toml_list(&self.order.0)),
@@ -451,6 +455,7 @@ mod tests {
         layout.order.0.push(format!("{odd} desc"));
         layout.attempt_limit = Some(3);
         layout.strict = true;
+        layout.hold = Some(Hold::RowLock);
         layout.conditions.failed = Some("t.tries >= 3".to_owned());
         let text = layout.to_toml(&|key| Some(format!("about {key}: {odd}")));
         assert!(!text.contains('\u{202e}'), "{text}");

@@ -165,8 +165,6 @@ impl<'a> LayoutSql<'a> {
             self.column(*role).is_some_and(|column| column.no_mark().is_some() && !is_due_time(column))
         };
         let lock = [Role::LockedAt, Role::LockedUntil, Role::LockedBy].into_iter().find(can_mark);
-        let used_up = self.column(Role::Attempts).zip(self.column(Role::MaxAttempts));
-        let used_up = used_up.map(|(made, most)| format!("{} >= nullif({}, 0)", made.sql(), most.sql()));
         let conditions = &self.layout.conditions;
         let ended = [Role::DoneAt, Role::FinishedAt].into_iter().find_map(|role| self.column(role));
         let ended_badly = ended.zip(conditions.ended_badly.as_ref()).map(|(ended, condition)| {
@@ -179,7 +177,7 @@ impl<'a> LayoutSql<'a> {
             self.cancel_marker(),
             of_column(JobState::Done, Role::FinishedAt).filter(|_| !self.layout.has(Role::Status)),
             lock.and_then(|role| of_column(JobState::Running, role)),
-            used_up.map(|condition| of_condition(Some(JobState::Failed), &condition)),
+            self.used_up().map(|condition| of_condition(Some(JobState::Failed), &condition)),
         ];
         let is_needed = |marker: &Marker| {
             marker.role == Role::CancelledAt || marker.state.is_some_and(|s| !self.layout.has_all_words(s))
@@ -196,6 +194,12 @@ impl<'a> LayoutSql<'a> {
             .filter(is_needed)
             .chain(by_conditions.into_iter().flatten())
             .collect()
+    }
+
+    /// Whether a job's attempts have reached its own limit.
+    pub(in crate::queue) fn used_up(self) -> Option<String> {
+        let (made, most) = self.column(Role::Attempts).zip(self.column(Role::MaxAttempts))?;
+        Some(format!("{} >= nullif({}, 0)", made.sql(), most.sql()))
     }
 
     fn cancel_marker(self) -> Option<Marker> {

@@ -4,19 +4,14 @@
 
 use super::Profile;
 use super::layout::Role;
-use super::layout_sql::{LayoutSql, any, unclear_clock};
+use super::layout_sql::{LayoutSql, any};
 use super::library::Library;
-use super::shape::Kind;
 use super::work_writes::{WorkWrites, name_in};
 use super::writes::Transition;
 use crate::model::JobState;
 
 /// A shorter column can't tell workers or claims apart.
 const SHORTEST_NAME: i32 = 12;
-const NO_RUNNING_STATE: &str = "the table has no state for running jobs, so only an open transaction could hold one, \
-                                and pgwake keeps none open while a job runs";
-const NO_RUNNING_WORD: &str = "no word for running jobs is known, and your application would never pick up an invented \
-                               one; if it has such a word, give it as running under [states]";
 
 #[derive(Clone, Debug)]
 pub(in crate::queue) struct WorkSql {
@@ -29,6 +24,13 @@ pub(in crate::queue) struct WorkSql {
     /// Whether a running row has the holder $1 or the token $2. `None` without such a column.
     pub is_own: Option<String>,
     pub is_ready: String,
+    pub is_running: String,
+    /// The same, but no partial index matches it. See [`Profile::is_running_by_key`].
+    pub is_running_by_key: String,
+    pub is_failed: String,
+    /// Whether an open transaction holds each job, whose row stays ready meanwhile.
+    pub locks_rows: bool,
+    pub records_failures: bool,
     /// Whether a job will be ready when its time has come.
     pub is_later: String,
     /// The due time with a zone. It's never null.
@@ -73,8 +75,19 @@ impl LayoutSql<'_> {
         let mut profile = self.layout.clone().into_profile();
         profile.schema.clone_from(&self.shape.schema);
         profile.table.clone_from(&self.shape.table);
+        let mut is_running = profile.is_running();
+        let mut is_running_by_key = profile.is_running_by_key();
+        if !self.layout.holds_by_word() {
+            is_running = self.is_in(JobState::Running);
+            is_running_by_key = format!("coalesce({is_running}, false)");
+        }
         Ok(WorkSql {
             profile,
+            is_running,
+            is_running_by_key,
+            is_failed: self.is_in(JobState::Failed),
+            locks_rows: self.layout.locks_rows(),
+            records_failures: self.records_failures(),
             id: library.job.id.clone(),
             by_id: library.job.by_id.clone(),
             token: self.claim_token(),
@@ -86,66 +99,10 @@ impl LayoutSql<'_> {
             own_order: self.own_order(&library),
             lease_end: self.end_of_claim(&library),
             is_timed,
-            holds_delays: self.delay_column().is_some(),
+            holds_delays: self.delay_column().is_some()
+                && (self.records_failures() || !self.layout.locks_rows()),
             writes: self.work_writes(kept),
         })
-    }
-
-    /// Whether no row can say that its job runs, whatever the profile says.
-    pub(in crate::queue) fn lacks_running_state(self) -> bool {
-        let Some(status) = self.column(Role::Status) else {
-            return self.rules().iter().all(|rule| rule.state != JobState::Running);
-        };
-        let is_closed =
-            !status.labels.is_empty() && status.labels.iter().all(|w| self.layout.state_of(w).is_some());
-        self.layout.words(JobState::Running).is_empty() && (is_closed || status.kind == Kind::Bool)
-    }
-
-    pub(in crate::queue) fn ensure_workable(self) -> Result<(), String> {
-        if self.lacks_running_state() {
-            return Err(NO_RUNNING_STATE.to_owned());
-        }
-        if !self.layout.has(Role::Status) {
-            return Err(
-                "its profile has no state column with words for ready, running, done and failed".to_owned()
-            );
-        }
-        if self.layout.strict && self.layout.words(JobState::Running).is_empty() {
-            return Err(NO_RUNNING_WORD.to_owned());
-        }
-        if let Some(mistake) = self.write_mistakes().into_iter().next() {
-            return Err(mistake);
-        }
-        let mut wordless = Vec::new();
-        for state in [JobState::Ready, JobState::Running, JobState::Done, JobState::Failed] {
-            if self.layout.words(state).is_empty() {
-                wordless.push(state.word());
-            }
-        }
-        if !wordless.is_empty() {
-            return Err(format!(
-                "its profile has no word for {} jobs under [states]",
-                wordless.join(" or ")
-            ));
-        }
-        let mut others = [JobState::Running, JobState::Done, JobState::Failed].into_iter();
-        if let Some(state) =
-            others.find(|s| self.layout.words(JobState::Ready).contains(&self.layout.words(*s)[0]))
-        {
-            return Err(format!("its profile has the same word for ready and {} jobs", state.word()));
-        }
-        if !self.layout.has(Role::Id) && self.shape.key.is_empty() {
-            return Err("the table has no key; name a unique column as columns.id".to_owned());
-        }
-        if self.layout.unknown.contains_key(&JobState::Ready) {
-            return Err("its profile lists ready jobs under [unknown]".to_owned());
-        }
-        for column in self.due_columns().chain(self.column(Role::LockedUntil)) {
-            if self.now_in(column).is_none() {
-                return Err(unclear_clock(column));
-            }
-        }
-        Ok(())
     }
 
     /// The rows with a word for ready that count as ready, or as scheduled.
@@ -186,6 +143,9 @@ impl LayoutSql<'_> {
     }
 
     fn end_of_claim(self, library: &Library) -> Option<LeaseEnd> {
+        if self.layout.locks_rows() {
+            return None;
+        }
         let until = self.column(Role::LockedUntil)?;
         let mut is_leased = format!("{} and {}", self.is_in(JobState::Running), until.marks(true));
         for mark in self.cancel_marks() {
@@ -200,6 +160,10 @@ impl LayoutSql<'_> {
 
     /// Attempts alone don't identify a claim, because the application's workers may not count theirs.
     fn claim_token(self) -> Option<String> {
+        if self.layout.locks_rows() {
+            // A lock changes neither. So a result that has lost its connection can still be written, if nobody else has.
+            return Some("concat(t.xmin, t.ctid)".to_owned());
+        }
         let mut is_unique = self.is_own().is_some();
         let mut parts = Vec::new();
         for role in [Role::LeaseToken, Role::LockedBy, Role::Attempts, Role::LockedAt, Role::StartedAt] {

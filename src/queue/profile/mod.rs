@@ -6,7 +6,7 @@
 //! There are two forms. One names columns. If it's *plain*, which means that it has the key `fencing`, pgwake's workers
 //! can claim the table's jobs. The other describes a [`Library`]'s tables in SQL, and only the library's own workers
 //! claim jobs. A profile that names columns and isn't plain is turned into SQL when its queue is opened, and
-//! pgwake's workers can use it if it has a state column (`layout_work.rs`).
+//! pgwake's workers can use it if it says how a job is held and ended (`workable.rs`).
 
 mod action;
 mod assumed;
@@ -14,6 +14,7 @@ mod builtin;
 mod creation;
 mod expr;
 mod give_up_note;
+mod hold;
 mod layout;
 mod layout_actions;
 mod layout_sql;
@@ -29,6 +30,7 @@ mod template;
 mod update;
 mod vocabulary;
 mod work_writes;
+mod workable;
 mod writes;
 
 use std::time::Duration;
@@ -166,6 +168,9 @@ impl Profile {
     /// Whether a worker has a word for each state that it writes. The table may still lack something.
     pub(crate) fn has_words_for_work(&self) -> bool {
         let Some(layout) = &self.layout else { return self.is_plain() };
+        if layout.hold.is_some() {
+            return true;
+        }
         if layout.strict && layout.words(JobState::Running).is_empty() {
             return false;
         }

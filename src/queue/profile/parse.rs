@@ -179,6 +179,9 @@ fn split_table(schema: Option<String>, table: String) -> (Option<String>, String
 
 impl Layout {
     fn problem(&self) -> Option<String> {
+        if let Some(problem) = self.hold_problem() {
+            return Some(problem.to_owned());
+        }
         let lacks = self.lacks_for_work();
         if self.fencing.is_some() && !lacks.is_empty() {
             return Some(format!("fencing is for pgwake's workers, which also need {}", lacks.join(", ")));

@@ -6,7 +6,7 @@ use super::layout_sql::LayoutSql;
 use super::shape::Column;
 use super::writes::{Transition, Written};
 use crate::model::JobState;
-use crate::text::{clean, did_you_mean, quote_ident, quote_literal};
+use crate::text::{clean, did_you_mean, quote_ident, quote_literal, replace_code};
 
 struct Assignment<'a> {
     column: &'a Column,
@@ -126,6 +126,13 @@ impl<'a> Update<'a> {
     pub(in crate::queue) fn value_of(&self, column: &Column) -> String {
         let assigned = self.assignments.iter().find(|known| known.column.name == column.name);
         assigned.map_or_else(|| column.sql(), |known| known.value.clone())
+    }
+
+    /// Takes the present from the statement, and not from the beginning of its transaction, except for `start`.
+    pub(super) fn date_by_statement(&mut self, start: Option<&Column>) {
+        for assignment in self.assignments.iter_mut().filter(|it| Some(it.column) != start) {
+            assignment.value = replace_code(&assignment.value, "now()", "statement_timestamp()");
+        }
     }
 
     /// The items of a SET list.

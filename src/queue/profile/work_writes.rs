@@ -5,7 +5,7 @@
 use super::expr::{has_expired_too_often, is_last_attempt};
 use super::layout::{AttemptsCount, Role};
 use super::layout_actions::{LEASE, MAX_ATTEMPTS};
-use super::layout_sql::LayoutSql;
+use super::layout_sql::{LayoutSql, any};
 use super::shape::{Column, Kind};
 use super::update::Update;
 use super::writes::Transition;
@@ -34,6 +34,9 @@ pub(in crate::queue) struct WorkWrites {
 impl<'a> LayoutSql<'a> {
     /// `kept` are the columns of a lease that the application leaves in finished jobs.
     pub(in crate::queue) fn work_writes(self, kept: &[Role]) -> WorkWrites {
+        if self.layout.locks_rows() {
+            return self.writes_under_lock();
+        }
         let mut renewal = Update::of(self);
         renewal.renew();
         let giving_back = |refund| self.giving_back(Update::at(self, Transition::Release), refund).items();
@@ -51,6 +54,26 @@ impl<'a> LayoutSql<'a> {
         }
     }
 
+    /// Only a result is written. Its transaction began with the job, so `now()` is the job's start.
+    fn writes_under_lock(self) -> WorkWrites {
+        let items = |mut update: Update<'a>| {
+            update.date_by_statement(self.column(Role::StartedAt));
+            update.items()
+        };
+        let mut writes = WorkWrites { done: items(self.finishing(&[])), ..WorkWrites::default() };
+        writes.is_exhausted = "false".to_owned();
+        if self.records_failures() {
+            writes.failed = items(self.failing(&[]));
+            writes.deferred = items(self.deferring(&[]));
+        }
+        writes
+    }
+
+    /// Whether the row of a running job has counted this attempt.
+    fn has_counted_attempt(self) -> bool {
+        self.counts_claims() && !self.layout.locks_rows()
+    }
+
     pub(in crate::queue) fn counts_claims(self) -> bool {
         self.layout.attempts_count != Some(AttemptsCount::Failures)
     }
@@ -66,10 +89,14 @@ impl<'a> LayoutSql<'a> {
         }
         let made = self.number(Role::Attempts).map(Column::sql);
         let most = self.number(Role::MaxAttempts).map(Column::sql);
-        is_last_attempt(made, most, self.counts_claims(), self.layout.default_limit())
+        is_last_attempt(made, most, self.has_counted_attempt(), self.layout.default_limit())
     }
 
     fn is_exhausted(self) -> String {
+        if !self.marks_failed() {
+            let signs = self.used_up().into_iter().chain(self.layout.conditions.failed.clone());
+            return any(signs.map(|sign| format!("(({sign}) is true)")));
+        }
         if self.counts_claims() && self.number(Role::Attempts).is_some() {
             return self.is_last_attempt();
         }
@@ -99,6 +126,9 @@ impl<'a> LayoutSql<'a> {
     }
 
     pub(in crate::queue) fn claiming(self) -> Update<'a> {
+        if self.layout.locks_rows() {
+            return Update::of(self);
+        }
         let mut update = self.claiming_waiting();
         update.add(Role::Expiries, "d.expired::int");
         update
@@ -109,7 +139,16 @@ impl<'a> LayoutSql<'a> {
         update.enter(JobState::Done);
         update.mark(Role::DoneAt);
         update.mark(Role::FinishedAt);
+        if let Some(marker) = self.done_marker() {
+            update.mark(marker);
+        }
         update.clear_lease_but(kept);
+        if self.layout.locks_rows() {
+            update.mark(Role::StartedAt);
+            if self.counts_claims() {
+                update.add(Role::Attempts, "1");
+            }
+        }
         update
     }
 
@@ -123,11 +162,14 @@ impl<'a> LayoutSql<'a> {
     }
 
     fn failing(self, kept: &[Role]) -> Update<'a> {
+        if !self.records_failures() {
+            return self.giving_back(Update::at(self, Transition::Release), "1");
+        }
         let mut update = self.backing_off();
-        if self.layout.failure_doubt().is_none() {
+        if self.layout.failure_doubt().is_none() && self.marks_failed() {
             update = Update::either(&self.is_last_attempt(), &self.giving_up(kept, "f.error"), &update);
         }
-        if self.counts_claims() {
+        if self.has_counted_attempt() {
             return update;
         }
         // The count stops at the limit, because a higher value could overflow the column.
@@ -167,7 +209,7 @@ impl<'a> LayoutSql<'a> {
         )
     }
 
-    pub(super) fn delay_column(self) -> Option<&'a Column> {
+    pub(in crate::queue) fn delay_column(self) -> Option<&'a Column> {
         self.due_columns().filter(|column| column.base_type != "date").min_by_key(|column| column.not_null)
     }
 
@@ -176,7 +218,7 @@ impl<'a> LayoutSql<'a> {
         update.clear(&LEASE);
         update.clear(&[Role::StartedAt]);
         if let Some(made) = self.number(Role::Attempts)
-            && self.counts_claims()
+            && self.has_counted_attempt()
             && !self.keeps_attempt_numbers()
         {
             update.set(made, format!("greatest({} - {refund}, 0)", made.sql()));
@@ -187,9 +229,14 @@ impl<'a> LayoutSql<'a> {
     pub(in crate::queue) fn giving_up(self, kept: &[Role], error: &str) -> Update<'a> {
         let mut update = Update::at(self, Transition::Failed);
         update.enter(JobState::Failed);
-        update.mark(Role::FailedAt);
-        update.mark(Role::FinishedAt);
-        update.clear_lease_but(kept);
+        // Otherwise only its attempts say that the job has failed, and any mark would say something else.
+        if self.marks_failed() {
+            update.mark(Role::FailedAt);
+            update.mark(Role::FinishedAt);
+            update.clear_lease_but(kept);
+        } else {
+            update.clear(&LEASE);
+        }
         update.write_error(error);
         update
     }
@@ -229,9 +276,16 @@ impl Update<'_> {
     }
 
     fn enter(&mut self, state: JobState) {
-        if let (Some(status), Some(word)) =
-            (self.table.column(Role::Status), self.table.layout.words(state).first())
-        {
+        let layout = self.table.layout;
+        let word = match state {
+            // Markers count only beside a word for ready.
+            _ if layout.holds_by_word() => {
+                layout.words(state).first().or(layout.words(JobState::Ready).first())
+            }
+            JobState::Ready | JobState::Running => None,
+            _ => layout.words(state).first(),
+        };
+        if let (Some(status), Some(word)) = (self.table.column(Role::Status), word) {
             // Without the cast, a CASE would make a text of it.
             self.set(status, format!("{}::{}", quote_literal(word), status.type_name));
         }

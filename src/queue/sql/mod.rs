@@ -39,6 +39,8 @@ pub(super) struct Types {
     pub audit: bool,
     pub audit_actions: bool,
     pub sent_rows: SentRows,
+    /// With row locks: whether a claim waits for the first job, instead of skipping it.
+    pub keeps_order: bool,
     /// For a plain profile.
     pub writes: WorkWrites,
 }

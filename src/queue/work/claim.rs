@@ -8,7 +8,7 @@ use tokio_postgres::types::Type;
 
 use super::whole_rows::{ClaimedRow, RowExcerpt};
 use crate::model::{ErrorDetails, ScanReason};
-use crate::postgres::{Arg, Error, Fields, Param, Session, random_u64};
+use crate::postgres::{Arg, Error, Fields, Param, Session, TextRow, random_u64};
 use crate::queue::compare_ids;
 use crate::queue::sql::SentRows;
 use crate::queue::{Mark, Queue};
@@ -134,7 +134,7 @@ impl ClaimRequest {
     }
 
     /// The parameters of every claim statement.
-    fn args<'a>(&'a self, skipped_ids: &'a [&'a str], types: &'a [&'a str]) -> [Arg<'a>; 8] {
+    pub(super) fn args<'a>(&'a self, skipped_ids: &'a [&'a str], types: &'a [&'a str]) -> [Arg<'a>; 8] {
         [
             Arg::Int(i64::try_from(self.limit).unwrap_or(i64::MAX)),
             Arg::Text(&self.holder),
@@ -161,12 +161,12 @@ pub struct JobFilter {
 }
 
 impl JobFilter {
-    fn skipped_ids<'a>(&'a self, refused: &'a [String]) -> Vec<&'a str> {
+    pub(super) fn skipped_ids<'a>(&'a self, refused: &'a [String]) -> Vec<&'a str> {
         self.except_ids.iter().chain(refused).map(String::as_str).collect()
     }
 
     /// The types to pass as a parameter. `true`: only these are wanted; `false`: all but these.
-    fn types(&self) -> (Vec<&str>, bool) {
+    pub(super) fn types(&self) -> (Vec<&str>, bool) {
         let Some(wanted) = &self.types else {
             return (self.except.iter().map(String::as_str).collect(), false);
         };
@@ -240,6 +240,9 @@ impl Queue {
         session: &Session,
         request: &ClaimRequest,
     ) -> Result<Claim, Error> {
+        if self.locks_rows() {
+            return Err(Error::NotApplicable("only a worker can hold a job by a row lock".to_owned()));
+        }
         let (postponed, now) = (&self.inner.postponed, Instant::now());
         if postponed.rest(now).is_some() {
             return Ok(Claim::default());
@@ -285,14 +288,17 @@ impl Queue {
         sql: &str,
         args: &[Arg<'_>],
     ) -> Result<Claim, Error> {
-        let lines = session.query_prepared(sql, args).await?;
+        Ok(self.read_claim(&session.query_prepared(sql, args).await?))
+    }
+
+    pub(super) fn read_claim(&self, lines: &[TextRow]) -> Claim {
         let has_own_order = self.work_sql().is_some_and(|work| work.own_order.is_some());
         let attempt_limit = self.profile().layout.as_ref().and_then(|layout| layout.attempt_limit);
         let mut claim = Claim { has_own_order, ..Claim::default() };
         if let Some(suspects) = lines.first().and_then(|line| line.cell(15)) {
             claim.suspects = serde_json::from_str(suspects).unwrap_or_default();
         }
-        for line in &lines {
+        for line in lines {
             claim.gave_up = line.number(12).unwrap_or(0);
             claim.took = Duration::try_from_secs_f64(line.number(13).unwrap_or(0.0)).unwrap_or_default();
             let (Some(id), Some(token)) = (line.cell(0), line.cell(1)) else { continue };
@@ -314,10 +320,10 @@ impl Queue {
                 payload: text(3).unwrap_or_default(),
                 is_payload_missing,
                 key: text(4),
-                // If the table counts failures rather than claims, add 1 for this attempt.
+                // Add 1 for this attempt, unless the claim has counted it.
                 attempt: match self.work_profile().attempts_count {
-                    crate::queue::profile::AttemptsCount::Claims => attempts,
-                    crate::queue::profile::AttemptsCount::Failures => attempts.map(|a| a + 1),
+                    crate::queue::profile::AttemptsCount::Claims if !self.locks_rows() => attempts,
+                    _ => attempts.map(|a| a + 1),
                 },
                 max_attempts: line.number(6).or(attempt_limit.map(i64::from)),
                 // `None` for infinity and dates outside chrono's range
@@ -335,7 +341,7 @@ impl Queue {
             claim.jobs.push(job);
         }
         claim.sort();
-        Ok(claim)
+        claim
     }
 
     /// Fetches the payload of a claimed job. `None` if the caller has lost the lease.
@@ -378,6 +384,9 @@ impl Queue {
         which: &JobFilter,
         only_waiting: bool,
     ) -> Result<NextDue, Error> {
+        if let Some(wait) = self.wait_for_first_job() {
+            return Ok(NextDue::In(wait));
+        }
         let held_back = self.held_back_ids();
         let skipped = which.skipped_ids(&held_back);
         let (types, is_typed) = which.types();

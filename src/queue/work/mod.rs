@@ -1,7 +1,7 @@
 //! What pgwake's own producers and workers do: enqueue, claim, finish, heartbeats and pruning.
 //!
 //! Each statement is one short transaction. It changes a job only if id, token and state still match, and returns what it
-//! changed. Handlers never run inside one of these transactions.
+//! changed. Handlers never run inside one of these transactions, except where a row lock holds the job (`row_lock.rs`).
 
 mod claim;
 mod enqueue;
@@ -11,6 +11,7 @@ mod lost_claims;
 mod postponed;
 mod prune;
 mod reconnects;
+mod row_lock;
 mod scratch;
 mod sql;
 mod steps;
@@ -27,6 +28,7 @@ pub use lost_claims::LostClaim;
 pub(super) use postponed::Postponed;
 pub use prune::Pruned;
 pub(crate) use reconnects::{NumberedOutage, write_reconnects};
+pub(crate) use row_lock::{Locked, Waiter, read_waiters};
 pub use scratch::{Tally, mark_scratch};
 pub use steps::{ServerClock, ask_for_watchers, write_steps};
 pub(super) use unclaimable::Refused;

@@ -61,6 +61,11 @@ impl Postponed {
         self.0.lock().jobs.retain(|_, until| *until > then);
     }
 
+    /// How long it takes until no job has to wait any more.
+    pub(super) fn longest_wait(&self, now: Instant) -> Option<Duration> {
+        self.0.lock().jobs.values().max()?.checked_duration_since(now)
+    }
+
     /// How long no job at all may be claimed.
     pub(super) fn rest(&self, now: Instant) -> Option<Duration> {
         self.0.lock().rest_until.filter(|until| *until > now).map(|until| until - now)

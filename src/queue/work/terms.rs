@@ -30,7 +30,7 @@ impl Queue {
         Some(match profile.library_name() {
             None => "its profile has no lease columns".to_owned(),
             Some(_) if profile.is_of_application() => {
-                "its profile is in SQL, and a worker needs one that names a state column and its words"
+                "its profile is in SQL, and a worker needs one that names its columns; pgwake profile suggest makes one"
                     .to_owned()
             }
             Some(library) => {
@@ -42,6 +42,11 @@ impl Queue {
     /// Why a worker can't tell what becomes of a job that has failed, and what to set.
     pub(crate) fn failure_doubt(&self) -> Option<String> {
         self.work_profile().layout.as_ref()?.failure_doubt()
+    }
+
+    /// Whether a row can show that an attempt has failed.
+    pub(crate) fn records_failures(&self) -> bool {
+        self.work_sql().is_none_or(|work| work.records_failures)
     }
 
     pub(crate) fn has_heartbeat_column(&self) -> bool {
@@ -62,7 +67,7 @@ impl Queue {
     pub(crate) fn work_caveats(&self) -> Vec<String> {
         let Some(work) = self.work_sql() else { return Vec::new() };
         let mut caveats = Vec::new();
-        if work.lease_end.is_none() {
+        if work.lease_end.is_none() && !work.locks_rows {
             caveats.push(
                 "The worker never takes over a running job. If pgwake is killed, its jobs stay running until somebody \
                  releases them. An orderly stop gives them back."

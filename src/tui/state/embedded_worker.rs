@@ -41,6 +41,7 @@ pub(super) fn on_drain(app: &mut App, event: DrainEvent, now: Now) {
         (DrainEvent::Tried(job), Some(Dialog::Drain(view))) if view.stage == DrainStage::Trying => {
             view.enter(DrainStage::Tried(job))
         }
+        (DrainEvent::Failed(job), _) => notice(app, &job.error, now),
         (DrainEvent::Tried(job), _) => notice(app, &job.outcome, now),
     }
 }

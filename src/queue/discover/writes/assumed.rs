@@ -17,6 +17,11 @@ pub(in crate::queue) fn layout_for_work(layout: &Layout, shape: &Shape, seen: &[
             layout.set_word(&word, Some(state));
         }
     }
+    if !layout.holds_by_word()
+        && let Some(word) = layout.assumed_word(JobState::Running).cloned()
+    {
+        layout.set_word(&word, None);
+    }
     add_obvious_columns(&mut layout, shape);
     let count = squash(layout.column(Role::Attempts).unwrap_or_default());
     if ["retr", "fail", "error"].iter().any(|part| count.contains(part)) {
@@ -36,7 +41,8 @@ fn word_to_write(layout: &Layout, shape: &Shape, state: JobState, seen: &[String
     }
     let mut usual = layout.unlisted_words(state);
     usual.retain(|word| status.max_length().is_none_or(|most| word.len() <= most as usize));
-    let invented = if layout.strict && state == JobState::Running { None } else { usual.first() };
+    let may_invent = layout.hold.is_none() && !(layout.strict && state == JobState::Running);
+    let invented = if may_invent { usual.first() } else { None };
     usual.iter().find(|word| seen.contains(word)).or(invented).cloned()
 }
 

@@ -121,7 +121,7 @@ impl Builder<'_> {
     }
 
     /// The columns of a claimed job that its handler gets.
-    fn job_columns(&self) -> String {
+    pub(super) fn job_columns(&self) -> String {
         let (c, small) = (&self.p.columns, self.is_stored_small());
         let text = |column: &Option<String>| self.text_or_null(column.as_ref(), "text");
         let number = |column: &Option<String>| self.sent(column.as_ref());

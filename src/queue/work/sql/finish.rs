@@ -55,8 +55,9 @@ impl Builder<'_> {
     /// Whether the job is running, and its lease has this token.
     fn is_leased(&self, id: &str, token: &str) -> String {
         let p = self.p;
-        let (running, id_type) = (p.is_running_by_key(), &self.types.id);
+        let (running, id_type) = (self.is_running_by_key(), &self.types.id);
         if let Some(work) = self.work {
+            let running = if work.locks_rows { "true" } else { &running };
             return format!(
                 "{} and {} = {token} and {running}",
                 work.by_id.replace(JOB_ID, id),
@@ -82,7 +83,7 @@ impl Builder<'_> {
             };
             place = format!(
                 "case when {} or {is_due} then -f.place else f.place end as place",
-                self.p.is_running_by_key()
+                self.is_running_by_key()
             );
             changed = " where place > 0";
         }
@@ -116,12 +117,25 @@ impl Builder<'_> {
     }
 
     pub(super) fn failed(&self) -> String {
-        self.fenced(&self.update(&self.writes().failed), "", FAILURES, &self.p.is_failed())
+        self.end_attempt(&self.writes().failed)
     }
 
     /// $1 ids, $2 tokens, $3 reasons, $4 delays in seconds. The attempt doesn't count.
     pub(super) fn defer(&self) -> String {
-        self.fenced(&self.update(&self.writes().deferred), "", FAILURES, &self.p.is_failed())
+        self.end_attempt(&self.writes().deferred)
+    }
+
+    /// With nothing to write, it only checks that the jobs are still the worker's.
+    fn end_attempt(&self, set: &[String]) -> String {
+        if set.is_empty() {
+            return self.still(false).replacen(PAIRS, FAILURES, 1);
+        }
+        let is_failed = self.work.map_or_else(|| self.p.is_failed(), |work| work.is_failed.clone());
+        self.fenced(&self.update(set), "", FAILURES, &is_failed)
+    }
+
+    fn is_running_by_key(&self) -> String {
+        self.work.map_or_else(|| self.p.is_running_by_key(), |work| work.is_running_by_key.clone())
     }
 
     pub(super) fn give_back(&self) -> String {
@@ -173,7 +187,7 @@ impl Builder<'_> {
             place = self.place(),
             id = self.id(),
             rel = p.relation(),
-            running = p.is_running(),
+            running = self.work.map_or_else(|| p.is_running(), |work| work.is_running.clone()),
             update = self.update(&self.writes().unclaimed),
             at = self.is_at("f"),
         )

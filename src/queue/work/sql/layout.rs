@@ -5,12 +5,36 @@
 use super::claim::{CLAIM, EARLIEST};
 use super::finish::prepared_apart;
 use crate::queue::profile::{JOB_ID, WorkSql};
-use crate::queue::sql::{Builder, Listed, PICK, Params, Statements};
+use crate::queue::sql::{Builder, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Statements, nested};
 
 impl Builder<'_> {
     pub(in crate::queue) fn with_layout_work(&self, work: &WorkSql, others: Statements) -> Statements {
         let done = self.update(&work.writes.done);
         let remove = format!("delete from {} t using", self.p.relation());
+        let shared = Statements {
+            payload: self.payload(),
+            whole_row: self.whole_row(),
+            row_excerpt: self.row_excerpt(),
+            earliest: self.layout_earliest(work, Listed::AllBut),
+            earliest_types: self.layout_earliest(work, Listed::Only),
+            earliest_waiting: self.layout_earliest(work, Listed::AllBut),
+            earliest_waiting_types: self.layout_earliest(work, Listed::Only),
+            done: self.finish(&done),
+            done_at_once: self.finish_at_once(&done),
+            failed: self.failed(),
+            defer: self.defer(),
+            renew: self.renew(),
+            still: self.still(false),
+            still_alive: self.still(true),
+            remove: self.finish(&remove),
+            remove_at_once: self.finish_at_once(&remove),
+            ..others
+        };
+        if work.locks_rows {
+            let (claim, claim_types) =
+                (self.lock_row(work, Listed::AllBut), self.lock_row(work, Listed::Only));
+            return Statements { claim, claim_types, ..shared };
+        }
         let is_it = format!("{} and {}", is_claimable(work), work.by_id.replace(JOB_ID, CLAIM.ids));
         let one = self.layout_rows(work, &CLAIM, &is_it, "false");
         let waiting = self.layout_claim(work, &work.is_ready, Listed::AllBut);
@@ -24,27 +48,28 @@ impl Builder<'_> {
             claim_waiting_types: waiting_types,
             claim_one: self.claim_rows(&one),
             undo_claim: self.layout_undo_claim(work),
-            payload: self.payload(),
-            whole_row: self.whole_row(),
-            row_excerpt: self.row_excerpt(),
             pick: self.layout_pick(work, Listed::AllBut),
             pick_types: self.layout_pick(work, Listed::Only),
-            earliest: self.layout_earliest(work, Listed::AllBut),
-            earliest_types: self.layout_earliest(work, Listed::Only),
-            earliest_waiting: self.layout_earliest(work, Listed::AllBut),
-            earliest_waiting_types: self.layout_earliest(work, Listed::Only),
-            done: self.finish(&done),
-            done_at_once: self.finish_at_once(&done),
-            failed: self.failed(),
-            defer: self.defer(),
             give_back: self.give_back(),
-            renew: self.renew(),
-            still: self.still(false),
-            still_alive: self.still(true),
-            remove: self.finish(&remove),
-            remove_at_once: self.finish_at_once(&remove),
-            ..others
+            ..shared
         }
+    }
+
+    /// Locks one job, and returns it as a claim does. A last column has the id of the job that it wanted, even if another
+    /// session has that. Waiting for the lock instead would put a timeout into the server's log, again and again.
+    fn lock_row(&self, work: &WorkSql, types: Listed) -> String {
+        let is_wanted = format!("{}{}", work.is_ready, self.rows("", &CLAIM).filter(types));
+        let at = Params { limit: "1", lock: if self.types.keeps_order { "" } else { CLAIM.lock }, ..CLAIM };
+        format!(
+            include_str!("claim/lock_row.sql"),
+            due_rows = nested(&self.layout_rows(work, &at, &is_wanted, "false"), 2),
+            max_payload = MAX_INLINE_PAYLOAD,
+            job_columns = self.job_columns(),
+            rows = self.returned_rows(),
+            table = self.p.relation(),
+            is_same_row = self.is_at("d"),
+            is_ready = format_args!("coalesce({}, false)", work.is_ready),
+        )
     }
 
     fn layout_claim(&self, work: &WorkSql, state: &str, types: Listed) -> String {

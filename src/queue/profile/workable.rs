@@ -1,0 +1,164 @@
+//! What a profile of columns must say before pgwake's worker serves its table.
+
+use super::hold::Hold;
+use super::layout::{Layout, Role};
+use super::layout_sql::{LayoutSql, unclear_clock};
+use super::shape::Kind;
+use super::writes::Transition;
+use crate::model::JobState;
+
+const NO_RUNNING_WORD: &str = "no word for running jobs is known, and your application would never pick up an invented \
+                               one; if it has such a word, give it as running under [states]";
+
+impl Layout {
+    pub(in crate::queue) fn holds_by_word(&self) -> bool {
+        matches!(self.hold, None | Some(Hold::Word))
+    }
+
+    pub(in crate::queue) fn locks_rows(&self) -> bool {
+        self.hold == Some(Hold::RowLock)
+    }
+
+    /// What `hold` contradicts in the rest of the profile.
+    pub(super) fn hold_problem(&self) -> Option<&'static str> {
+        if self.fencing.is_some() && !self.holds_by_word() {
+            return Some("hold: with fencing, a worker writes the word for running; remove one of the two");
+        }
+        if self.locks_rows() && self.writes.contains_key(&Transition::Claim) {
+            return Some("writes.claim: a row lock writes nothing when it takes a job; remove the section");
+        }
+        None
+    }
+}
+
+impl LayoutSql<'_> {
+    /// The answer that the table suggests.
+    pub(in crate::queue) fn likely_hold(self) -> Hold {
+        let layout = self.layout;
+        if !layout.words(JobState::Running).is_empty() && layout.assumed_word(JobState::Running).is_none() {
+            return Hold::Word;
+        }
+        Hold::RowLock
+    }
+
+    /// Whether a word or a marker can say that a job has failed for good.
+    pub(in crate::queue) fn marks_failed(self) -> bool {
+        !self.layout.words(JobState::Failed).is_empty() || self.can_mark(Role::FailedAt)
+    }
+
+    /// The column whose mark makes a job done, where no word does.
+    pub(in crate::queue) fn done_marker(self) -> Option<Role> {
+        if !self.layout.words(JobState::Done).is_empty() {
+            return None;
+        }
+        let counts = |role: Role| role != Role::FinishedAt || !self.layout.has(Role::Status);
+        [Role::DoneAt, Role::FinishedAt, Role::DeletedAt]
+            .into_iter()
+            .find(|role| counts(*role) && self.can_mark(*role))
+    }
+
+    /// Whether a worker can write that a job is done.
+    pub(in crate::queue) fn marks_done(self) -> bool {
+        let layout = self.layout;
+        let is_told = layout.conditions.done.is_some() && layout.writes.contains_key(&Transition::Done);
+        !layout.words(JobState::Done).is_empty() || self.done_marker().is_some() || is_told
+    }
+
+    /// Whether a row can show that an attempt has failed.
+    pub(in crate::queue) fn records_failures(self) -> bool {
+        self.marks_failed()
+            || self.number(Role::Attempts).is_some()
+            || self.layout.has(Role::LastError) && self.delay_column().is_some()
+    }
+
+    fn can_mark(self, role: Role) -> bool {
+        self.column(role).is_some_and(|column| self.mark_of(column).is_some())
+    }
+
+    /// Whether no row can say that its job runs, whatever the profile says.
+    pub(in crate::queue) fn lacks_running_state(self) -> bool {
+        let Some(status) = self.column(Role::Status) else {
+            return self.rules().iter().all(|rule| rule.state != JobState::Running);
+        };
+        let is_closed =
+            !status.labels.is_empty() && status.labels.iter().all(|w| self.layout.state_of(w).is_some());
+        self.layout.words(JobState::Running).is_empty() && (is_closed || status.kind == Kind::Bool)
+    }
+
+    /// The error says what's missing.
+    pub(in crate::queue) fn ensure_workable(self) -> Result<(), String> {
+        let layout = self.layout;
+        if !layout.has(Role::Id) && self.shape.key.is_empty() {
+            return Err("the table has no key; name a unique column as columns.id".to_owned());
+        }
+        if layout.has(Role::Status) && layout.words(JobState::Ready).is_empty() {
+            return Err("its profile has no word for ready jobs under [states]".to_owned());
+        }
+        let lacks: Vec<String> = self.lack_of_hold().into_iter().chain(self.lack_of_end()).collect();
+        if !lacks.is_empty() {
+            return Err(lacks.join(". Also, "));
+        }
+        if let Some(mistake) = self.write_mistakes().into_iter().next() {
+            return Err(mistake);
+        }
+        for state in [JobState::Running, JobState::Done, JobState::Failed] {
+            if layout.words(state).first().is_some_and(|word| layout.words(JobState::Ready).contains(word))
+            {
+                return Err(format!("its profile has the same word for ready and {} jobs", state.word()));
+            }
+        }
+        if layout.unknown.contains_key(&JobState::Ready) {
+            return Err("its profile lists ready jobs under [unknown]".to_owned());
+        }
+        for column in self.due_columns().chain(self.column(Role::LockedUntil)) {
+            if self.now_in(column).is_none() {
+                return Err(unclear_clock(column));
+            }
+        }
+        Ok(())
+    }
+
+    fn lack_of_hold(self) -> Option<String> {
+        let layout = self.layout;
+        let has_word = |state| !layout.words(state).is_empty();
+        let advice = self.likely_hold().advice();
+        match layout.hold {
+            Some(Hold::RowLock) => None,
+            Some(Hold::Word) if has_word(JobState::Running) => None,
+            Some(Hold::Word) => Some(
+                "hold = \"word\" needs a state column, and its word as running under [states]".to_owned(),
+            ),
+            None if self.lacks_running_state() => {
+                Some(format!("the table has no state for running jobs; {advice}"))
+            }
+            None if !layout.has(Role::Status) => {
+                Some(format!("its profile doesn't say how a job is held; {advice}"))
+            }
+            None if !has_word(JobState::Running) => Some(format!("{NO_RUNNING_WORD}. Or else, {advice}")),
+            None if !has_word(JobState::Failed) => Some(no_word("failed")),
+            None if self.marks_done() && !has_word(JobState::Done) => Some(no_word("done")),
+            None => None,
+        }
+    }
+
+    fn lack_of_end(self) -> Option<String> {
+        if self.marks_done() {
+            return None;
+        }
+        if let Some(column) = self.column(Role::DoneAt) {
+            return Some(unclear_clock(column));
+        }
+        let lack = match self.layout.has(Role::Status) {
+            true => "its profile has no word for done jobs under [states]",
+            false => "its profile has no column that marks done jobs, as columns.done_at",
+        };
+        Some(lack.to_owned())
+    }
+}
+
+fn no_word(state: &str) -> String {
+    format!(
+        "its profile has no word for {state} jobs under [states]; if your application has none, add this line at the top \
+         of the profile: hold = \"word\""
+    )
+}

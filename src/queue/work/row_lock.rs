@@ -1,0 +1,90 @@
+//! Holds a job by the lock on its row, in a transaction that stays open while the job runs.
+
+use std::time::{Duration, Instant};
+
+use crate::postgres::{Error, Session, column};
+use crate::queue::{Claim, ClaimRequest, Queue};
+use crate::text::clean;
+
+/// The column of `lock_row.sql` that a claim doesn't have.
+const WANTED_ID: usize = 18;
+const WAITERS: &str = include_str!("sql/lock_waiters.sql");
+
+pub(crate) enum Locked {
+    /// It has one job. The session's next result ends the transaction.
+    Job(Claim),
+    /// Another session has the job with this id, which is next.
+    Behind(String),
+    Nothing,
+}
+
+/// A session that waits for the transaction of a job.
+#[derive(Clone, Debug)]
+pub(crate) struct Waiter {
+    pub pid: i32,
+    pub application: String,
+    /// Otherwise it needs the whole table, as a migration does, or it waits behind such a session.
+    pub wants_row: bool,
+    /// It has connected since the job began, and changes the row without locking it first. A relay would lock it.
+    pub is_new_writer: bool,
+}
+
+impl Queue {
+    /// Whether a worker holds each job by a row lock.
+    pub(crate) fn locks_rows(&self) -> bool {
+        self.work_sql().is_some_and(|work| work.locks_rows)
+    }
+
+    /// Whether a worker runs one job at a time, and passes over none.
+    pub(crate) fn keeps_order(&self) -> bool {
+        self.inner.types.keeps_order
+    }
+
+    /// How long all jobs wait behind one whose back-off only this worker knows.
+    pub(crate) fn wait_for_first_job(&self) -> Option<Duration> {
+        if self.keeps_order() { self.inner.postponed.longest_wait(Instant::now()) } else { None }
+    }
+
+    /// Begins a transaction, and locks one due job. Without a job, the caller rolls back.
+    pub(crate) async fn lock_job(
+        &self,
+        session: &Session,
+        request: &ClaimRequest,
+    ) -> Result<Locked, Error> {
+        let now = Instant::now();
+        if self.wait_for_first_job().or(self.inner.postponed.rest(now)).is_some() {
+            return Ok(Locked::Nothing);
+        }
+        self.inner.postponed.forget_due(now);
+        let held_back = self.held_back_ids();
+        let skipped = request.which.skipped_ids(&held_back);
+        let (types, is_typed) = request.which.types();
+        let sql = &self.inner.sql;
+        let lock = if is_typed { &sql.claim_types } else { &sql.claim };
+        let args = request.args(&skipped, &types);
+        let lines = session.begin_prepared(lock, &args, &sql.done_at_once, &["text[]", "text[]"]).await?;
+        let mut claim = self.read_claim(&lines);
+        if let Some(job) = claim.jobs.first_mut() {
+            job.lease = request.lease;
+            return Ok(Locked::Job(claim));
+        }
+        Ok(lines
+            .first()
+            .and_then(|line| line.cell(WANTED_ID))
+            .map_or(Locked::Nothing, |id| Locked::Behind(id.to_owned())))
+    }
+}
+
+/// The sessions that wait for this one. Asking also keeps its transaction from counting as idle.
+pub(crate) async fn read_waiters(session: &Session, patience: Duration) -> Result<Vec<Waiter>, Error> {
+    let mut all = Vec::new();
+    for row in session.read_activity_in_transaction(WAITERS, patience).await? {
+        all.push(Waiter {
+            pid: column(&row, "pid")?,
+            application: clean(column(&row, "application")?),
+            wants_row: column(&row, "wants_row")?,
+            is_new_writer: column(&row, "is_new_writer")?,
+        });
+    }
+    Ok(all)
+}

@@ -1,0 +1,6 @@
+//! The worker on tables that hold a job by a row lock or a marker.
+
+mod beside_a_relay;
+mod refusals;
+mod row_locks;
+mod scene;

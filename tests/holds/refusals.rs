@@ -1,0 +1,36 @@
+//! A profile is refused until a person says how its jobs are held and ended. The refusal has the lines to add.
+
+use super::scene::Scene;
+use crate::support::server;
+
+async fn assert_drains_only_with(columns: &str, profile: &str, lines: &[&str], left: &str) {
+    let sql = format!(
+        "create table outbox (id serial primary key, {columns}); insert into outbox default values"
+    );
+    let scene = Scene::on(server(), &sql, &format!("table = 'outbox'\n{profile}")).await;
+    let refusal = scene.drain("true").ends_with(1, "").await;
+    assert!(scene.ran().is_empty() && lines.iter().all(|line| refusal.contains(line)), "{refusal}");
+    scene.set_profile(&format!("{}\ntable = 'outbox'\n{profile}", lines.join("\n")));
+    scene.drain("true").ends_with(0, "").await;
+    assert_eq!(
+        (scene.ran(), scene.text("select min(outbox::text) from outbox").await.as_str()),
+        (vec![1], left)
+    );
+}
+
+#[tokio::test]
+async fn a_plain_outbox_needs_a_row_lock() {
+    assert_drains_only_with(
+        "sent bool default false",
+        "columns.done_at = 'sent'",
+        &[r#"hold = "row-lock""#],
+        "(1,t)",
+    )
+    .await;
+}
+
+#[tokio::test]
+async fn a_table_without_a_word_for_failed_needs_a_person_to_say_so() {
+    let words = "states = { ready = 'new', running = 'busy', done = 'ok' }";
+    assert_drains_only_with("status text default 'new'", words, &[r#"hold = "word""#], "(1,ok)").await;
+}
