@@ -124,3 +124,19 @@ async fn with_a_row_lock_no_job_runs_twice() {
 async fn with_a_row_lock_faults_repeat_only_the_jobs_in_flight() {
     drain_beside_relay(ROW_LOCK, 4, FAULTS).await;
 }
+
+const MARKER: Application = Application {
+    profile: "hold = 'marker'\ncolumns.locked_until = 'locked_until'\ncolumns.locked_by = 'locked_by'",
+    begin: "",
+    claim: "update outbox set locked_until = now() + '1 h', locked_by = 'relay' where id = ({next}) returning id",
+};
+
+#[tokio::test]
+async fn with_a_marker_no_job_runs_twice() {
+    drain_beside_relay(MARKER, 4, &[Fault::None; 4]).await;
+}
+
+#[tokio::test]
+async fn with_a_marker_faults_repeat_only_the_jobs_in_flight() {
+    drain_beside_relay(MARKER, 4, FAULTS).await;
+}

@@ -34,3 +34,10 @@ async fn a_table_without_a_word_for_failed_needs_a_person_to_say_so() {
     let words = "states = { ready = 'new', running = 'busy', done = 'ok' }";
     assert_drains_only_with("status text default 'new'", words, &[r#"hold = "word""#], "(1,ok)").await;
 }
+
+#[tokio::test]
+async fn a_lock_beside_a_status_needs_a_marker() {
+    let profile = "states = { ready = 'new', done = 'ok' }\ncolumns.locked_at = 'busy'";
+    let columns = "status text default 'new', busy bool default false";
+    assert_drains_only_with(columns, profile, &[r#"hold = "marker""#], "(1,ok,f)").await;
+}

@@ -45,6 +45,7 @@ fn taken_jobs(table: LayoutSql<'_>, is_like_own: bool) -> String {
     for rule in table.rules() {
         if let Basis::Column(role) = rule.basis
             && role != Role::Attempts
+            && (rule.state != JobState::Running || !layout.has(Role::LockedUntil))
         {
             marks.extend(
                 layout.all(role).iter().filter(|name| !marks.contains(*name)).cloned().collect::<Vec<_>>(),
@@ -98,7 +99,7 @@ fn writes(table: LayoutSql<'_>) -> String {
         };
     let running = match layout.locks_rows() {
         true => "nothing while the row is locked".to_owned(),
-        false => sign_of(table, JobState::Running, None),
+        false => sign_of(table, JobState::Running, table.lock_marker()),
     };
     let done = sign_of(table, JobState::Done, table.done_marker());
     let mut text = format!("{running}, then {done}{end}");

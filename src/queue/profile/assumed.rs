@@ -1,5 +1,6 @@
 //! The section `[assumed]` of a profile: what a guess had no evidence for. pgwake reads by it, and never writes it.
 
+use super::hold::Hold;
 use super::layout::{Layout, Role, toml_text};
 use crate::model::{JobAction, JobState, WriteNeed};
 use crate::text::clean;
@@ -96,7 +97,11 @@ impl Layout {
                     text += &format!(", or remove {} under [assumed] if that's right", toml_text(word));
                 }
                 if state == JobState::Running && self.hold.is_none() {
-                    text += "; if it has no such word, and only locks the row, add this line at the top: hold = \"row-lock\"";
+                    let has_lock = [Role::LockedAt, Role::LockedUntil, Role::LockedBy]
+                        .iter()
+                        .any(|role| self.has(*role));
+                    let hold = if has_lock { Hold::Marker } else { Hold::RowLock };
+                    text += &format!(". Or else, {}", hold.advice());
                 }
                 clean(&text)
             }

@@ -12,6 +12,8 @@ text_enum! {
     pub enum Hold {
         /// It writes a status such as `running`.
         Word = "word",
+        /// It sets `locked_at`, `locked_until`, `locked_by` or a flag.
+        Marker = "marker",
         /// It keeps the row locked in an open transaction.
         RowLock = "row-lock",
     }
@@ -31,6 +33,7 @@ impl Hold {
     pub(in crate::queue) fn habit(self) -> &'static str {
         match self {
             Self::Word => "writes a status while a job runs",
+            Self::Marker => "marks a running job in a column of its own",
             Self::RowLock => "keeps a job's row locked while it runs, or doesn't mark it at all",
         }
     }

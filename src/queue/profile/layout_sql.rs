@@ -160,11 +160,6 @@ impl<'a> LayoutSql<'a> {
             is_set: format!("({condition})"),
             is_unset: format!("({condition}) is not true"),
         };
-        let can_mark = |role: &Role| {
-            let is_due_time = |column| self.layout.has(Role::Status) && self.is_due_time(column);
-            self.column(*role).is_some_and(|column| column.no_mark().is_some() && !is_due_time(column))
-        };
-        let lock = [Role::LockedAt, Role::LockedUntil, Role::LockedBy].into_iter().find(can_mark);
         let conditions = &self.layout.conditions;
         let ended = [Role::DoneAt, Role::FinishedAt].into_iter().find_map(|role| self.column(role));
         let ended_badly = ended.zip(conditions.ended_badly.as_ref()).map(|(ended, condition)| {
@@ -176,7 +171,7 @@ impl<'a> LayoutSql<'a> {
             of_column(JobState::Failed, Role::FailedAt),
             self.cancel_marker(),
             of_column(JobState::Done, Role::FinishedAt).filter(|_| !self.layout.has(Role::Status)),
-            lock.and_then(|role| of_column(JobState::Running, role)),
+            self.lock_marker().and_then(|role| of_column(JobState::Running, role)),
             self.used_up().map(|condition| of_condition(Some(JobState::Failed), &condition)),
         ];
         let is_needed = |marker: &Marker| {
@@ -194,6 +189,15 @@ impl<'a> LayoutSql<'a> {
             .filter(is_needed)
             .chain(by_conditions.into_iter().flatten())
             .collect()
+    }
+
+    /// The column whose mark says that a job runs, where no word does.
+    pub(in crate::queue) fn lock_marker(self) -> Option<Role> {
+        let can_mark = |role: &Role| {
+            let is_due_time = |column| self.layout.has(Role::Status) && self.is_due_time(column);
+            self.column(*role).is_some_and(|column| column.no_mark().is_some() && !is_due_time(column))
+        };
+        [Role::LockedAt, Role::LockedUntil, Role::LockedBy].into_iter().find(can_mark)
     }
 
     /// Whether a job's attempts have reached its own limit.

@@ -4,8 +4,9 @@ use super::hold::Hold;
 use super::layout::{Layout, Role};
 use super::layout_sql::{LayoutSql, unclear_clock};
 use super::shape::Kind;
-use super::writes::Transition;
+use super::writes::{Transition, Written};
 use crate::model::JobState;
+use crate::text::clean;
 
 const NO_RUNNING_WORD: &str = "no word for running jobs is known, and your application would never pick up an invented \
                                one; if it has such a word, give it as running under [states]";
@@ -38,7 +39,7 @@ impl LayoutSql<'_> {
         if !layout.words(JobState::Running).is_empty() && layout.assumed_word(JobState::Running).is_none() {
             return Hold::Word;
         }
-        Hold::RowLock
+        if self.lock_marker().is_some() { Hold::Marker } else { Hold::RowLock }
     }
 
     /// Whether a word or a marker can say that a job has failed for good.
@@ -124,14 +125,15 @@ impl LayoutSql<'_> {
         let advice = self.likely_hold().advice();
         match layout.hold {
             Some(Hold::RowLock) => None,
+            Some(Hold::Marker) => self.lack_of_marker(),
             Some(Hold::Word) if has_word(JobState::Running) => None,
             Some(Hold::Word) => Some(
                 "hold = \"word\" needs a state column, and its word as running under [states]".to_owned(),
             ),
-            None if self.lacks_running_state() => {
+            None if self.lacks_running_state() && self.lock_marker().is_none() => {
                 Some(format!("the table has no state for running jobs; {advice}"))
             }
-            None if !layout.has(Role::Status) => {
+            None if !layout.has(Role::Status) || self.lacks_running_state() => {
                 Some(format!("its profile doesn't say how a job is held; {advice}"))
             }
             None if !has_word(JobState::Running) => Some(format!("{NO_RUNNING_WORD}. Or else, {advice}")),
@@ -139,6 +141,24 @@ impl LayoutSql<'_> {
             None if self.marks_done() && !has_word(JobState::Done) => Some(no_word("done")),
             None => None,
         }
+    }
+
+    fn lack_of_marker(self) -> Option<String> {
+        if self.layout.has_all_words(JobState::Running) {
+            return Some("with a word for running under [states], no marker counts; remove it, or set hold = \"word\"".to_owned());
+        }
+        let Some(marker) = self.lock_marker().and_then(|role| self.column(role)) else {
+            return Some("hold = \"marker\" needs locked_at, locked_until or locked_by under [columns], and that column must be \
+                         empty while a job waits".to_owned());
+        };
+        let is_cleared = self.layout.written(Transition::Claim, &marker.name) == Some(Written::Clear);
+        if is_cleared || self.claiming().columns().all(|column| column != marker) {
+            return Some(format!(
+                "a claim wouldn't set the marker {}; check its type, [times] and [writes.claim]",
+                clean(&marker.name)
+            ));
+        }
+        None
     }
 
     fn lack_of_end(self) -> Option<String> {
