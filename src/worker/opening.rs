@@ -159,6 +159,10 @@ fn ensure_workable(
         queue.why_read_only().unwrap_or_default()
     } else if !queue.may_write() {
         format!("this role may not update the table; ask for: grant update on {relation}")
+    } else if queue.deletes_done() && !queue.may_delete() {
+        format!(
+            "its profile has finish = \"delete\", but this role may not delete; ask for: grant delete on {relation}"
+        )
     } else if keep == Some(Duration::ZERO) && !queue.may_delete() {
         format!(
             "keep = \"0\" deletes finished jobs, but this role may not delete them; ask for: grant delete on {relation}"

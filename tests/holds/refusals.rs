@@ -41,3 +41,11 @@ async fn a_lock_beside_a_status_needs_a_marker() {
     let columns = "status text default 'new', busy bool default false";
     assert_drains_only_with(columns, profile, &[r#"hold = "marker""#], "(1,ok,f)").await;
 }
+
+#[tokio::test]
+async fn nothing_is_deleted_unless_the_profile_says_so() {
+    let delete = r#"finish = "delete""#;
+    assert_drains_only_with("body text", "every_row_waits = true", &[r#"hold = "row-lock""#, delete], "")
+        .await;
+    assert_drains_only_with("body text", "every_row_waits = true\nhold = 'row-lock'", &[delete], "").await;
+}

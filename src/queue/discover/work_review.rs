@@ -17,7 +17,7 @@ fn of_worker(table: LayoutSql<'_>) -> Vec<Transition> {
     let mut all = Vec::new();
     for (at, is_made) in [
         (Transition::Claim, !table.layout.locks_rows()),
-        (Transition::Done, true),
+        (Transition::Done, !table.layout.deletes_done()),
         (Transition::Failed, table.marks_failed()),
         (Transition::Release, !table.layout.locks_rows()),
     ] {

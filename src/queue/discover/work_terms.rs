@@ -101,9 +101,15 @@ fn writes(table: LayoutSql<'_>) -> String {
         true => "nothing while the row is locked".to_owned(),
         false => sign_of(table, JobState::Running, table.lock_marker()),
     };
-    let done = sign_of(table, JobState::Done, table.done_marker());
+    let done = match layout.deletes_done() {
+        true => "deletes the row".to_owned(),
+        false => sign_of(table, JobState::Done, table.done_marker()),
+    };
     let mut text = format!("{running}, then {done}{end}");
-    let mut updates = vec![table.claiming(), table.finishing(&[])];
+    let mut updates = vec![table.claiming()];
+    if !layout.deletes_done() {
+        updates.push(table.finishing(&[]));
+    }
     if table.records_failures() {
         updates.extend([table.giving_up(&[], "''"), table.backing_off()]);
     }

@@ -53,6 +53,7 @@ impl Layout {
         let has_word = !self.words(state).is_empty();
         match state {
             JobState::Ready | JobState::Running => self.holds_by_word(),
+            JobState::Done if self.deletes_done() => false,
             JobState::Done => self.hold.is_none() || has_word || !self.has(Role::DoneAt),
             _ => self.hold.is_none() || has_word,
         }

@@ -19,6 +19,16 @@ text_enum! {
     }
 }
 
+text_enum! {
+    key:
+    /// The value of `finish` in a profile. Without it, a success writes the word or the marker for done.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+    #[serde(rename_all = "kebab-case")]
+    pub enum Finish {
+        Delete = "delete",
+    }
+}
+
 impl Hold {
     /// Names the line that a profile needs.
     pub(in crate::queue) fn advice(self) -> String {

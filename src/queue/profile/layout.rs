@@ -6,7 +6,7 @@ use std::fmt::Write;
 use serde::{Deserialize, Deserializer};
 
 use super::Profile;
-use super::hold::Hold;
+use super::hold::{Finish, Hold};
 use super::vocabulary::usual_words;
 use super::writes::{SortKey, Transition, Writes, Written};
 use crate::model::{Fencing, JobState, text_enum};
@@ -102,6 +102,7 @@ pub struct Layout {
     pub(in crate::queue) fencing: Option<Fencing>,
     /// Without it, a worker needs words for running, done and failed jobs.
     pub(in crate::queue) hold: Option<Hold>,
+    pub(in crate::queue) finish: Option<Finish>,
     pub(in crate::queue) attempts_count: Option<AttemptsCount>,
     /// The application's limit, for jobs that have none in a column.
     pub(in crate::queue) attempt_limit: Option<u32>,
@@ -364,6 +365,7 @@ impl Layout {
             ("every_row_waits".to_owned(), self.every_row_waits.then(|| "true".to_owned())),
             one("fencing", fencing),
             one("hold", self.hold.map(Hold::key)),
+            one("finish", self.finish.map(Finish::key)),
             one("attempts_count", count),
             ("attempt_limit".to_owned(), self.attempt_limit.map(|limit| limit.to_string())),
             ("order".to_owned(), toml_list(&self.order.0)),
@@ -456,6 +458,7 @@ mod tests {
         layout.attempt_limit = Some(3);
         layout.strict = true;
         layout.hold = Some(Hold::RowLock);
+        layout.finish = Some(Finish::Delete);
         layout.conditions.failed = Some("t.tries >= 3".to_owned());
         let text = layout.to_toml(&|key| Some(format!("about {key}: {odd}")));
         assert!(!text.contains('\u{202e}'), "{text}");

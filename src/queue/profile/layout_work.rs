@@ -30,6 +30,7 @@ pub(in crate::queue) struct WorkSql {
     pub is_failed: String,
     /// Whether an open transaction holds each job, whose row stays ready meanwhile.
     pub locks_rows: bool,
+    pub deletes_done: bool,
     pub records_failures: bool,
     /// Whether a job will be ready when its time has come.
     pub is_later: String,
@@ -87,6 +88,7 @@ impl LayoutSql<'_> {
             is_running_by_key,
             is_failed: self.is_in(JobState::Failed),
             locks_rows: self.layout.locks_rows(),
+            deletes_done: self.layout.deletes_done(),
             records_failures: self.records_failures(),
             id: library.job.id.clone(),
             by_id: library.job.by_id.clone(),

@@ -168,7 +168,7 @@ impl Profile {
     /// Whether a worker has a word for each state that it writes. The table may still lack something.
     pub(crate) fn has_words_for_work(&self) -> bool {
         let Some(layout) = &self.layout else { return self.is_plain() };
-        if layout.hold.is_some() {
+        if layout.hold.is_some() || layout.deletes_done() {
             return true;
         }
         if layout.strict && layout.words(JobState::Running).is_empty() {

@@ -236,7 +236,9 @@ impl Layout {
         let has_words = self.has(Role::Status) || !self.states.is_empty();
         let says_what_waits = match has_words {
             true => !self.words(JobState::Ready).is_empty(),
-            false => self.every_row_waits || is_marked.iter().any(|role| self.has(*role)),
+            false => {
+                self.every_row_waits || self.deletes_done() || is_marked.iter().any(|role| self.has(*role))
+            }
         };
         if !says_what_waits {
             return Some(

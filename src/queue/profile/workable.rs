@@ -1,6 +1,6 @@
 //! What a profile of columns must say before pgwake's worker serves its table.
 
-use super::hold::Hold;
+use super::hold::{Finish, Hold};
 use super::layout::{Layout, Role};
 use super::layout_sql::{LayoutSql, unclear_clock};
 use super::shape::Kind;
@@ -20,10 +20,19 @@ impl Layout {
         self.hold == Some(Hold::RowLock)
     }
 
-    /// What `hold` contradicts in the rest of the profile.
+    pub(in crate::queue) fn deletes_done(&self) -> bool {
+        self.finish == Some(Finish::Delete)
+    }
+
+    /// What `hold` or `finish` contradicts in the rest of the profile.
     pub(super) fn hold_problem(&self) -> Option<&'static str> {
         if self.fencing.is_some() && !self.holds_by_word() {
             return Some("hold: with fencing, a worker writes the word for running; remove one of the two");
+        }
+        if self.fencing.is_some() && self.deletes_done() {
+            return Some(
+                "finish: with fencing, keep = \"0\" in [worker] deletes done jobs; remove finish, or fencing",
+            );
         }
         if self.locks_rows() && self.writes.contains_key(&Transition::Claim) {
             return Some("writes.claim: a row lock writes nothing when it takes a job; remove the section");
@@ -138,7 +147,9 @@ impl LayoutSql<'_> {
             }
             None if !has_word(JobState::Running) => Some(format!("{NO_RUNNING_WORD}. Or else, {advice}")),
             None if !has_word(JobState::Failed) => Some(no_word("failed")),
-            None if self.marks_done() && !has_word(JobState::Done) => Some(no_word("done")),
+            None if self.marks_done() && !layout.deletes_done() && !has_word(JobState::Done) => {
+                Some(no_word("done"))
+            }
             None => None,
         }
     }
@@ -162,7 +173,7 @@ impl LayoutSql<'_> {
     }
 
     fn lack_of_end(self) -> Option<String> {
-        if self.marks_done() {
+        if self.marks_done() || self.layout.deletes_done() {
             return None;
         }
         if let Some(column) = self.column(Role::DoneAt) {
@@ -172,7 +183,9 @@ impl LayoutSql<'_> {
             true => "its profile has no word for done jobs under [states]",
             false => "its profile has no column that marks done jobs, as columns.done_at",
         };
-        Some(lack.to_owned())
+        Some(format!(
+            "{lack}; if your application deletes them, add this line at the top of the profile: finish = \"delete\""
+        ))
     }
 }
 

@@ -44,6 +44,11 @@ impl Queue {
         self.work_profile().layout.as_ref()?.failure_doubt()
     }
 
+    /// Whether the profile says that a success deletes the job's row.
+    pub(crate) fn deletes_done(&self) -> bool {
+        self.work_sql().is_some_and(|work| work.deletes_done)
+    }
+
     /// Whether a row can show that an attempt has failed.
     pub(crate) fn records_failures(&self) -> bool {
         self.work_sql().is_none_or(|work| work.records_failures)

@@ -270,7 +270,7 @@ impl Design {
             (Change::RunNow, self.has_state(State::Scheduled)),
             (Change::GiveUp, stops),
             (Change::Undo, stops),
-            (Change::Work, self.key != Key::None && self.has_four_words()),
+            (Change::Work, self.key != Key::None),
         ] {
             if is_possible {
                 all.push(change);

@@ -122,6 +122,13 @@ impl Design {
         if self.deletes_done && !self.has_status() {
             lines.push("every_row_waits = true".to_owned());
         }
+        if !self.has_four_words() {
+            let marks = if self.has_status() { "word" } else { "marker" };
+            lines.push(format!("hold = '{}'", if self.marks_running { marks } else { "row-lock" }));
+        }
+        if self.deletes_done {
+            lines.push("finish = 'delete'".to_owned());
+        }
         if self.has_full_profile && self.allows_fencing() {
             lines.push(format!("fencing = '{}'", if self.has_token { "token" } else { "none" }));
             if self.due != DueTime::Always {

@@ -5,6 +5,26 @@ use super::exam::Exam;
 use crate::suite::story::State;
 use crate::suite::table::{Change, Fact};
 
+/// A job whose command fails is neither done nor gone, and nobody holds it.
+pub async fn failures(exam: &Exam<'_>) {
+    let table = exam.table;
+    if !table.changes.contains(&Change::Work) {
+        return;
+    }
+    let later = table
+        .rows()
+        .await
+        .into_iter()
+        .find(|(_, row)| row.state == "scheduled" || row.state == "cancelled");
+    let Some((order, row)) = later else { return };
+    table.run(&["job", if row.state == "scheduled" { "run-now" } else { "retry" }, &row.id, "--yes"]);
+    let before = table.rows().await;
+    let ran = table.run(&["work", "--until-empty", "--", "sh", "-c", "kill $PPID; exit 1"]);
+    let is_reported = ran.out.contains("failed 1 ") || ran.code == 1 && ran.err.contains("can't record");
+    exam.expect(is_reported, || format!("a failing job: {ran:?}"));
+    has_changed(exam, "a failing job", &before, &[order], &["ready", "scheduled", "failed"]).await;
+}
+
 pub async fn work(exam: &Exam<'_>) {
     let table = exam.table;
     let before = table.rows().await;

@@ -34,6 +34,7 @@ pub async fn ask(table: &Table) {
     advice::profile_check(&exam).await;
     actions::each_action(&exam).await;
     drain::work(&exam).await;
+    drain::failures(&exam).await;
     for line in log.found() {
         exam.wrong(format!("in the server's log: {line}"));
     }

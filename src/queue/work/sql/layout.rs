@@ -9,8 +9,8 @@ use crate::queue::sql::{Builder, Listed, MAX_INLINE_PAYLOAD, PICK, Params, State
 
 impl Builder<'_> {
     pub(in crate::queue) fn with_layout_work(&self, work: &WorkSql, others: Statements) -> Statements {
-        let done = self.update(&work.writes.done);
         let remove = format!("delete from {} t using", self.p.relation());
+        let done = if work.deletes_done { remove.clone() } else { self.update(&work.writes.done) };
         let shared = Statements {
             payload: self.payload(),
             whole_row: self.whole_row(),
