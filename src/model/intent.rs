@@ -30,6 +30,12 @@ pub enum Intent {
     TryOneJob {
         queues: Vec<String>,
     },
+    /// Start that worker again, and leave this job alone until the next [`Intent::ReviewWork`].
+    SkipJob {
+        job: super::UnrecordedFailure,
+        queues: Vec<String>,
+        is_trial: bool,
+    },
     /// Stop the dashboard's own worker, or start it again on the same queues.
     Worker {
         on: bool,

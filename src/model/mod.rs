@@ -57,7 +57,7 @@ pub use connection_state::*;
 pub use doctor::*;
 pub(crate) use drain::UnrecordedFailure;
 #[doc(hidden)]
-pub use drain::*;
+pub use drain::{ColumnChange, DrainEvent, FirstJob, WorkReview};
 #[doc(hidden)]
 pub use event::*;
 #[doc(hidden)]

@@ -65,7 +65,7 @@ pub struct WorkFacts {
     pub refusal: Option<String>,
     /// Sentences to read before it starts.
     pub caveats: Vec<String>,
-    /// No profile can end the refusal.
+    /// No answer in the dashboard can end the refusal.
     #[serde(default)]
     pub is_final: bool,
 }
@@ -73,6 +73,13 @@ pub struct WorkFacts {
 impl QueueFacts {
     pub(crate) fn allows_worker(&self) -> bool {
         self.work.as_ref().map_or(self.library.is_none(), |work| work.refusal.is_none())
+    }
+
+    /// Whether a worker can start, if need be after some questions.
+    pub(crate) fn may_get_worker(&self) -> bool {
+        let is_final = self.work.as_ref().is_some_and(|work| work.is_final);
+        self.allows_worker()
+            || !is_final && (self.is_guessed || self.asks_before.contains(&super::WriteNeed::Work))
     }
 
     pub fn all_channels(&self) -> impl Iterator<Item = &str> {

@@ -297,7 +297,9 @@ impl Queue {
         };
         let all =
             JobAction::ALL.map(WriteNeed::Action).into_iter().chain([WriteNeed::Work, WriteNeed::Failures]);
-        all.filter(|need| !layout.unknowns(*need).is_empty()).collect()
+        let is_refused = self.inner.completed.work.refusal().is_some();
+        let is_for_worker = |need: &WriteNeed| matches!(need, WriteNeed::Work | WriteNeed::Failures);
+        all.filter(|need| !layout.unknowns(*need).is_empty() || is_refused && is_for_worker(need)).collect()
     }
 
     /// Whether only a change in the catalog can change how it's read. Channels and time zones may show in the rows.

@@ -13,7 +13,7 @@ use super::run::{HandlerResult, Run};
 use super::served_queue::ServedQueue;
 use super::sessions::{Outcome, SessionId};
 use super::table_changes::HOPELESS_AFTER;
-use crate::model::{DrainEvent, ErrorDetails, Event, TableEvent, Trouble, UnrecordedFailure, WorkerEvent};
+use crate::model::{ErrorDetails, Trouble, UnrecordedFailure, WorkerEvent};
 use crate::postgres::Error;
 use crate::queue::{self, Failure, Finished};
 use crate::text::{clean, without_secrets};
@@ -258,7 +258,7 @@ impl Run {
         );
         let job =
             UnrecordedFailure { queue: self.served[at].queue.name().to_owned(), id: id.clone(), error };
-        self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Failed(job))));
+        self.failed_job.get_or_insert(job);
     }
 
     /// The job isn't given back, because it would run again at once. And the next ones would end the same way.

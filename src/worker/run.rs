@@ -31,7 +31,7 @@ use super::suspects::Suspects;
 use super::trial::Trial;
 use super::unfinished::Unfinished;
 use super::{Setup, Summary, WorkerError};
-use crate::model::{DrainEvent, Event, Note, Sink, TableEvent, WorkerEvent};
+use crate::model::{DrainEvent, Event, Note, Sink, TableEvent, UnrecordedFailure, WorkerEvent};
 use crate::postgres::{Listener, Session};
 use crate::queue::Queue;
 use crate::text::counted;
@@ -78,6 +78,8 @@ pub(super) struct Run {
     /// If it runs only one job.
     pub(super) trial: Option<Trial>,
     pub(super) changes: CatalogCheck,
+    /// The job at which it stops, because the table can't record its failure.
+    pub(super) failed_job: Option<UnrecordedFailure>,
     trouble: Option<Trouble>,
 }
 
@@ -130,6 +132,7 @@ impl Run {
             asleep: time_asleep(),
             trial: None,
             changes: CatalogCheck::default(),
+            failed_job: None,
             trouble: None,
         }
     }
@@ -145,13 +148,18 @@ impl Run {
         if self.setup.until_empty {
             summary.left = self.count_left(summary.unrecorded).await;
         }
-        if let Some(trial) = self.trial.take() {
+        if let Some(trial) = self.trial.take()
+            && self.failed_job.is_none()
+        {
             let queues: Vec<&Queue> = self.served.iter().map(|served| &served.queue).collect();
             let session = self.sessions.any().map(|(_, session)| session);
             let report = trial.report(&queues, session.as_deref(), &summary).await;
             self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Tried(report))));
         }
         self.sessions.close().await;
+        if let Some(job) = self.failed_job.take() {
+            self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Failed(job))));
+        }
         let Some(Trouble { queue, why }) = self.trouble else { return Ok(summary) };
         let served = &self.served[queue];
         let done = counted(served.stats.counters.jobs_done.unsigned_abs(), "done job");

@@ -39,19 +39,6 @@ async fn only_one_job_runs_until_the_person_has_seen_a_success() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_outbox_without_a_running_state_is_refused_without_a_question() {
-    let own = Own::new(
-        &TASKS.replace("'sending', ", "").replace(", locked_by text, locked_until timestamptz", ""),
-    )
-    .await;
-    let mut screen = Screen::start(&[own.db.conninfo(), "--table", "tasks"], &[], (140, 42));
-    screen.wait_for("4 ready");
-    screen.press("w");
-    let shown = screen.wait_for("Esc back");
-    assert!(shown.contains("no state for running jobs") && !shown.contains("Press e"), "{shown}");
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn no_worker_alive_offers_a_worker_and_a_release_without_any_configuration() {
     let own = Own { db: crate::support::queue::migrated().await };
     own.execute(

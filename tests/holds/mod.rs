@@ -1,6 +1,7 @@
 //! The worker on tables that hold a job by a row lock or a marker.
 
 mod beside_a_relay;
+mod dashboard;
 mod refusals;
 mod row_locks;
 mod scene;

@@ -17,7 +17,7 @@ use crate::cli::work::REPEAT_STOP;
 use crate::demo::Demo;
 use crate::model::{
     ActionEvent, DrainEvent, Ended, Event, Intent, Operation, Preview, Sink, TableEvent, TableIntent,
-    WorkerEvent,
+    UnrecordedFailure, WorkerEvent,
 };
 use crate::operations::{Operator, Stopper, failed_preview};
 use crate::postgres::Listener;
@@ -58,6 +58,8 @@ pub(super) struct EmbeddedWorker {
     running: Mutex<Option<RunningWorker>>,
     /// The queues that it was last started on.
     queues: Mutex<Vec<String>>,
+    /// The jobs that a person has skipped since the last preview.
+    skipped: parking_lot::Mutex<Vec<UnrecordedFailure>>,
 }
 
 /// What the dashboard needs to give its worker a handler, at the start or later.
@@ -226,8 +228,8 @@ pub(super) fn recount(queue: &str, jobs: u64) -> Intent {
 
 impl EmbeddedWorker {
     pub(super) fn new(parts: WorkerParts, listener: Arc<Listener>, sink: Arc<dyn Sink>) -> Self {
-        let (setup, is_typed, running, queues) = Default::default();
-        Self { parts, setup, is_typed, listener, sink, running, queues }
+        let (setup, is_typed, running, queues, skipped) = Default::default();
+        Self { parts, setup, is_typed, listener, sink, running, queues, skipped }
     }
 
     pub(super) fn set_watched(&self, is_watched: bool) {
@@ -318,6 +320,7 @@ impl EmbeddedWorker {
     }
 
     async fn review(&self, queues: Vec<String>) {
+        self.skipped.lock().clear();
         let configured = self.setup.lock().clone();
         let reviews = match configured {
             Some((mut setup, handler)) => {
@@ -358,11 +361,13 @@ impl EmbeddedWorker {
         let (listener, sink) = (Some(self.listener.clone()), self.sink.clone());
         let (status, reports) = (self.parts.status.clone(), self.parts.reports.clone());
         status.is_running.store(true, Ordering::Relaxed);
+        let skipped = self.skipped.lock().clone();
         let task = tokio::spawn(async move {
             let scope = worker::Scope {
                 names: &queues,
                 is_trial,
                 local: Some(&reports),
+                skipped: &skipped,
                 ..worker::Scope::default()
             };
             let ended = worker::run_on(setup, scope, handler, listener, sink.clone(), stopped).await;
@@ -444,6 +449,11 @@ async fn carry_out(worker: &EmbeddedWorker, demo: Option<&Arc<Demo>>, intent: In
         Intent::UseCommand(line) => worker.use_command(line),
         Intent::StartWorker { queues } => worker.start(queues.clone(), false).await,
         Intent::TryOneJob { queues } => worker.start(queues.clone(), true).await,
+        Intent::SkipJob { job, queues, is_trial } => {
+            worker.skipped.lock().push(job.clone());
+            worker.stop().await;
+            worker.start(queues.clone(), *is_trial).await;
+        }
         Intent::ReviewWork { queues } => worker.review(queues.clone()).await,
         Intent::Worker { on: true } => worker.start_again().await,
         Intent::Worker { on: false } => {

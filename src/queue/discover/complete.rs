@@ -28,7 +28,8 @@ pub(in crate::queue) struct Completed {
     pub work: WorkPlan,
     /// The profile's layout with its state column and its clocks, unless it needed neither.
     pub layout: Option<Box<Layout>>,
-    pub lacks_running_state: bool,
+    /// No answer would let a worker serve the table.
+    pub lacks_key: bool,
 }
 
 /// `has_zoneless_times` says whether the table has a `timestamp` column.
@@ -171,8 +172,8 @@ async fn complete_layout(
             None => WorkPlan::of(session, shape, &layout, &time, &seen).await?,
         };
     }
-    completed.lacks_running_state = layout.hold.is_none() && sql.lacks_running_state();
-    if completed.lacks_running_state
+    completed.lacks_key = !sql.has_key();
+    if completed.lacks_key
         && let Err(why) = sql.ensure_workable()
     {
         completed.work = WorkPlan::Refused(why);

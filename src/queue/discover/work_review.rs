@@ -12,22 +12,6 @@ use crate::queue::Queue;
 use crate::queue::profile::{Clocks, Layout, LayoutSql, Role, Shape, Transition};
 use crate::text::clean;
 
-/// The changes that a worker makes in this table.
-fn of_worker(table: LayoutSql<'_>) -> Vec<Transition> {
-    let mut all = Vec::new();
-    for (at, is_made) in [
-        (Transition::Claim, !table.layout.locks_rows()),
-        (Transition::Done, !table.layout.deletes_done()),
-        (Transition::Failed, table.marks_failed()),
-        (Transition::Release, !table.layout.locks_rows()),
-    ] {
-        if is_made {
-            all.push(at);
-        }
-    }
-    all
-}
-
 /// What the rows say against some writes, in sentences.
 #[derive(Debug, Default)]
 pub(crate) struct WriteReview {
@@ -123,7 +107,8 @@ impl Queue {
         let is_like_own = self.inner.completed.work.sql().is_none();
         let mut review =
             WorkReview { queue: self.name().to_owned(), ..describe_work(table.sql(), is_like_own) };
-        let comparison = Box::pin(Comparison::read(session, table.sql(), &of_worker(table.sql()))).await?;
+        let comparison =
+            Box::pin(Comparison::read(session, table.sql(), &table.sql().worker_transitions())).await?;
         review.warnings.extend(self.zone_warning());
         let mut refusals = Vec::new();
         for difference in &comparison.differences {

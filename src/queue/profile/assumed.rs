@@ -55,7 +55,7 @@ impl Layout {
             JobState::Ready | JobState::Running => self.holds_by_word(),
             JobState::Done if self.deletes_done() => false,
             JobState::Done => self.hold.is_none() || has_word || !self.has(Role::DoneAt),
-            _ => self.hold.is_none() || has_word,
+            _ => self.hold.is_none() || has_word || self.usual_words.contains(&state),
         }
     }
 

@@ -50,6 +50,7 @@ pub(crate) use builtin::builtin_where;
 pub use builtin::{BUILTIN, all_builtin};
 #[doc(hidden)]
 pub use expr::MAX_EXPIRIES;
+pub(in crate::queue) use hold::{Finish, Hold};
 pub use layout::AttemptsCount;
 #[doc(hidden)]
 pub use layout::Layout;

@@ -81,6 +81,31 @@ impl LayoutSql<'_> {
             || self.layout.has(Role::LastError) && self.delay_column().is_some()
     }
 
+    /// The changes that a worker makes in this table.
+    pub(in crate::queue) fn worker_transitions(self) -> Vec<Transition> {
+        let mut all = Vec::new();
+        for (at, is_made) in [
+            (Transition::Claim, !self.layout.locks_rows()),
+            (Transition::Done, !self.layout.deletes_done()),
+            (Transition::Failed, self.marks_failed()),
+            (Transition::Release, !self.layout.locks_rows()),
+        ] {
+            if is_made {
+                all.push(at);
+            }
+        }
+        all
+    }
+
+    /// Whether a person has yet to say how a job is held.
+    pub(in crate::queue) fn needs_hold(self) -> bool {
+        self.layout.hold.is_none() && self.lack_of_hold().is_some()
+    }
+
+    pub(in crate::queue) fn has_key(self) -> bool {
+        self.layout.has(Role::Id) || !self.shape.key.is_empty()
+    }
+
     fn can_mark(self, role: Role) -> bool {
         self.column(role).is_some_and(|column| self.mark_of(column).is_some())
     }
@@ -98,7 +123,7 @@ impl LayoutSql<'_> {
     /// The error says what's missing.
     pub(in crate::queue) fn ensure_workable(self) -> Result<(), String> {
         let layout = self.layout;
-        if !layout.has(Role::Id) && self.shape.key.is_empty() {
+        if !self.has_key() {
             return Err("the table has no key; name a unique column as columns.id".to_owned());
         }
         if layout.has(Role::Status) && layout.words(JobState::Ready).is_empty() {

@@ -106,7 +106,7 @@ impl Queue {
         Some(WorkFacts {
             refusal: self.work_refusal(),
             caveats: self.work_caveats(),
-            is_final: self.inner.completed.lacks_running_state,
+            is_final: self.inner.completed.lacks_key,
         })
     }
 }

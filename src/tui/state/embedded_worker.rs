@@ -41,7 +41,23 @@ pub(super) fn on_drain(app: &mut App, event: DrainEvent, now: Now) {
         (DrainEvent::Tried(job), Some(Dialog::Drain(view))) if view.stage == DrainStage::Trying => {
             view.enter(DrainStage::Tried(job))
         }
-        (DrainEvent::Failed(job), _) => notice(app, &job.error, now),
+        (DrainEvent::Failed(job), Some(Dialog::Drain(view))) if view.stage == DrainStage::Trying => {
+            view.enter(DrainStage::Failed { job, is_trial: true });
+        }
+        (DrainEvent::Failed(job), None) if app.playing.is_none() => {
+            let (queues, tables) = (app.world.worker_queues.clone(), vec![job.queue.clone()]);
+            let stage = DrainStage::Failed { job, is_trial: app.world.is_worker_on_trial };
+            app.dialog = Some(Dialog::Drain(Box::new(DrainView {
+                queues,
+                tables,
+                stage,
+                top: 0,
+                shows_notes: false,
+            })));
+        }
+        (DrainEvent::Failed(job), _) => {
+            notice(app, format!("job {} has failed: {}", clean(&job.id), job.error), now)
+        }
         (DrainEvent::Tried(job), _) => notice(app, &job.outcome, now),
     }
 }
@@ -89,7 +105,10 @@ pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
 /// Goes on once the queue's profile is settled.
 pub(super) fn choose_command(app: &mut App, now: Now) -> Option<Intent> {
     // A handler wouldn't help.
-    if let Some(lines) = queues_to_serve(app).err().filter(|_| !can_work_here(app)) {
+    if app.setup.worker_queues.is_empty()
+        && app.facts().is_some()
+        && let Err(lines) = queues_to_serve(app)
+    {
         app.dialog = Some(explanation("Can't start a worker here", lines));
         return None;
     }
@@ -126,7 +145,7 @@ fn review_worker(app: &mut App, now: Now) -> Option<Intent> {
 
 /// Whether a worker could serve the queue on the screen, or has others to serve.
 pub(in crate::tui) fn can_work_here(app: &App) -> bool {
-    !app.setup.worker_queues.is_empty() || app.facts().is_none_or(QueueFacts::allows_worker)
+    !app.setup.worker_queues.is_empty() || app.facts().is_none_or(QueueFacts::may_get_worker)
 }
 
 /// The queues that the person or the configuration chose, or else the one on the screen. The error says why the

@@ -416,7 +416,11 @@ fn on_outcome(app: &mut App, key: Key, outcome: Outcome, now: Now) -> Option<Int
         app.world.log.under_way = Some(format!("{queue}: {} {}", action.word(), preview.target));
         long_action::begin(app, preview);
     }
-    if let Intent::StartWorker { queues } | Intent::TryOneJob { queues } = &intent {
+    if let Intent::StartWorker { queues } | Intent::TryOneJob { queues } | Intent::SkipJob { queues, .. } =
+        &intent
+    {
+        app.world.is_worker_on_trial =
+            matches!(intent, Intent::TryOneJob { .. } | Intent::SkipJob { is_trial: true, .. });
         app.world.worker_queues.clone_from(queues);
         app.world.worker = Embedded::Starting;
     }

@@ -63,6 +63,8 @@ pub struct World {
     pub worker: Embedded,
     /// The queues that were confirmed when the worker was last started.
     pub(super) worker_queues: Vec<String>,
+    /// Whether that was for one job only.
+    pub(super) is_worker_on_trial: bool,
     /// Tables that look like queues, and aren't shown.
     pub offers: Vec<Offer>,
     pub log: Log,

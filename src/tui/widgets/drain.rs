@@ -2,7 +2,7 @@
 
 use super::rows::{Rows, key_hints, push_field, push_wrapped, scroll};
 use crate::model::{FirstJob, WorkReview};
-use crate::text::{fit, width};
+use crate::text::{clean, fit, width};
 use crate::tui::state::{DrainStage, DrainView};
 use crate::tui::{Role, Ui};
 
@@ -11,6 +11,7 @@ pub(super) fn title(view: &DrainView) -> String {
         DrainStage::Reading | DrainStage::Reviewed(_) => {
             format!("Start a worker on {}", view.queues.join(", "))
         }
+        DrainStage::Failed { .. } => "The worker has stopped".to_owned(),
         DrainStage::Refused(_) => "Can't start a worker here".to_owned(),
         DrainStage::Trying | DrainStage::Tried(_) => "One job first".to_owned(),
     }
@@ -24,6 +25,14 @@ pub(super) fn rows(ui: Ui<'_>, view: &DrainView, cells: usize, room: usize) -> R
             push_wrapped(ui, &mut rows, "comparing pgwake's writes with the rows …", Role::Dim, cells)
         }
         DrainStage::Refused(why) => push_wrapped(ui, &mut rows, why, Role::Text, cells),
+        DrainStage::Failed { job, .. } => {
+            let what = format!("Job {} of {} has failed: {}", clean(&job.id), job.queue, job.error);
+            push_wrapped(ui, &mut rows, &what, Role::Warn, cells);
+            let choice = "The table can't record that, so the row is as it was. If you skip it, it goes on waiting, and \
+                          later jobs overtake it.";
+            push_wrapped(ui, &mut rows, choice, Role::Text, cells);
+            keys = vec![("s", "skip it for this run"), ("Esc", "stay stopped")];
+        }
         DrainStage::Trying => {
             push_wrapped(ui, &mut rows, "running one job …", Role::Dim, cells);
             keys = vec![("Esc", "let it finish in the background")];

@@ -9,10 +9,13 @@ use super::names::{fits, may_take_rows_out};
 use super::sample::{Group, Sample, latest_of};
 use crate::model::{JobState, Question};
 use crate::queue::discover::zone::offsets;
-use crate::queue::profile::{Clock, Column, Kind, Role, STATES, UNITS, literals, spell_like, usual_state};
+use crate::queue::profile::{
+    Clock, Column, Finish, Hold, Kind, Role, STATES, UNITS, literals, spell_like, usual_state,
+};
 use crate::text::{channel_problem, clean, quote_literal};
 
 pub(super) const ANSWERED: &str = "your answer";
+const HOLD: &str = "What does your application do to a row while its job runs?";
 const MAX_LISTED: usize = 8;
 const USUAL_LIMITS: [i64; 3] = [3, 5, 10];
 /// Parts of unusual words that hint at a state. The first that fits counts.
@@ -42,6 +45,10 @@ pub(super) enum Topic {
     /// The zone of all times without one.
     Zone,
     AttemptLimit,
+    /// How the application holds a job while it runs.
+    Hold,
+    /// Whether the worker may delete the rows of done jobs.
+    Deletion,
     Channel,
 }
 
@@ -52,6 +59,8 @@ enum Meaning {
     RetriedUntil(String),
     /// A word, a column, a zone or a channel.
     Name(String),
+    Hold(Hold),
+    Delete,
     Nothing,
 }
 
@@ -84,6 +93,19 @@ impl Draft {
             Topic::Clock(name) => (format!("In which time zone does the application write {name}?"), true),
             Topic::Zone => ("In which time zone does the application write its times?".to_owned(), true),
             Topic::AttemptLimit => ("How often does the application try a job, at most?".to_owned(), true),
+            Topic::Hold if self.running_word().is_none() && self.may_have_other_word() => {
+                (format!("{HOLD} If it writes another status, type that word."), true)
+            }
+            Topic::Hold => (HOLD.to_owned(), false),
+            Topic::Deletion => {
+                let table = self.table();
+                (
+                    format!(
+                        "May the worker DELETE each row of {table} whose command succeeds? That can't be undone."
+                    ),
+                    false,
+                )
+            }
             Topic::Channel => ("Which channel do producers notify?".to_owned(), true),
         };
         let choices = self.choices(topic);
@@ -123,7 +145,36 @@ impl Draft {
                     all.extend(self.retry_choices());
                 }
             }
-            Topic::Wordless(_) => all.extend(self.unclear_words().take(MAX_LISTED).map(|word| named(word))),
+            Topic::Wordless(state) => {
+                all.extend(self.unclear_words().take(MAX_LISTED).map(|word| named(word)));
+                match state {
+                    JobState::Done => {
+                        all.push(choice("there is none, because done rows get deleted", Meaning::Delete))
+                    }
+                    JobState::Failed => all.push(choice("there is none", Meaning::Nothing)),
+                    _ => {}
+                }
+            }
+            Topic::Hold => {
+                if self.running_word().is_none() {
+                    for word in self.unclear_words().take(MAX_LISTED) {
+                        all.push(choice(&self.describe_word(word), Meaning::Name(word.clone())));
+                    }
+                }
+                for hold in Hold::ALL {
+                    all.extend(self.describe_hold(hold).map(|text| choice(&text, Meaning::Hold(hold))));
+                }
+            }
+            Topic::Deletion => {
+                all.push(choice("no", Meaning::Nothing));
+                all.push(choice("yes, as my application does", Meaning::Delete));
+                for Column { name, .. } in self.possible_markers().take(MAX_LISTED) {
+                    all.push(choice(
+                        &format!("no, my application sets {name}"),
+                        Meaning::Name(name.clone()),
+                    ));
+                }
+            }
             Topic::Dropouts => {
                 all.push(choice("they have failed for good", Meaning::State(JobState::Failed)));
                 all.push(choice("they are done", Meaning::State(JobState::Done)));
@@ -203,6 +254,9 @@ impl Draft {
             Topic::Word(word) => return self.likely_meaning(word),
             Topic::Dropouts => return self.likely_for_dropouts(),
             Topic::Wordless(state) => self.likely_word(*state),
+            Topic::Hold => return self.likely_hold(),
+            Topic::Deletion if layout.deletes_done() => return Meaning::Delete,
+            Topic::Deletion => None,
             Topic::Marker if layout.every_row_waits => None,
             Topic::Marker => self.possible_markers().next().map(|column| column.name.clone()),
             Topic::Clock(name) => Some(self.likely_clock(name).to_owned()),
@@ -217,6 +271,20 @@ impl Draft {
             }
         };
         name.map_or(Meaning::Nothing, Meaning::Name)
+    }
+
+    fn likely_hold(&self) -> Meaning {
+        if let Some(hold) = self.layout().hold {
+            return Meaning::Hold(hold);
+        }
+        if self.running_word().is_some() {
+            return Meaning::Hold(Hold::Word);
+        }
+        match self.likely_word(JobState::Running) {
+            Some(word) => Meaning::Name(word),
+            None if self.describe_hold(Hold::Marker).is_some() => Meaning::Hold(Hold::Marker),
+            None => Meaning::Hold(Hold::RowLock),
+        }
     }
 
     fn likely_for_dropouts(&self) -> Meaning {
@@ -349,12 +417,39 @@ impl Draft {
                 self.amend(|layout| add_rows(&mut layout.conditions.failed, has_failed));
             }
             (Topic::Wordless(state), Meaning::Name(word)) => {
-                self.forget_assumed_word(*state);
-                self.reading.layout.usual_words.retain(|open| open != state);
+                self.forget_guessed_words(*state);
                 self.set_word(&word, Some(*state));
             }
+            (Topic::Wordless(state), none @ (Meaning::Nothing | Meaning::Delete)) => {
+                self.forget_guessed_words(*state);
+                self.amend(|layout| layout.every_row_waits |= none == Meaning::Delete);
+            }
+            (Topic::Hold, Meaning::Name(word)) => {
+                if let Some(state) =
+                    self.layout().state_of(&word).filter(|state| *state != JobState::Running)
+                {
+                    return Err(format!("that's the word for {} jobs", state.word()));
+                }
+                self.forget_guessed_words(JobState::Running);
+                self.set_word(&word, Some(JobState::Running));
+                self.set_hold(Hold::Word);
+            }
+            (Topic::Hold, Meaning::Hold(hold)) => {
+                if self.running_word().is_none() {
+                    self.forget_guessed_words(JobState::Running);
+                }
+                self.set_hold(hold);
+            }
+            (Topic::Deletion, Meaning::Delete) => self.amend(|layout| layout.finish = Some(Finish::Delete)),
+            (Topic::Deletion, Meaning::Nothing) if self.layout().deletes_done() => {
+                self.amend(|layout| layout.finish = None)
+            }
+            (Topic::Deletion, Meaning::Nothing) => {
+                return Err("then no worker can start, because nothing else marks a job as done".to_owned());
+            }
             (Topic::Dropouts, meaning) => self.settle_dropouts(meaning),
-            (Topic::Marker, Meaning::Name(column)) => self.amend(|layout| {
+            (Topic::Marker | Topic::Deletion, Meaning::Name(column)) => self.amend(|layout| {
+                layout.finish = None;
                 layout.add(Role::DoneAt, &column);
                 layout.every_row_waits = false;
             }),
@@ -376,7 +471,7 @@ impl Draft {
         Ok(())
     }
 
-    fn forget_assumed_word(&mut self, state: JobState) {
+    fn forget_guessed_words(&mut self, state: JobState) {
         let layout = &mut self.reading.layout;
         let assumed =
             layout.assumed_word(state).cloned().or_else(|| layout.unlisted_words(state).into_iter().next());
@@ -385,6 +480,7 @@ impl Draft {
             self.reading.words.retain(|known| *known != word);
             layout.confirm_words(&[word]);
         }
+        layout.usual_words.retain(|open| *open != state);
     }
 
     fn set_channel(&mut self, channel: Option<String>) {

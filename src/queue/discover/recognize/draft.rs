@@ -306,6 +306,9 @@ impl Draft {
                 "These states also take common words, such as 'processing'. Remove a state whose words are all under [states]."
                     .to_owned(),
             ),
+            None if key == "hold" && layout.hold.is_none() && layout.words(JobState::Running).is_empty() => Some(
+                "For pgwake's worker, say how a running job is held: hold = \"word\", \"marker\" or \"row-lock\"".to_owned(),
+            ),
             None if key == "fencing" && layout.fencing.is_some() => {
                 Some("How pgwake's workers know that a job is still theirs.".to_owned())
             }

@@ -30,6 +30,8 @@ pub(in crate::queue) fn choose_fencing(layout: &mut Layout, shape: &Shape) {
         && !layout.has(Role::CancelledAt)
         && layout.conditions == Default::default()
         && layout.unknown.is_empty()
+        && layout.holds_by_word()
+        && !layout.deletes_done()
         && (layout.fencing.is_some() || !has_odd_column(layout, shape));
     if !(has_lease && has_plain_times && has_one_word && is_simple && layout.lacks_for_work().is_empty()) {
         if layout.fencing.take().is_some() {

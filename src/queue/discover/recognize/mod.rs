@@ -11,6 +11,7 @@ mod clocks;
 mod draft;
 mod fencing;
 mod guess;
+mod holding;
 mod mistakes;
 mod names;
 mod questions;

@@ -62,6 +62,7 @@ impl Draft {
             }
         }
         lines.extend(self.assumed_lines());
+        lines.extend(self.worker_lines());
         if !self.layout().order.0.is_empty() {
             lines.push(line("order", &self.layout().order.0.join(", "), "", None));
         }
@@ -80,19 +81,24 @@ impl Draft {
     /// The line whose question must be answered next, before pgwake can do these writes.
     pub(crate) fn needed_line(&self, need: WriteNeed) -> Option<usize> {
         let layout = self.layout();
-        let status = layout.column(Role::Status).and_then(|name| self.shape.column(name));
-        let may_have_other_word = status.is_some_and(|status| {
-            status.labels.is_empty() || status.labels.iter().any(|word| layout.state_of(word).is_none())
-        });
         let lines = self.lines_and_topics();
         if self.lack().is_some() {
             return lines.iter().position(|line| line.shown.is_unclear);
         }
         let mut topics = Vec::new();
+        if matches!(need, WriteNeed::Work | WriteNeed::Failures) {
+            topics.extend(self.is_hold_open().then_some(Topic::Hold));
+            topics.extend(self.is_deletion_open().then_some(Topic::Deletion));
+            if let Some(name) = layout.column(Role::DoneAt)
+                && !self.as_worked(|table| table.marks_done())
+            {
+                topics.push(Topic::Clock(name.to_owned()));
+            }
+        }
         for unknown in layout.unknowns(need) {
             match unknown {
                 Unknown::Word(state) => {
-                    topics.extend(may_have_other_word.then_some(Topic::Wordless(state)))
+                    topics.extend(self.may_have_other_word().then_some(Topic::Wordless(state)))
                 }
                 Unknown::Zone => topics.push(Topic::Zone),
                 Unknown::AttemptLimit => topics.push(Topic::AttemptLimit),
@@ -104,6 +110,24 @@ impl Draft {
             }
         }
         topics.iter().find_map(|topic| lines.iter().position(|line| line.topic.as_ref() == Some(topic)))
+    }
+
+    fn worker_lines(&self) -> Vec<Line> {
+        const ASKED: &str = "a worker asks first";
+        let layout = self.layout();
+        let mut lines = Vec::new();
+        if let Some(hold) = layout.hold {
+            let text = self.describe_hold(hold).unwrap_or_else(|| hold.key().to_owned());
+            lines.push(line("holding", &text, ANSWERED, Some(Topic::Hold)));
+        } else if self.is_hold_open() {
+            lines.push(line("holding", "how a running job is held isn't known", ASKED, Some(Topic::Hold)));
+        }
+        if layout.deletes_done() {
+            lines.push(line("success", "the worker deletes the row", ANSWERED, Some(Topic::Deletion)));
+        } else if self.is_deletion_open() {
+            lines.push(line("success", "nothing marks a job as done", ASKED, Some(Topic::Deletion)));
+        }
+        lines
     }
 
     fn assumed_lines(&self) -> Vec<Line> {

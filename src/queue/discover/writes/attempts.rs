@@ -16,6 +16,7 @@ pub(super) fn compare(table: LayoutSql<'_>, rows: &Rows, at: Transition) -> Opti
     let attempts = Attempts { table, rows, made };
     match at {
         Transition::Claim => attempts.counted_otherwise(),
+        Transition::Done if table.layout.locks_rows() => attempts.counted_otherwise(),
         Transition::Done | Transition::GiveUp => None,
         Transition::Failed => attempts.unknown_limit(),
         Transition::Release | Transition::Retry => attempts.used_up(at),

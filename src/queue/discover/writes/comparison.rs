@@ -109,7 +109,11 @@ pub(in crate::queue) async fn fit(
         if is_for_worker && table.ensure_workable().is_err() {
             continue;
         }
-        let differences = Comparison::read(session, table, wanted).await?.differences;
+        let mut wanted = wanted.to_vec();
+        if is_for_worker {
+            wanted.retain(|at| table.worker_transitions().contains(at));
+        }
+        let differences = Comparison::read(session, table, &wanted).await?.differences;
         if differences.iter().any(|difference| difference.harm == Harm::WrongZone) {
             continue;
         }

@@ -32,7 +32,11 @@ pub(in crate::tui::state) fn ask_first(
 pub(in crate::tui::state) fn take_next(app: &mut App) -> Option<(String, Next)> {
     let Some(Dialog::Table(view)) = &mut app.dialog else { return None };
     let name = view.settled_as.clone()?;
-    app.world.server.as_ref()?.queues.iter().find(|facts| facts.name == name && !facts.is_guessed)?;
+    let facts =
+        app.world.server.as_ref()?.queues.iter().find(|facts| facts.name == name && !facts.is_guessed)?;
+    if view.unanswered.as_ref() == Some(facts) {
+        return None;
+    }
     let next = view.next.take()?;
     app.dialog = None;
     Some((name, next))

@@ -2,7 +2,7 @@
 
 use super::outcome::{Outcome, close_on_any_leave};
 use crate::config::keys::Key;
-use crate::model::{FirstJob, Intent, WorkReview};
+use crate::model::{FirstJob, Intent, UnrecordedFailure, WorkReview};
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct DrainView {
@@ -21,6 +21,11 @@ pub(in crate::tui) enum DrainStage {
     Refused(String),
     Trying,
     Tried(FirstJob),
+    /// The worker has stopped at this job.
+    Failed {
+        job: UnrecordedFailure,
+        is_trial: bool,
+    },
 }
 
 impl DrainView {
@@ -31,6 +36,19 @@ impl DrainView {
 
     /// Enter goes on with all jobs only after one was done.
     pub(super) fn key(&mut self, key: Key) -> Outcome {
+        if let DrainStage::Failed { job, is_trial } = self.stage.clone() {
+            return match key {
+                Key::Char('s') if is_trial => {
+                    self.enter(DrainStage::Trying);
+                    Outcome::Send(Intent::SkipJob { job, queues: self.tables.clone(), is_trial })
+                }
+                Key::Char('s') => {
+                    Outcome::CloseAndSend(Intent::SkipJob { job, queues: self.queues.clone(), is_trial })
+                }
+                Key::Esc | Key::Char('n' | 'q') => Outcome::Close,
+                _ => Outcome::Unused,
+            };
+        }
         let asks = matches!(self.stage, DrainStage::Reviewed(_) | DrainStage::Tried(_));
         let is_proven = matches!(&self.stage, DrainStage::Tried(job) if job.is_done);
         let start = Outcome::CloseAndSend(Intent::StartWorker { queues: self.queues.clone() });

@@ -2,7 +2,7 @@
 
 use super::outcome::Outcome;
 use crate::config::keys::Key;
-use crate::model::{Intent, JobAction, Offer, Question, TableIntent, TableReading, Which};
+use crate::model::{Intent, JobAction, Offer, Question, QueueFacts, TableIntent, TableReading, Which};
 
 const MAX_TYPED: usize = 63;
 
@@ -25,6 +25,8 @@ pub struct TableView {
     pub(in crate::tui) next: Option<Next>,
     /// The queue's name, once its saved profile says all that `next` needs.
     pub(in crate::tui) settled_as: Option<String>,
+    /// What the dashboard knew of the queue when the first answer was needed. The saved profile changes that.
+    pub(in crate::tui) unanswered: Option<QueueFacts>,
 }
 
 #[derive(Clone, Debug, PartialEq)]

@@ -39,7 +39,11 @@ pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, no
         (TableEvent::Reading(reading), Some(view)) if view.queue == reading.queue => {
             view.show(reading);
             let mut queues = app.world.server.iter().flat_map(|server| &server.queues);
-            let is_saved = queues.any(|facts| facts.name == view.queue && !facts.is_guessed);
+            let saved = queues.find(|facts| facts.name == view.queue && !facts.is_guessed);
+            let is_saved = saved.is_some();
+            if view.needs_answer() && view.unanswered.is_none() {
+                view.unanswered = saved.filter(|facts| !facts.allows_worker()).cloned();
+            }
             if view.next.is_some() && !view.needs_answer() && is_saved && !view.can_save() {
                 view.settled_as = Some(view.queue.clone());
             }
