@@ -67,6 +67,10 @@ fn move_selection(app: &mut App, shown: QueueFacts, listed: &[QueueFacts], now: 
     let (at, text, awaited) = match (returned, place(&shown)) {
         (Some(at), _) => (at, format!("{} is back", listed[at].name), None),
         (None, Some(at)) if listed[at].name == shown.name => return app.current = at,
+        // Saving a profile may rename its queue. The key that led there goes on.
+        (None, Some(at)) if matches!(&app.dialog, Some(Dialog::Table(view)) if view.next.is_some()) => {
+            return show_queue(app, at);
+        }
         (None, Some(at)) => (at, format!("{} is now called {}", shown.name, listed[at].name), None),
         (None, None) => {
             let at = app.current.min(listed.len().saturating_sub(1));
