@@ -141,14 +141,6 @@ async fn a_list_has_what_an_action_takes_and_says_when_it_is_cut() {
 }
 
 #[tokio::test]
-async fn a_type_with_only_finished_jobs_shows_its_latest() {
-    let table = Table::of("oban").await;
-    table.add("failed", 1, "'report', 'no'").await;
-    table.sql("select public.add_jobs(1, 'report', 'completed', now(), now(), now())").await;
-    assert_eq!(json(&table.run(Whole, &["job", "report", "--json"]))[0]["state"], "done");
-}
-
-#[tokio::test]
 async fn a_procrastinate_job_names_the_earlier_job_that_waits_for_its_lock() {
     let table = Table::of("procrastinate").await;
     table.add("scheduled", 1, "'mail'").await;

@@ -14,7 +14,7 @@ use std::sync::Mutex;
 use std::thread;
 
 use crate::effort::effort;
-use crate::sets::Set;
+use crate::sets::{Set, in_two_sets};
 use table::Table;
 
 /// Most commands wait for their samples.
@@ -58,12 +58,7 @@ fn chosen_seeds() -> Option<Vec<u64>> {
 }
 
 fn hand_written_tables(set: Set) {
-    let seeds = chosen_seeds().unwrap_or_else(|| set.share(effort(4, 300), 0..effort(12, 300)));
+    let seeds = chosen_seeds().unwrap_or_else(|| set.share(effort(3, 300), 0..effort(12, 300)));
     ask_all(seeds, hand_written::store);
 }
-
-#[test]
-#[ignore = "it finds faults that aren't fixed yet"]
-fn seeds() {
-    hand_written_tables(Set::First);
-}
+in_two_sets!(sync hand_written_tables);

@@ -106,7 +106,7 @@ fn chapters() -> Vec<Chapter> {
         Chapter { started: Some(220), worker: "w-gone", ..added(4, Running, 270) },
         Chapter { started: Some(25), error: Some(DECLINED), ..added(6, Failed, 260) },
         Chapter { started: Some(20), ..added(10, Done, 250) },
-        Chapter { started: Some(1), worker: "w-west", ..added(5, Running, 240) },
+        Chapter { started: Some(15), worker: "w-west", ..added(5, Running, 240) },
         Chapter { due: 160, ..retry },
         Chapter { jobs: 2, state: Scheduled, added: 175, due: -300, ..retry },
         added(12, Ready, 150),

@@ -6,7 +6,7 @@ use tokio_postgres::Client;
 
 use super::story::{Job, Story};
 use crate::program::{self, Ran};
-use crate::support::Db;
+use crate::support::{Db, server};
 
 /// Something about a job that a table may not record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,6 +94,15 @@ impl Table {
             command.split_at(command.iter().position(|it| *it == "--").unwrap_or(command.len()));
         let options: Vec<&str> = self.options.iter().map(String::as_str).collect();
         [own, &["-d", self.db.conninfo()], &options, of_handler].concat()
+    }
+
+    /// With `PGWAKE_SAVE_TABLES=FOLDER`, saves a dump and the description there, to try a question by hand.
+    pub fn save_on_request(&self) {
+        let Ok(folder) = std::env::var("PGWAKE_SAVE_TABLES") else { return };
+        let path = format!("{folder}/{}", std::thread::current().name().unwrap().replace("suite::", ""));
+        let mut dump = std::process::Command::new(server().binaries().program("pg_dump"));
+        assert!(dump.args(["-f", &format!("{path}.sql"), self.db.conninfo()]).status().unwrap().success());
+        std::fs::write(format!("{path}.txt"), &self.description).unwrap();
     }
 
     pub fn run(&self, command: &[&str]) -> Ran {

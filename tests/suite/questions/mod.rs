@@ -23,6 +23,7 @@ const READING: [&[fn(&Exam)]; 4] = [
 
 /// Panics with all wrong answers.
 pub async fn ask(table: &Table) {
+    table.save_on_request();
     let log = NoServerErrors::of(&table.db);
     let exam = Exam::of(table).await;
     std::thread::scope(|scope| {
