@@ -5,6 +5,7 @@
 #   run.sh peers [OPTION…]          compares the worker with other queues, installed into target/peers
 #   run.sh figures                  measures the dashboard's speed and memory
 #   run.sh [quick] producers        measures the commits of producers
+#   run.sh row_lock                 compares the worker's row locks with a plain SQL loop
 #   run.sh worker_limits            reports each time limit of the worker as held or missed
 # The first three list their options with --help.
 set -euo pipefail
@@ -20,7 +21,7 @@ if [[ ${1:-} == incidents || ${1:-} == backlog ]]; then
 fi
 
 list() {
-    sed -n '2,9s/^# //p' benches/run.sh
+    sed -n '2,10s/^# //p' benches/run.sh
     exit 0
 }
 
@@ -29,7 +30,7 @@ parts=()
 for word in "$@"; do
     case $word in
     quick) quick=(quick) ;;
-    figures | producers | worker_limits | peers) parts+=("$word") ;;
+    figures | producers | row_lock | worker_limits | peers) parts+=("$word") ;;
     incidents | backlog)
         echo "run.sh: $word runs alone, so name it first: run.sh $word [OPTION…]" >&2
         exit 2
