@@ -102,6 +102,8 @@ pub struct Design {
     pub quotes_names: bool,
     /// The profile has the optional keys that fit: `fencing`, and the condition for used-up attempts.
     pub has_full_profile: bool,
+    /// Otherwise pgwake connects as an ordinary role, which may read and change the table.
+    pub is_superuser: bool,
 }
 
 fn one_of<T: Copy>(random: &mut Rng, all: &[T]) -> T {
@@ -182,6 +184,7 @@ impl Design {
             clears_done_payloads: percent(15),
             quotes_names: percent(25),
             has_full_profile: percent(50),
+            is_superuser: percent(15),
         };
         design.make_consistent();
         design

@@ -28,6 +28,17 @@ pub async fn store(seed: u64) -> Table {
     client.batch_execute(sequences).await.unwrap();
     let file = home().join(format!("{}-suite.toml", db.name));
     std::fs::write(&file, &profile).unwrap();
+    let mut options = vec!["--profile".to_owned(), file.display().to_string()];
+    if !design.is_superuser {
+        let (role, schema) = (&db.name, design.schema());
+        let grants = format!(
+            "create role {role} login in role pg_monitor; grant usage on schema \"{schema}\" to {role};
+             grant select, update, delete on {} to {role}",
+            design.relation()
+        );
+        client.batch_execute(&grants).await.unwrap();
+        options.extend(["-U".to_owned(), role.clone()]);
+    }
     let id = match design.key {
         Key::None => "ctid::text".to_owned(),
         _ => format!("concat_ws('/', {})", design.key_list()),
@@ -36,7 +47,7 @@ pub async fn store(seed: u64) -> Table {
         description: format!("seed {seed}\n{create}\n{profile}"),
         db,
         client,
-        options: vec!["--profile".to_owned(), file.display().to_string()],
+        options,
         story,
         records: Box::new(move |job, fact| design.records(job, fact)),
         changes: design.changes(),
