@@ -12,6 +12,7 @@ use super::other_states::{doubt_counts, forget_jobs};
 use super::pace::{FromCounters, Progress};
 use super::past::Remembered;
 use super::rates::WorkerHistory;
+use super::row_locks::RowLockWatch;
 use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
 use crate::config::Thresholds;
@@ -33,6 +34,7 @@ pub(crate) struct Estimator {
     vanished: Vanished,
     past: Remembered,
     runs: RunWatch,
+    row_locks: RowLockWatch,
     sessions: SessionWatch,
     /// For a table that may keep its rows: their last exact number, and whether that has ever fallen.
     rows: Option<u64>,
@@ -106,7 +108,9 @@ impl Estimator {
         let entry = match sample.counts.has_earlier(now) {
             true => self.balance.repeat(),
             false => {
-                self.balance.add(JobCounts::new(now, arrived, &sample.counts), read.arrivals_lag, &reported)
+                let mut counts = JobCounts::new(now, arrived, &sample.counts);
+                counts.lacks_state &= !read.counts_unmarked;
+                self.balance.add(counts, read.arrivals_lag, &reported)
             }
         };
         // The last rates don't stand in for missing ones, because they describe another interval.
@@ -160,6 +164,9 @@ impl Estimator {
         self.past.complete(sample, self.ends.oldest_success_s(), gone);
         sample.flow = best_rates(sample, take(&mut self.done), &self.vanished);
         sample.activity.last_jobs = self.ends.last_jobs(sample, &self.vanished);
+        if sample.ways.holds_by_lock {
+            sample.row_locks = self.row_locks.update(sample).map(Box::new);
+        }
         doubt_counts(sample, &read.doubtful_states);
         count_blocked(sample);
         if let Some(why) = &read.elsewhere {

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, Utc};
 
-use crate::model::{Holder, Lease, WorkerRow};
+use crate::model::{Holder, Lease, WorkerRow, worker_of_session};
 
 /// Workers whose session was missing in the last pass.
 #[derive(Debug, Default)]
@@ -69,7 +69,7 @@ fn sum_up(leases: &[Lease], now: DateTime<Utc>) -> Vec<Holder> {
 /// application_name, which the server truncates to 63 bytes.
 fn is_session_of(application: &str, holder: &str) -> bool {
     application == holder
-        || application.split_once("/work ").is_some_and(|(_, name)| {
+        || worker_of_session(application).is_some_and(|name| {
             name == holder || (application.len() >= 63 && !name.is_empty() && holder.starts_with(name))
         })
 }

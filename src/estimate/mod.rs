@@ -27,6 +27,7 @@ mod past;
 mod pauses;
 mod proof;
 mod rates;
+mod row_locks;
 mod runs;
 mod session_watch;
 mod shrinking;

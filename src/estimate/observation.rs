@@ -15,6 +15,8 @@ pub(crate) struct Counted<'a> {
     /// The last value of the ids' sequence, or with `arrivals_lag` the server's count of inserts.
     pub arrived: Result<Option<i64>, Trouble>,
     pub arrivals_lag: bool,
+    /// Whether the jobs of states that the table lacks are counted among the ready ones.
+    pub counts_unmarked: bool,
     /// Finished jobs per second, by the table's pages.
     pub surveyed_done: Option<Reading<f64>>,
     /// The application and pid of other sessions.

@@ -9,7 +9,7 @@ use super::log::reconnect_text;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::figures::{Row, Source, TABLE};
 use crate::diagnosis::{ShownFacts, Since, Verdict, Verdicts, Watch, is_server_wide};
-use crate::model::{Reading, Sample, Server, WorkerRow};
+use crate::model::{Reading, RowLocks, Sample, Server, WorkerRow};
 use crate::text::{age, ago, count, counted, fit, fit_middle, pad_left, percent, rate, width};
 
 pub(super) const DATE_AND_TIME: &str = "%Y-%m-%d %H:%M:%S UTC";
@@ -185,12 +185,16 @@ pub fn leases(samples: &[Sample]) -> String {
     let queue_cells = samples.iter().map(|s| width(&s.queue)).fold(10, usize::max);
     let mut out = String::new();
     for s in samples {
-        let Some(leases) = s.leases.value() else {
-            let _ = writeln!(out, "{}: {}", s.queue, figure(&s.leases, |_| String::new()));
+        let Some(leases) = s.shown_leases().value() else {
+            let _ = writeln!(out, "{}: {}", s.queue, figure(s.shown_leases(), |_| String::new()));
             continue;
         };
+        if s.row_locks.is_some() {
+            let _ = writeln!(out, "{}: {}", s.queue, RowLocks::LOWER_BOUND);
+        }
         if leases.is_empty() {
-            let _ = writeln!(out, "{}: no leases", s.queue);
+            let seen = if s.row_locks.is_some() { " seen" } else { "" };
+            let _ = writeln!(out, "{}: no leases{seen}", s.queue);
             continue;
         }
         let _ = writeln!(
@@ -204,6 +208,10 @@ pub fn leases(samples: &[Sample]) -> String {
         );
         for l in leases {
             let expiry = match l.expires {
+                None if s.row_locks.is_some() => match l.known_run_s(s.taken_at) {
+                    Some(seconds) => format!("at its commit, open for {}", age(seconds.max(0.0))),
+                    None => "at its commit".to_owned(),
+                },
                 None if s.ways.lacks_lease_ends => "-".to_owned(),
                 None => "never".to_owned(),
                 Some(e) => {

@@ -1,8 +1,9 @@
 //! Possible causes of a stuck queue: locks on tables and rows, and sessions that keep old rows alive.
 
+use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{Reading, locker_name};
+use super::{Reading, locker_name, worker_of_session};
 
 /// Maximum lengths of the lists in a sample. A list that reaches its limit may be incomplete.
 pub mod bounds {
@@ -71,10 +72,42 @@ pub struct RowLocker {
     pub seconds: Option<f64>,
     /// Locked rows, among those that were checked.
     pub rows: u64,
+    /// Only where row locks are the leases.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub held: Option<HeldRows>,
+}
+
+/// The jobs that one transaction has locked, and what identifies its session.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct HeldRows {
+    pub jobs: Vec<HeldJob>,
+    /// When the transaction began.
+    pub since: Option<DateTime<Utc>>,
+    pub user: String,
+    pub connected_at: Option<DateTime<Utc>>,
+    /// Whether the session has begun no statement for many seconds.
+    pub is_silent: bool,
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct HeldJob {
+    pub id: String,
+    pub job_type: String,
 }
 
 impl RowLocker {
     pub(crate) const LONGEST_CLAIM_S: f64 = LASTS;
+
+    /// Whether pgwake's worker runs a job under this lock. While it's alive, it runs a statement each second, and keeps the
+    /// job's time limit.
+    pub(crate) fn is_own_job(&self) -> bool {
+        self.held.as_ref().is_some_and(|held| !held.is_silent)
+            && worker_of_session(&self.application).is_some()
+    }
 }
 
 /// Sessions that have locked the first due rows. Rows locked by several transactions at once aren't detected.
@@ -92,10 +125,13 @@ impl LockedRows {
     pub const NOT_ASKED: &str = "due rows don't wait";
 
     /// The main locker, if at least half the rows are locked. Short transactions, such as claims, don't count.
+    /// Nor do the jobs of pgwake's worker.
     pub fn stuck_by(&self) -> Option<&RowLocker> {
-        (self.seen > 0 && self.locked() * 2 >= self.seen).then_some(())?;
+        let mut others = self.by.iter().filter(|l| !l.is_own_job());
+        let locked: u64 = others.clone().map(|l| l.rows).sum();
+        (self.seen > 0 && locked * 2 >= self.seen).then_some(())?;
         // A session that shows its state but no transaction has just begun or ended it.
-        self.by.iter().find(|l| l.seconds.map_or(l.state.is_none(), |s| s >= LASTS))
+        others.find(|l| l.seconds.map_or(l.state.is_none(), |s| s >= LASTS))
     }
 
     pub fn locked(&self) -> u64 {

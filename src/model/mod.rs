@@ -33,6 +33,7 @@ mod operation;
 mod past;
 mod proof;
 mod reading;
+mod row_locks;
 mod sample;
 mod server;
 mod session;
@@ -99,6 +100,7 @@ pub(crate) use proof::Proof;
 #[doc(hidden)]
 pub use reading::*;
 #[doc(hidden)]
+pub use row_locks::RowLocks;
 pub use sample::*;
 #[doc(hidden)]
 pub use server::*;

@@ -3,7 +3,9 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{Activity, Attempts, LibraryWorker, Surveyed, TableRates, Trouble, Ways, bounds};
+use super::{
+    Activity, Attempts, LibraryWorker, RowLocker, RowLocks, Surveyed, TableRates, Trouble, Ways, bounds,
+};
 use super::{
     Clients, Evidence, Holder, JobGroups, JobState, Lease, NotifyLock, Quality, Reading, Session, WorkerRow,
 };
@@ -212,6 +214,9 @@ pub struct Sample {
     /// Earliest expiry first.
     pub leases: Reading<Vec<Lease>>,
     pub holders: Reading<Vec<Holder>>,
+    /// `None` if the table marks its running jobs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub row_locks: Option<Box<RowLocks>>,
     /// Rows of `pgwake.workers` for this queue.
     pub workers: Reading<Vec<WorkerRow>>,
     pub sessions: Reading<Vec<Session>>,
@@ -257,6 +262,29 @@ impl Sample {
     pub(crate) fn failure_rate(&self) -> Option<f64> {
         let attempts = self.fresh_attempts()?;
         attempts.failure_rate().filter(|rate| *rate > 0.0 || attempts.has_successes)
+    }
+
+    /// The leases that people see, which may be row locks. Those come and go unseen, so no estimate compares them.
+    pub(crate) fn shown_leases(&self) -> &Reading<Vec<Lease>> {
+        self.row_locks.as_ref().map_or(&self.leases, |locks| &locks.leases)
+    }
+
+    pub(crate) fn shown_holders(&self) -> &Reading<Vec<Holder>> {
+        self.row_locks.as_ref().map_or(&self.holders, |locks| &locks.holders)
+    }
+
+    pub(crate) fn shown_running(&self) -> &Reading<u64> {
+        self.row_locks.as_ref().map_or(&self.counts.running, |locks| &locks.held)
+    }
+
+    pub(crate) fn row_lockers(&self) -> impl Iterator<Item = &RowLocker> {
+        self.evidence.locked_rows.current().into_iter().flat_map(|rows| &rows.by)
+    }
+
+    /// The transaction that holds this job by a row lock.
+    pub(crate) fn locker_of(&self, id: &str) -> Option<&RowLocker> {
+        self.row_lockers()
+            .find(|locker| locker.held.iter().flat_map(|held| &held.jobs).any(|job| job.id == id))
     }
 
     pub(crate) fn are_sessions_cut(&self) -> bool {

@@ -21,6 +21,8 @@ pub enum SessionMark {
     Blocked,
     /// It has advisory locks, by which a queue's workers hold jobs.
     HoldsLocks,
+    /// It holds jobs by row locks, in a table that doesn't mark running jobs.
+    HoldsRows,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -74,6 +76,11 @@ impl NotifyLock {
     pub fn is_stuck(&self) -> bool {
         self.waiters > 0 || self.holder.is_some() && self.committing_s.is_some_and(|s| s >= LONG_COMMIT_S)
     }
+}
+
+/// The name of pgwake's worker, which it appends to the application_name of its sessions.
+pub(crate) fn worker_of_session(application: &str) -> Option<&str> {
+    application.split_once("/work ").map(|(_, name)| name)
 }
 
 /// `pid 4711 (report)`, or only the pid if the session isn't in the list.

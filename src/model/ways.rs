@@ -33,6 +33,9 @@ pub struct Ways {
     /// Why the table may not be a queue. It then raises no alert.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub doubt: Option<String>,
+    /// Whether nothing is known to mark a running job, so that row locks are the leases.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub holds_by_lock: bool,
     /// Whether the table doesn't say when a lease ends.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_lease_ends: bool,

@@ -14,6 +14,7 @@ use super::ask_server::{ServerAnswers, ServerQuestions, SharedFigures, ask_serve
 use super::clients::ClientWatch;
 use super::glimpses::Glimpses;
 use super::readings::{Answers, Audience, Budget, Context, JobFigures, Readings, Sharers, Surveys};
+use super::row_holders::mark_holders;
 use super::server_figures;
 use super::standby;
 use super::vacuum_blockers::CATALOGS_ONLY;
@@ -117,7 +118,13 @@ impl History {
         is_one_of_many: bool,
     ) -> (Answers, OtherAnswers) {
         let session = context.session;
-        let checks_locks = self.last.as_ref().map_or(!is_one_of_many, needs_lock_check);
+        let checks_locks = if queue.holds_by_lock() {
+            self.last
+                .as_ref()
+                .is_none_or(|last| needs_lock_check(last) || last.counts.ready.value() > Some(&0))
+        } else {
+            self.last.as_ref().map_or(!is_one_of_many, needs_lock_check)
+        };
         let workers = async {
             match queue.profile().library_name() {
                 Some(library) => Err(Error::NotApplicable(format!("not reported by {library}"))),
@@ -162,8 +169,9 @@ pub(super) async fn run_pass(
     let Pass { sampling, number, .. } = pass;
     let probe_timeout = sampling.probe_timeout;
     let last = histories.values().filter_map(|history| history.last.as_ref());
-    let locked = last.filter_map(|sample| sample.evidence.locked_rows.value());
-    let lockers: Vec<i32> = locked.flat_map(|rows| &rows.by).filter_map(|by| by.pid).collect();
+    let locked: Vec<LockedRows> =
+        last.filter_map(|sample| sample.evidence.locked_rows.value().cloned()).collect();
+    let lockers: Vec<i32> = locked.iter().flat_map(|rows| &rows.by).filter_map(|by| by.pid).collect();
     let needs_blockers = histories.values().any(|history| history.readings.low_mark.needs_blockers());
     let mut sharers = Sharers::default();
     for history in histories.values() {
@@ -199,7 +207,10 @@ pub(super) async fn run_pass(
     };
     let ((server, answers, point, clients), worked_ms) =
         server_figures::measure(session, probe_timeout, run).await;
-    let server = server?;
+    let mut server = server?;
+    if let Some(sessions) = server.sessions.current_mut() {
+        mark_holders(sessions, &locked);
+    }
     let clock = server.clock;
     let behind = rewinds.lag.read(session, clock.in_recovery).await;
     let behind = behind.map_or_else(Reading::unknown, |seconds| Reading::exact(seconds, clock.now));
@@ -386,6 +397,7 @@ fn build_sample(
         holders: figures.holders,
         arrived: answers.arrived,
         arrivals_lag: queue.arrivals_lag(),
+        counts_unmarked: queue.counts_unmarked(),
         surveyed_done: figures.done,
         backends: backends.unwrap_or_default(),
         has_all_backends: backends.is_some_and(|all| all.len() < server_figures::MAX_BACKENDS),

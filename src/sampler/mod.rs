@@ -24,6 +24,7 @@ mod passes;
 mod past;
 mod queue_changes;
 mod readings;
+mod row_holders;
 mod runner;
 pub(crate) mod server_figures;
 mod setup;

@@ -58,7 +58,7 @@ pub(super) fn would_help(ui: Ui<'_>, action: Action) -> bool {
         },
         _ if is_refused(s, action) => false,
         Action::ReleaseExpired => s.counts.expired.current() != Some(&0),
-        Action::Job(JobAction::Release) => s.counts.running.current() != Some(&0),
+        Action::Job(JobAction::Release) => s.shown_running().current() != Some(&0),
         _ => true,
     })
 }
@@ -67,6 +67,7 @@ pub(super) fn would_help(ui: Ui<'_>, action: Action) -> bool {
 fn is_refused(sample: &Sample, action: Action) -> bool {
     let ways = &sample.ways;
     match action {
+        Action::Job(JobAction::Release) if sample.row_locks.is_some() => false,
         Action::Job(action) => ways.refused.contains(&action),
         Action::ReleaseExpired => ways.lacks_lease_ends || ways.refused.contains(&JobAction::Release),
         Action::Pause => {
@@ -165,6 +166,7 @@ fn footer_hint<'a>(ui: Ui<'a>, binding: &'a Binding) -> Hint<'a> {
         Action::Job(JobAction::Retry) if ui.app.list() == List::Types => ("retry failed", 6),
         Action::Job(JobAction::GiveUp) if ui.app.list() != List::Jobs => (binding.short, 3),
         Action::Job(JobAction::RunNow) if ui.app.list() != List::Jobs => (binding.short, 7),
+        Action::Job(JobAction::Release) if ui.app.holds_by_lock() => ("end its session", binding.rank),
         Action::Job(JobAction::Release) if ui.app.list() == List::Workers => {
             ("release its jobs", binding.rank)
         }

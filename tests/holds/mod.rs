@@ -2,6 +2,7 @@
 
 mod beside_a_relay;
 mod dashboard;
+mod holders;
 mod refusals;
 mod row_locks;
 mod scene;

@@ -8,7 +8,7 @@ use crate::cli::{
     Connect, Failure, Options, Outcome, connect_sampler, first_contact, print, print_warnings,
 };
 use crate::export;
-use crate::model::{Quality, Sample};
+use crate::model::{Quality, RowLocks, Sample};
 use crate::queue::SECOND_LOOK;
 use crate::text::count;
 
@@ -43,12 +43,19 @@ pub(in crate::cli) async fn run(connect: &Connect, args: LeasesArgs) -> Outcome 
     print_warnings(&cut);
     let unknown: Vec<String> = samples
         .iter()
-        .filter_map(|s| s.leases.trouble().map(|t| format!("can't read the leases of {}: {t}", s.queue)))
+        .filter_map(|s| {
+            s.shown_leases().trouble().map(|t| format!("can't read the leases of {}: {t}", s.queue))
+        })
         .collect();
     if args.json {
+        for sample in samples.iter().filter(|sample| sample.row_locks.is_some()) {
+            print_warnings(&[format!("{}: {}", sample.queue, RowLocks::LOWER_BOUND)]);
+        }
         let all: Vec<_> = samples
             .iter()
-            .flat_map(|s| s.leases.value().into_iter().flatten().map(|l| export::lease(&s.queue, l, s)))
+            .flat_map(|s| {
+                s.shown_leases().value().into_iter().flatten().map(|l| export::lease(&s.queue, l, s))
+            })
             .collect();
         print(&format!("{:#}\n", serde_json::Value::Array(all)))?;
     } else {

@@ -333,7 +333,9 @@ fn ends(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
     let sample = facts.sample;
     let running = &sample.counts.running;
     let Some(jobs) = running.current() else {
-        return Answer::without(running, "running jobs", "running jobs");
+        let unseen =
+            if sample.shown_running().value() > Some(&0) { "all running jobs" } else { "running jobs" };
+        return Answer::without(running, "running jobs", unseen);
     };
     if *jobs == 0 {
         return Answer::Idle;

@@ -37,7 +37,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     let Some(still) = still.filter(|still| still.seconds >= facts.shortest_long_run()) else {
         return Judged::good(figure);
     };
-    if running == 0 || is_done_seen || is_expected {
+    // A job under a row lock of pgwake's worker ends at its time limit.
+    if running == 0 || is_done_seen || is_expected || facts.own_row_locks() > 0 {
         return Judged::good(figure);
     }
     if !still.is_proven && leases.iter().all(|lease| lease.since.is_none()) {

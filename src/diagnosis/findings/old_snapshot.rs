@@ -26,6 +26,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.evidence.old_snapshot;
     let Some(found) = reading.current() else { return Judged::unread(reading) };
     let Some(old) = found else { return Judged::good("none") };
+    if facts.sample.row_lockers().any(|locker| locker.is_own_job() && locker.pid == old.blocker.pid) {
+        return Judged::good("only a job within its time limit");
+    }
     let name = old.blocker.who();
     // For a standby, `seconds` is the replication lag, not a transaction's age.
     let open = old.blocker.seconds.filter(|_| old.blocker.kind != VacuumBlockerKind::Standby);

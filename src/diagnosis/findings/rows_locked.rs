@@ -34,7 +34,9 @@ fn judge(facts: Facts<'_>) -> Judged {
         };
     };
     let Some(locker) = main_locker(facts, rows) else { return Judged::good("none") };
-    if may_be_claim(facts, locker) || rows.by.iter().all(|locker| is_at_work(facts, locker)) {
+    if may_be_claim(facts, locker)
+        || rows.by.iter().all(|locker| locker.is_own_job() || is_at_work(facts, locker))
+    {
         return Judged::good("probably by workers");
     }
     let name = locker_name(locker.pid, locker.prepared.as_ref(), &locker.application);
@@ -55,13 +57,15 @@ fn main_locker<'a>(facts: Facts<'_>, rows: &'a LockedRows) -> Option<&'a RowLock
     let too_long = rows
         .by
         .iter()
+        .filter(|locker| !locker.is_own_job())
         .find(|locker| locker.seconds.is_some_and(|held_s| held_s > facts.lock_limit(held_s)));
     rows.stuck_by().or(too_long)
 }
 
 /// Where a table has no running state, a worker holds a job by its row lock.
 fn holds_by_lock(facts: Facts<'_>) -> bool {
-    matches!(facts.sample.counts.running.trouble(), Some(Trouble::NotApplicable(_)))
+    facts.sample.row_locks.is_some()
+        || matches!(facts.sample.counts.running.trouble(), Some(Trouble::NotApplicable(_)))
 }
 
 /// A role that can't see the age of a lock can't tell it from a claim, until a job has waited for it.

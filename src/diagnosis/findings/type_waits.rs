@@ -158,7 +158,7 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount) -> Option<String> {
 }
 
 fn is_running(facts: Facts<'_>, job_type: &str) -> bool {
-    facts.leases().iter().any(|lease| lease.job_type == job_type)
+    facts.leases().iter().any(|lease| lease.job_type == job_type) || facts.runs_under_lock(job_type)
 }
 
 /// Whether any job ran lately, and long after those of the waiting type became due.

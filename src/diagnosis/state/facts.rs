@@ -142,6 +142,9 @@ impl<'a> Facts<'a> {
 
     /// Number of unexpired leases, excluding leftovers and leases of workers known to be dead.
     pub(in crate::diagnosis) fn at_work(&self) -> Option<u64> {
+        if let jobs @ 1.. = self.own_row_locks() {
+            return Some(jobs);
+        }
         let c = &self.sample.counts;
         let live = c.running.current()?.saturating_sub(self.expired()?);
         let holders = self.sample.holders.current().into_iter().flatten();
@@ -151,6 +154,11 @@ impl<'a> Facts<'a> {
         let mut forgotten = self.forgotten_leases();
         forgotten.retain(|lease| lease.expires.is_none() && !gone.contains(lease.holder.as_str()));
         Some(live.saturating_sub(of_gone + forgotten.len() as u64))
+    }
+
+    /// The jobs that pgwake's workers are seen to run under a row lock.
+    pub(in crate::diagnosis) fn own_row_locks(&self) -> u64 {
+        self.sample.row_lockers().filter(|locker| locker.is_own_job()).map(|locker| locker.rows).sum()
     }
 
     /// Leases that are known to have expired. A lease without an end never is.

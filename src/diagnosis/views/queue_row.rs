@@ -122,7 +122,8 @@ impl QueueRow {
 impl RowFigures {
     fn of(sample: &Sample, done_per_second: Option<f64>) -> Self {
         let alive = sample.workers_alive().map(|workers| *workers as u64);
-        let holders = sample.holders.current().filter(|holders| !holders.is_empty() && !alive.is_current());
+        let holders =
+            sample.shown_holders().current().filter(|holders| !holders.is_empty() && !alive.is_current());
         let workers = match holders {
             // Workers that don't report are known only while they hold a lease.
             Some(holders) => {

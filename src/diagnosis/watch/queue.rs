@@ -230,6 +230,6 @@ impl<V: Default> QueueWatch<V> {
 
     /// Workers that hold leases. Workers with expired leases come first, and each group is sorted by name.
     pub fn holders(&self) -> &[Holder] {
-        self.sample.as_ref().and_then(|(s, _)| s.holders.value()).map_or(&[], Vec::as_slice)
+        self.sample.as_ref().and_then(|(s, _)| s.shown_holders().value()).map_or(&[], Vec::as_slice)
     }
 }

@@ -16,7 +16,7 @@ pub(in crate::estimate) struct JobCounts {
     rest: Option<i64>,
     failed: Option<i64>,
     /// Whether the table can't tell some state, whose jobs are then in neither sum.
-    lacks_state: bool,
+    pub lacks_state: bool,
 }
 
 impl JobCounts {

@@ -42,6 +42,7 @@ impl Watcher {
         let counted = Counted {
             figures,
             holders: None,
+            counts_unmarked: false,
             arrived: if world.setting.reads_sequence {
                 Ok(Some(world.last_id))
             } else if world.setting.counts_inserts {

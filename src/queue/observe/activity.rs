@@ -46,6 +46,7 @@ impl Queue {
             mover: mover.map(|mover| Mover { name: clean(&mover.name), role: mover.role.clone() }),
             has_job_heartbeats: library.job.heartbeat_at.is_some(),
             doubt: self.inner.completed.doubt.map(|doubt| doubt.reason().to_owned()),
+            holds_by_lock: self.holds_by_lock(),
             lacks_lease_ends: library.lease.until == NO_TIME,
             lease_assumption: self.profile().lease_assumption(),
             zone_assumption: self.inner.completed.assumed_zone.unconfirmed_remark(),

@@ -3,8 +3,8 @@
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use crate::model::{Inconsistent, JobState, LockedRows, NotifyTrigger, RowLocker};
-use crate::postgres::{Error, Fields, Param, Session};
+use crate::model::{HeldJob, HeldRows, Inconsistent, JobState, LockedRows, NotifyTrigger, RowLocker};
+use crate::postgres::{Error, Fields, Param, Session, column, text_column, texts_column};
 use crate::queue::plans::Part;
 use crate::queue::{Queue, used_params};
 use crate::text::clean;
@@ -36,6 +36,16 @@ order by 1
 limit $3";
 
 impl Queue {
+    /// Whether a watcher takes row locks for the leases.
+    pub(crate) fn holds_by_lock(&self) -> bool {
+        self.inner.library.holds_by_lock && !self.is_view()
+    }
+
+    /// Whether the states that the table lacks hide no job from the counts.
+    pub(crate) fn counts_unmarked(&self) -> bool {
+        self.inner.library.counts_unmarked
+    }
+
     /// Finds the transactions that have some of the first `limit` due jobs locked.
     pub async fn locked_rows(&self, session: &Session, limit: i64) -> Result<LockedRows, Error> {
         if self.is_view() {
@@ -136,6 +146,25 @@ impl Queue {
     }
 }
 
+fn read_held(row: &Row) -> Result<Option<HeldRows>, Error> {
+    if row.columns().iter().all(|column| column.name() != "ids") {
+        return Ok(None);
+    }
+    let ids = texts_column(row, "ids")?;
+    let kinds = texts_column(row, "kinds")?;
+    Ok(Some(HeldRows {
+        jobs: ids
+            .into_iter()
+            .zip(kinds)
+            .map(|(id, kind)| HeldJob { id: clean(&id), job_type: clean(&kind) })
+            .collect(),
+        since: column(row, "since")?,
+        user: clean(&text_column(row, "role_name")?.unwrap_or_default()),
+        connected_at: column(row, "backend_start")?,
+        is_silent: column(row, "is_silent")?,
+    }))
+}
+
 pub(super) fn read_lockers(rows: &[Row]) -> Result<LockedRows, Error> {
     let number = |n: i64| u64::try_from(n).unwrap_or(0);
     let seen = rows.first().map_or(Ok(0), |r| r.field::<i64>(0))?;
@@ -149,6 +178,7 @@ pub(super) fn read_lockers(rows: &[Row]) -> Result<LockedRows, Error> {
             application: r.clean_text(4)?.unwrap_or_default(),
             state: r.clean_text(5)?,
             seconds: r.field(6)?,
+            held: read_held(r)?,
         });
     }
     Ok(LockedRows { seen: number(seen), by })

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::JOB_ID;
 use super::creation::records_creation;
+use super::hold::Hold;
 use super::layout::{Clock, Layout, Role, STATES};
 use super::library::{JobSql, LeaseSql, Library, NO_TIME, RowSource, UnknownTimes};
 use super::shape::{Column, Kind, Shape};
@@ -65,6 +66,10 @@ impl<'a> LayoutSql<'a> {
             let none = RowSource { condition: "false".to_owned(), ..RowSource::default() };
             library.states.insert(JobState::Running, vec![none]);
         }
+        library.holds_by_lock = self.holds_by_lock();
+        library.counts_unmarked = library.holds_by_lock
+            && self.layout.unknown.is_empty()
+            && !library.unknown.contains_key(&JobState::Ready);
         library.doubtful = self.doubtful_states();
         library.other_states =
             Some(self.layout.has(Role::Status) || self.layout.conditions.unclear.is_some());
@@ -103,6 +108,14 @@ impl<'a> LayoutSql<'a> {
         let basis = Basis::Column(Role::DeletedAt);
         rules.extend(deleted.map(|c| Rule { state: JobState::Done, condition: c.marks(true), basis }));
         rules
+    }
+
+    /// A watcher needs no `hold` to take row locks for the leases.
+    fn holds_by_lock(self) -> bool {
+        if self.layout.hold.is_some() {
+            return self.layout.locks_rows();
+        }
+        self.likely_hold() == Hold::RowLock && !self.layout.unknown.contains_key(&JobState::Running)
     }
 
     /// The states that rows in no state may belong to, whatever their word is.

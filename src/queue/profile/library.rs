@@ -71,6 +71,12 @@ pub struct Library {
     /// States whose counts are exact only while no row is in an unknown state.
     #[serde(skip)]
     pub(in crate::queue) doubtful: Vec<JobState>,
+    /// Whether nothing is known to mark a running job, so that row locks are the leases.
+    #[serde(skip)]
+    pub(in crate::queue) holds_by_lock: bool,
+    /// Whether running and failed jobs that nothing marks are counted among the ready ones.
+    #[serde(skip)]
+    pub(in crate::queue) counts_unmarked: bool,
     #[serde(skip)]
     pub(in crate::queue) unknown_times: UnknownTimes,
     /// A query that returns one channel name per row, the main channel first. For libraries that compute channel names

@@ -39,7 +39,7 @@ pub(super) fn success(calls: Calls, sample: &Sample) -> Reading<Option<f64>> {
     };
     let last_progress = sample.activity.pace.as_ref().and_then(|pace| pace.last_progress);
     let still_s = last_progress.map_or(f64::INFINITY, |at| (now - at).as_seconds_f64());
-    let mut lockers = sample.evidence.locked_rows.current().into_iter().flat_map(|rows| &rows.by);
+    let mut lockers = sample.row_lockers().filter(|locker| !locker.is_own_job());
     let are_rows_locked = lockers.any(|locker| locker.seconds.is_none_or(|seconds| seconds >= LOCKED_S));
     let is_working = still_s < LATELY_S || sample.counts.running.current().is_some_and(|jobs| *jobs > 0);
     let rate = |jobs: &Reading<f64>| jobs.current().copied().unwrap_or(0.0);

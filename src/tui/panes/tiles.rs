@@ -4,7 +4,7 @@ use super::page::Page;
 use crate::config::keys::Action;
 use crate::diagnosis::{Facts, ReconnectOf, Reconnects};
 use crate::export::reconnect_text;
-use crate::model::{Clients, Reading, Sample, Screen};
+use crate::model::{Clients, Reading, RowLocks, Sample, Screen};
 use crate::text::{age, count, counted, millis, percent, rate};
 use crate::tui::Role;
 use crate::tui::state::Tile;
@@ -93,11 +93,15 @@ fn oldest(page: &mut Page<'_>, facts: Facts<'_>) {
 
 fn leases(page: &mut Page<'_>, facts: Facts<'_>) {
     let sample = facts.sample;
-    figure(page, "held", &sample.counts.running, format_count(&sample.counts.running));
-    figure(page, "holders", &sample.holders, |all| match named_holders(sample) {
+    figure(page, "held", sample.shown_running(), format_count(sample.shown_running()));
+    figure(page, "holders", sample.shown_holders(), |all| match named_holders(sample) {
         0 if !all.is_empty() => "the table names no worker".to_owned(),
         holders => count(holders),
     });
+    if sample.row_locks.is_some() {
+        explain(page, RowLocks::LOWER_BOUND);
+        return point_to(page, Screen::Leases, "each lease");
+    }
     let reading = page.ui.app.lease_counts(page.ui.now);
     if let Some(leases) = reading.value() {
         page.fields([

@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::model::{Lease, Sample, kind_within};
+use crate::model::{Lease, RowLocks, Sample, kind_within};
 use crate::text::{count, counted, wrap};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::lists::{List, holder_title};
@@ -15,26 +15,35 @@ use crate::tui::{Role, Ui};
 
 /// The heads and two leases.
 const LEAST_LIST_ROWS: u16 = 3;
+pub(super) const NO_LOCK: &str = "no row lock was seen on the first due jobs";
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let app = ui.app;
     let list = app.leases();
-    let none = if app.only_holder().is_some() { "this worker has no leases now" } else { "no leases now" };
+    let none = if app.holds_by_lock() {
+        NO_LOCK
+    } else if app.only_holder().is_some() {
+        "this worker has no leases now"
+    } else {
+        "no leases now"
+    };
     let inner = paint::draw_padded_panel(ui, buf, area, &title(ui, list.len()), Role::Focus);
     let inner = if list.is_empty() { inner } else { draw_assumption(ui, buf, inner) };
     let grid = Grid {
         list: List::Leases,
         columns: Lease::COLUMNS,
         rows: list,
-        empty: empty_list(app.sample().map(|s| &s.leases), none),
+        empty: empty_list(app.sample().map(Sample::shown_leases), none),
     };
     grid.draw_marked(ui, buf, inner, |lease| app.lease_mark(lease), |lease, w| row(ui, lease, w));
 }
 
-/// Says at the bottom that the ends of the leases are assumed, if they are. Returns the room that is left.
+/// Says at the bottom that the ends of the leases are assumed, or that they're row locks. Returns the room that is left.
 fn draw_assumption(ui: Ui<'_>, buf: &mut Buffer, inner: Rect) -> Rect {
-    let Some(assumption) = ui.app.sample().and_then(|s| s.ways.lease_assumption.as_ref()) else {
-        return inner;
+    let assumption = match ui.app.sample().and_then(|s| s.ways.lease_assumption.as_deref()) {
+        _ if ui.app.holds_by_lock() => RowLocks::LOWER_BOUND,
+        Some(assumption) => assumption,
+        None => return inner,
     };
     let lines = wrap(assumption, usize::from(inner.width));
     let height = inner.height.saturating_sub(lines.len() as u16);
@@ -57,9 +66,9 @@ fn title(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
     pieces.extend(filter_title(ui, List::Leases));
     let Some(s) = ui.app.sample() else { return pieces };
     pieces.extend(held_and_expired(ui, s));
-    pieces.extend(title_note(ui, &s.leases));
-    let listed = s.leases.value().map_or(0, Vec::len) as u64;
-    let is_cut = s.counts.running.current().is_some_and(|n| *n > listed);
+    pieces.extend(title_note(ui, s.shown_leases()));
+    let listed = s.shown_leases().value().map_or(0, Vec::len) as u64;
+    let is_cut = s.shown_running().current().is_some_and(|n| *n > listed);
     if is_cut && listed > 0 && only.is_none() {
         let cut = match s.has_all_leases() {
             true => format!(" · first {} listed", counted(listed, "lease")),
@@ -73,7 +82,15 @@ fn title(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
 /// ` · 12 running · 2 expired`.
 pub(in crate::tui) fn held_and_expired(ui: Ui<'_>, s: &Sample) -> Vec<Piece> {
     let [held, expired] =
-        [&s.counts.running, &s.counts.expired].map(|r| format_reading(ui, r, format_count(r)).value);
+        [s.shown_running(), &s.counts.expired].map(|r| format_reading(ui, r, format_count(r)).value);
+    if s.row_locks.is_some() {
+        let text = if s.shown_running().value() > Some(&0) {
+            format!(" · {held} locked")
+        } else {
+            " · row locks".to_owned()
+        };
+        return vec![ui.piece(text, Role::Dim)];
+    }
     let mut pieces = vec![ui.piece(format!(" · {held} running"), Role::Dim)];
     if !s.ways.lacks_lease_ends {
         let role = if s.counts.expired.current() == Some(&0) { Role::Dim } else { Role::Critical };
@@ -85,13 +102,16 @@ pub(in crate::tui) fn held_and_expired(ui: Ui<'_>, s: &Sample) -> Vec<Piece> {
 fn row(ui: Ui<'_>, lease: &Lease, w: &[usize]) -> Vec<Vec<Piece>> {
     let now = ui.app.server_now(ui.now);
     let mark = ui.app.lease_mark(lease);
-    let role = grid::marked_role(ui, mark, row_role(ui, |s| &s.leases));
+    let role = grid::marked_role(ui, mark, row_role(ui, Sample::shown_leases));
     let holder = ui.app.worker_named(&lease.holder);
     let queue = lease.named_queue.as_deref();
     let kind = kind_within(&lease.job_type, queue.filter(|_| w[2] > 0));
     let held = held_text(lease.known_start(), lease.is_start_known(), now);
     let reports = holder.filter(|line| line.has_heartbeats());
-    let backend = holder.and_then(|line| line.holder.as_ref()?.backend);
+    let backend = match ui.app.sample().and_then(|s| s.locker_of(&lease.id)) {
+        Some(locker) => locker.pid,
+        None => holder.and_then(|line| line.holder.as_ref()?.backend),
+    };
     let backend = backend.map_or_else(|| "—".to_owned(), |p| p.to_string());
     vec![
         grid::text_cell(ui, &lease.id, w[0], role),

@@ -142,7 +142,7 @@ pub(in crate::tui) fn reason(line: &SessionLine) -> (String, Role) {
         ("▲ waits to commit", Role::Warn)
     } else if has(SessionMark::Blocked) {
         ("▲ waits for a lock", Role::Warn)
-    } else if line.is_oldest {
+    } else if line.is_oldest && s.marks != [SessionMark::HoldsRows] {
         ("▲ oldest snapshot", Role::Warn)
     } else if has(SessionMark::IdleInTransaction) {
         ("▲ idle in transaction", Role::Warn)
@@ -150,6 +150,8 @@ pub(in crate::tui) fn reason(line: &SessionLine) -> (String, Role) {
         ("▲ long transaction", Role::Warn)
     } else if has(SessionMark::NotifyHolder) {
         ("● NOTIFY lock", Role::Dim)
+    } else if has(SessionMark::HoldsRows) {
+        ("● holds jobs", Role::Dim)
     } else if has(SessionMark::HoldsLocks) {
         ("● may hold jobs", Role::Dim)
     } else {

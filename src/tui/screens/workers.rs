@@ -3,8 +3,8 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::leases::held_and_expired;
-use crate::model::{BudgetState, Holder, Trouble, WorkerRow};
+use super::leases::{NO_LOCK, held_and_expired};
+use crate::model::{BudgetState, Holder, Quality, Sample, Trouble, WorkerRow};
 use crate::text::{count, millis, percent};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::Screen;
@@ -26,15 +26,16 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let inner = paint::draw_padded_panel(ui, buf, area, &title(ui, &list), border);
     let empty = match ui.app.sample() {
         None => ("no data yet".to_owned(), Role::Unknown),
+        Some(s) if s.row_locks.is_some() => empty_list(Some(s.shown_holders()), NO_LOCK),
         Some(s) if s.library_workers.is_current() => {
             ("the library lists no worker, and no job is running".to_owned(), Role::Warn)
         }
-        Some(s) if ui.app.lacks_heartbeats() => empty_list(Some(&s.holders), "no job is running"),
+        Some(s) if ui.app.lacks_heartbeats() => empty_list(Some(s.shown_holders()), "no job is running"),
         Some(s) => match (s.workers.value(), s.workers.trouble()) {
             (None, Some(Trouble::Missing)) => {
                 ("— workers can't report: there is no table pgwake.workers".to_owned(), Role::Unknown)
             }
-            (None, Some(why)) if s.holders.is_current() => {
+            (None, Some(why)) if s.shown_holders().is_current() => {
                 (format!("— {why}; no job is running"), Role::Unknown)
             }
             (None, Some(why)) => (format!("— {why}"), Role::Unknown),
@@ -57,7 +58,7 @@ fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
     let Some(s) = ui.app.sample() else { return pieces };
     if ui.app.lacks_heartbeats() {
         pieces.extend(held_and_expired(ui, s));
-        pieces.extend(title_note(ui, &s.holders));
+        pieces.extend(title_note(ui, s.shown_holders()));
         if ui.app.names_no_workers() {
             pieces.push(ui.piece(" · the table names no workers", Role::Dim));
         }
@@ -100,7 +101,8 @@ fn held_cell(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Vec<Piece> {
         None => grid::right_cell(ui, "0", cells, Role::Dim),
         Some(h) => {
             let role = if h.expired > 0 { Role::Critical } else { Role::Text };
-            grid::right_cell(ui, &count(h.held), cells, role)
+            let is_bound = ui.app.holds_by_lock();
+            grid::right_cell(ui, &Quality::of_list(is_bound).count(h.held), cells, role)
         }
     }
 }
@@ -108,7 +110,7 @@ fn held_cell(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Vec<Piece> {
 fn row(ui: Ui<'_>, line: &WorkerLine, w: &[usize]) -> Vec<Vec<Piece>> {
     let role = match line.of_library {
         Some(_) => row_role(ui, |s| &s.library_workers),
-        None if line.row.is_none() => row_role(ui, |s| &s.holders),
+        None if line.row.is_none() => row_role(ui, Sample::shown_holders),
         None => row_role(ui, |s| &s.workers),
     };
     let now = ui.app.server_now(ui.now);

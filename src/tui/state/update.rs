@@ -5,6 +5,7 @@ use super::dialogs::before_writing::take_next;
 use super::dialogs::command_palette::Palette;
 use super::dialogs::dialog::Dialog;
 use super::dialogs::outcome::{Item, Outcome};
+use super::dialogs::release_lock;
 use super::dialogs::start_operation;
 use super::dialogs::table_view::Next;
 use super::dialogs::tables::{explain_table, on_table_event};
@@ -32,7 +33,7 @@ use super::{
 };
 use crate::config::keys::{Action, Key, Scope};
 use crate::model::{
-    ActionEvent, Embedded, Ending, Event, Fault, Intent, Link, Now, Operation, TableIntent,
+    ActionEvent, Embedded, Ending, Event, Fault, Intent, JobAction, Link, Now, Operation, TableIntent,
 };
 use crate::tui::state::{arrange_lists, change_filter, notice, refuse};
 
@@ -464,6 +465,8 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::Open | Action::Payload if is_list_empty(app, now) => notice(app, "no row is selected", now),
         Action::Open => return open_selected(app, now),
         Action::Payload => return open_selected_job(app, true, now),
+        Action::Job(JobAction::Release) if app.holds_by_lock() => release_lock::offer(app, None, now),
+        Action::ReleaseExpired if app.holds_by_lock() => release_lock::explain(app),
         Action::Job(action) => {
             return start_operation::on_jobs(app, action, job_sets::of_cursor(app, action), now);
         }

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use crate::diagnosis::{Facts, Level};
-use crate::model::Lease;
+use crate::model::{Lease, Sample};
 use crate::text::{age, ago};
 use crate::tui::paint::Piece;
 use crate::tui::state::lists::{EXPIRY, WorkerLine};
@@ -22,9 +22,12 @@ pub(in crate::tui) fn expiry_bar(
     mark: Option<Level>,
 ) -> Vec<Piece> {
     let now = ui.app.server_now(ui.now);
-    let stale = is_old(ui, |s| &s.holders);
+    let stale = is_old(ui, Sample::shown_holders);
     let style = |role| ui.style(if stale { Role::Dim } else { role });
     let Some(expires) = expires else {
+        if ui.app.holds_by_lock() {
+            return vec![("at its commit".to_owned(), style(Role::Dim))];
+        }
         if ui.app.sample().is_some_and(|sample| sample.ways.lacks_lease_ends) {
             return vec![("— not recorded".to_owned(), style(Role::Dim))];
         }

@@ -9,7 +9,11 @@ use crate::tui::state::sessions::{Held, SessionLine};
 use crate::tui::{Role, Ui};
 
 /// How each mark harms the queue.
-const MEANING: [(SessionMark, &str); 6] = [
+const MEANING: [(SessionMark, &str); 7] = [
+    (
+        SessionMark::HoldsRows,
+        "It holds jobs by locking their rows. If it ends before it commits, they run again.",
+    ),
     (
         SessionMark::HoldsLocks,
         "It has advisory locks, by which this queue's workers hold jobs. Its end frees them all.",

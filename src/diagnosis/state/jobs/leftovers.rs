@@ -25,6 +25,7 @@ impl<'a> Facts<'a> {
         // Jobs behind a lock or a key have a finding of their own, and a locked row may be running.
         let held = self.sample.activity.held_back.current();
         let has_reason = held.is_some_and(|held| held.blocked.iter().any(|group| group.are_ready))
+            || self.own_row_locks() > 0
             || self.sample.evidence.locked_rows.current().is_some_and(|rows| rows.stuck_by().is_some());
         let is_leftover = |job: &&OvertakenJob| {
             self.is_late(job) && (!has_reason || self.sample.taken_at - job.due > FORGOTTEN_AFTER)

@@ -41,13 +41,25 @@ impl<'a> Facts<'a> {
             // Where finished jobs have no start, none has run for longer than from its due time to its end.
             usual_run_s = recorded.longest_wait_s.filter(|seconds| *seconds > 0.0);
         }
-        let seen_ago_s = seen.map(|seen| (self.sample.taken_at - seen.last).as_seconds_f64());
+        let last_left = self.sample.row_locks.as_ref().and_then(|locks| locks.last_left.get(job_type));
+        let last_seen = seen.map(|seen| seen.last).max(last_left.copied());
+        let seen_ago_s = last_seen.map(|at| (self.sample.taken_at - at).as_seconds_f64());
         TypeFlow {
             ran_ago_s: seen_ago_s.into_iter().chain(recorded.outcomes.last_end_s()).min_by(f64::total_cmp),
             longest_run_s,
             usual_run_s,
             longest_wait_s: recorded.longest_wait_s,
         }
+    }
+
+    /// Whether a job of this type has a row lock that's young enough to be a worker's.
+    pub(in crate::diagnosis) fn runs_under_lock(&self, job_type: &str) -> bool {
+        self.sample.row_lockers().any(|locker| {
+            let mut jobs = locker.held.iter().flat_map(|held| &held.jobs);
+            let is_young = |held_s| held_s <= self.lock_limit(held_s);
+            jobs.any(|job| job.job_type == job_type)
+                && (locker.is_own_job() || locker.seconds.is_none_or(is_young))
+        })
     }
 
     /// Types are counted less often. The wait has grown since, if this type's oldest job is still the first in line.

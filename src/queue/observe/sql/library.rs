@@ -409,15 +409,21 @@ format!("(select {id} as pgwake_id, {due} as pgwake_due from {rows} and $1 in ({
     /// Finds the transactions that have locked any of the first $1 ready jobs.
     fn locked_rows(&self, missing: &MissingFigures) -> String {
         let sources = self.l.sources(JobState::Ready).iter().filter(|source| source.from.is_none());
+        let mut job = String::new();
+        if self.l.holds_by_lock {
+            let (id, kind) = (self.types.excerpt(&self.id(), ID), self.types.excerpt(&self.kind(), NAME));
+            job = format!(", coalesce({id}, '') as job_id, coalesce({kind}, '') as job_kind");
+        }
         let first = |source| {
             let (rows, order) = (self.rows(source), self.order_by(source, JobState::Ready, missing));
-            format!("(select t.xmax as x from {rows}{order} limit $1)")
+            format!("(select t.xmax as x{job} from {rows}{order} limit $1)")
         };
         let firsts: Vec<String> = sources.map(first).collect();
         if firsts.is_empty() || missing.lacks_state(JobState::Ready) {
             return String::new();
         }
-        lockers_of(&firsts.join("\n  union all "))
+        let due = firsts.join("\n  union all ");
+        if self.l.holds_by_lock { holders_of(&due) } else { lockers_of(&due) }
     }
 }
 
@@ -431,17 +437,33 @@ const ORDERED: [(Part, JobState); 2] =
 
 /// Finds the transactions that have rows locked. `due` selects the rows' `xmax` as `x`; $1 limit of transactions.
 pub(super) fn lockers_of(due: &str) -> String {
+    lockers_with(due, "", "")
+}
+
+/// Finds the transactions that have rows locked, with their jobs. `due` selects `x`, `job_id` and `job_kind`.
+fn holders_of(due: &str) -> String {
+    let jobs = ",\n         array_agg(job_id order by length(job_id), job_id) as ids, \
+                array_agg(job_kind order by length(job_id), job_id) as kinds";
+    let columns = format!(
+        ",\n       h.ids, h.kinds, coalesce(a.xact_start, p.prepared) as since, a.backend_start, {} as role_name,\n       \
+         coalesce(a.query_start < now() - interval '15 s', false) as is_silent",
+        raw_text("a.usename::text", NAME)
+    );
+    lockers_with(due, jobs, &columns)
+}
+
+fn lockers_with(due: &str, sums: &str, columns: &str) -> String {
     format!(
         "with due as materialized (\n  {due}\n\
              ), held as (\n  \
-               select l.pid, min(l.virtualtransaction) as vxid, count(*) as n\n  \
+               select l.pid, min(l.virtualtransaction) as vxid, count(*) as n{sums}\n  \
                from due join pg_locks l on l.locktype = 'transactionid' and l.granted and l.transactionid = due.x\n  \
                where exists (select from due where x <> '0') and l.pid is distinct from pg_backend_pid()\n  \
                group by l.pid, case when l.pid is null then l.virtualtransaction end\n\
              )\n\
              select (select count(*) from due), h.n, h.pid, {gid},\n       \
                     {who}, a.state,\n       \
-                    extract(epoch from clock_timestamp() - coalesce(a.xact_start, p.prepared))::float8\n\
+                    extract(epoch from clock_timestamp() - coalesce(a.xact_start, p.prepared))::float8{columns}\n\
              from (select 1) one\nleft join held h on true\n\
              left join pg_stat_activity a on a.pid = h.pid\n\
              left join pg_prepared_xacts p on h.pid is null and p.transaction = any (array(\n  \

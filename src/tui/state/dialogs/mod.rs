@@ -7,6 +7,7 @@ pub mod dialog;
 pub(super) mod drain_view;
 pub mod operation_popup;
 pub mod outcome;
+pub(super) mod release_lock;
 pub mod start_operation;
 pub mod table_view;
 pub(super) mod tables;

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use super::before_writing::{ask_first, may_ask};
 use super::dialog::{Dialog, JobView};
 use super::operation_popup::Popup;
+use super::release_lock;
 use super::table_view::Next;
 use crate::model::{Ending, Intent, JobAction, Now, Operation, Preview, Which, WriteNeed, session_name};
 use crate::operations::{note_dead_workers, preview_end};
@@ -87,6 +88,11 @@ pub(in crate::tui::state) fn on_job(
     view: JobView,
     now: Now,
 ) -> Option<Intent> {
+    let is_shown = app.queue().is_some_and(|queue| queue.name == view.queue);
+    if action == JobAction::Release && is_shown && app.holds_by_lock() {
+        release_lock::offer(app, Some(&view.id), now);
+        return None;
+    }
     let facts = view.detail.as_ref().and_then(|detail| detail.found.value()).and_then(Option::as_ref);
     let chosen = one_job(action, view.id, facts.and_then(|facts| facts.row.state));
     match chosen {
@@ -174,6 +180,11 @@ pub(in crate::tui::state) fn on_session(app: &mut App, how: Ending, now: Now) {
         ),
         (false, 0) => format!("It blocks {}.", names.join(", ")),
         (false, more) => format!("It blocks {}, and {more} behind them.", names.join(", ")),
+    };
+    let blocks = match locked_by_it.filter(|(_, by)| by.held.is_some()) {
+        Some((_, by)) if names.is_empty() => release_lock::sent_again(by),
+        Some((_, by)) => format!("{blocks} {}", release_lock::sent_again(by)),
+        None => blocks,
     };
     let operation = Operation::End { how, session, blocks };
     let preview = Some(preview_end(operation.clone()));

@@ -35,7 +35,7 @@ pub(super) fn of_types(app: &App) -> Heads {
     let has_times = app.types.iter().any(|line| line.times.wait.p50.or(line.run_ms()).is_some());
     heads(&[
         (sample.ways.lacks_due_times && sample.pauses.value().is_none_or(Vec::is_empty), &["oldest"]),
-        (is_unrecorded(&sample.counts.running), &["running"]),
+        (is_unrecorded(&sample.counts.running) || app.holds_by_lock(), &["running"]),
         (unrecorded.failed_jobs || is_unrecorded(&sample.counts.failed), &["failed"]),
         (unrecorded.scheduled_jobs || is_unrecorded(&sample.counts.scheduled), &["scheduled"]),
         (unrecorded.times && !has_times, &TIMES),
@@ -77,7 +77,7 @@ pub(super) fn of_leases(app: &App) -> Heads {
     let Some(sample) = app.sample() else { return Heads::new() };
     heads(&[
         (sample.ways.unrecorded.types, &["type"]),
-        (sample.ways.unrecorded.attempts, &["attempts"]),
+        (sample.ways.unrecorded.attempts || app.holds_by_lock(), &["attempts"]),
         (sample.ways.lacks_lease_ends, &["expiry"]),
         (app.names_no_workers(), &["worker", "heartbeat"]),
         (lacks_heartbeats(sample), &["heartbeat"]),

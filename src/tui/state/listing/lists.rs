@@ -94,7 +94,7 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
             app.lists[at].arrange_indexed(rows);
         }
         List::Leases => {
-            let leases = sample.and_then(|s| s.leases.value()).map_or(&[][..], Vec::as_slice);
+            let leases = sample.and_then(|s| s.shown_leases().value()).map_or(&[][..], Vec::as_slice);
             let only = app.only_holder.as_deref();
             let rows = app.marks.lease_order.iter().filter_map(|i| Some((*i, leases.get(*i)?)));
             let rows: Vec<_> =
@@ -133,8 +133,13 @@ impl App {
 
     /// Rows of the Leases screen. By default, stuck leases are on top.
     pub fn leases(&self) -> Vec<&Lease> {
-        let all = self.sample().and_then(|s| s.leases.value()).map_or(&[][..], Vec::as_slice);
+        let all = self.sample().and_then(|s| s.shown_leases().value()).map_or(&[][..], Vec::as_slice);
         self.table(List::Leases).order.iter().filter_map(|i| all.get(*i)).collect()
+    }
+
+    /// Whether row locks are the leases of the queue on the screen.
+    pub(crate) fn holds_by_lock(&self) -> bool {
+        self.sample().is_some_and(|sample| sample.row_locks.is_some())
     }
 
     pub fn holder_named(&self, name: &str) -> Option<&Holder> {
@@ -255,7 +260,7 @@ impl App {
     }
 
     pub(crate) fn selected_lease(&self) -> Option<&Lease> {
-        let lease = self.sample()?.leases.value()?.get(self.selected_index(List::Leases)?);
+        let lease = self.sample()?.shown_leases().value()?.get(self.selected_index(List::Leases)?);
         self.selected(List::Leases, lease)
     }
 

@@ -46,7 +46,7 @@ fn updated(mut marks: Marks, app: &App) -> Option<Marks> {
 
 /// Stuck leases come first. The others go by their start, which a renewal doesn't change.
 fn order_leases(sample: &Sample, stuck: &StuckLeases) -> Vec<usize> {
-    let leases = sample.leases.value().map_or(&[][..], Vec::as_slice);
+    let leases = sample.shown_leases().value().map_or(&[][..], Vec::as_slice);
     let mut order: Vec<usize> = (0..leases.len()).collect();
     // A long list is read by expiry while a person scrolls, so it has to stay in that order.
     let is_short = sample.has_all_leases() && leases.len() <= LeaseDetail::FIRST_PAGES;
@@ -62,7 +62,8 @@ fn order_leases(sample: &Sample, stuck: &StuckLeases) -> Vec<usize> {
 impl App {
     /// All leases in their default order, whatever the list's filter.
     pub(crate) fn leases_worst_first(&self) -> impl Iterator<Item = &Lease> {
-        let all = self.sample().and_then(|sample| sample.leases.value()).map_or(&[][..], Vec::as_slice);
+        let all =
+            self.sample().and_then(|sample| sample.shown_leases().value()).map_or(&[][..], Vec::as_slice);
         self.marks.lease_order.iter().filter_map(|at| all.get(*at))
     }
 

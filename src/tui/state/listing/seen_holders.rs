@@ -23,7 +23,7 @@ pub(super) fn holds_by_worker(sample: &Sample) -> HashMap<&str, Holds<'_>> {
     if !sample.has_all_leases() {
         return all;
     }
-    for lease in sample.leases.value().into_iter().flatten() {
+    for lease in sample.shown_leases().value().into_iter().flatten() {
         let holds = all.entry(lease.holder.as_str()).or_insert(Holds { oldest: lease, last_claim: None });
         if lease.known_start() < holds.oldest.known_start() {
             holds.oldest = lease;
@@ -58,7 +58,7 @@ impl SeenHolders {
         let now = sample.taken_at;
         self.by_name.retain(|_, seen| (now - seen.last).abs() < KEPT_FOR);
         let holds = holds_by_worker(sample);
-        for holder in sample.holders.current().into_iter().flatten() {
+        for holder in sample.shown_holders().current().into_iter().flatten() {
             self.has_named |= Holder::is_name(&holder.name);
             self.has_unnamed |= !Holder::is_name(&holder.name);
             let Some(seen) = self.see(&holder.name, now) else { continue };

@@ -119,16 +119,27 @@ fn oldest(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
 }
 
 fn leases(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
-    let running = &facts.sample.counts.running;
+    let running = facts.sample.shown_running();
     let text = format_reading(ui, running, format_count(running));
     if running.value().is_none() {
         return unknown(text.note, cells);
     }
     let held = text.value;
+    if facts.sample.row_locks.is_some() {
+        let wordings = match named_holders(facts.sample) {
+            0 => vec!["none seen".to_owned()],
+            holders => vec![
+                format!("{held} held by ≥{}", counted(holders, "worker")),
+                format!("{held} held"),
+                held,
+            ],
+        };
+        return [Line::new(wordings, text.role), note_or(text.note, Line::new(["row locks"], Role::Dim))];
+    }
     let mut wordings = Vec::new();
     if let holders @ 1.. = named_holders(facts.sample) {
         let listed: u64 =
-            facts.sample.holders.value().into_iter().flatten().map(|holder| holder.held).sum();
+            facts.sample.shown_holders().value().into_iter().flatten().map(|holder| holder.held).sum();
         let is_cut = facts.sample.activity.are_leases_cut && running.exact_value() != Some(&listed);
         let mark = if is_cut { "≥" } else { "" };
         wordings.push(format!("{held} held by {mark}{}", counted(holders, "worker")));
@@ -138,8 +149,13 @@ fn leases(ui: Ui<'_>, facts: Facts<'_>, cells: usize) -> [Line; 2] {
 }
 
 pub(in crate::tui) fn named_holders(sample: &Sample) -> u64 {
-    sample.holders.value().into_iter().flatten().filter(|holder| Holder::is_name(&holder.name)).count()
-        as u64
+    sample
+        .shown_holders()
+        .value()
+        .into_iter()
+        .flatten()
+        .filter(|holder| Holder::is_name(&holder.name))
+        .count() as u64
 }
 
 fn stuck_leases(ui: Ui<'_>) -> Line {

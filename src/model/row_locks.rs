@@ -1,0 +1,26 @@
+//! The leases of a table that doesn't mark running jobs: the locks on its rows.
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+
+use super::{Holder, Lease, Reading};
+
+/// Only the first due rows are checked, so all figures are lower bounds. These jobs also count as ready.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RowLocks {
+    pub held: Reading<u64>,
+    /// Each begins with its transaction, and has no end.
+    pub leases: Reading<Vec<Lease>>,
+    pub holders: Reading<Vec<Holder>>,
+    /// For each type that waits: when one of its jobs was last seen to leave.
+    pub last_left: BTreeMap<String, DateTime<Utc>>,
+}
+
+impl RowLocks {
+    pub(crate) const LOWER_BOUND: &str = "Row locks are the leases here, and locked jobs still count as ready. \
+        pgwake checks only the first due rows, so more may be held.";
+}
