@@ -61,8 +61,8 @@ async fn a_search_finds_what_sql_does_while_jobs_get_done() {
         table.add("failed", 500, "'report', 'no'").await;
         table.add_late(3_000, "mail").await;
         let mark = format!(
-            "select setseed(0.88); alter table {relation} add \"Shop's id\" int default floor(random() * 60),
-               alter {payload} type jsonb using jsonb_build_object('order', floor(random() * 900)); analyze"
+            "select setseed(0.88); alter table {relation} add \"Shop's id\" int default floor(random() * 60);
+             update {relation} set {payload} = jsonb_build_object('order', floor(random() * 900)); analyze"
         );
         table.sql(&mark).await;
         let (worker, stops) = (table.db.connect().await, Arc::new(AtomicBool::new(false)));

@@ -10,6 +10,7 @@ mod library_advice;
 mod many_types;
 mod own_release;
 mod past;
+mod payloads;
 mod recurring;
 mod table;
 mod undo;

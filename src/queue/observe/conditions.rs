@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use chrono::Utc;
 use tokio_postgres::types::Type;
 
+use super::field_pattern::{exact_pattern, rough_pattern};
 use super::records::Fact;
 use super::sql::Additions;
 use crate::model::{JobMatch, JobQuery, JobState};
@@ -134,17 +135,23 @@ impl Queue {
             self.add_columns(session, &mut conditions).await?;
         }
         if let Some((field, value)) = query.field() {
-            let Some(payload) = self.builder().searched_payload() else {
-                return Err(Error::NotApplicable(Fact::Payload.describe_lack("a job")));
-            };
-            // The regular expression is several times slower than a look for the value alone.
-            let pattern = conditions.values.bind(payload_pattern(field, value));
-            let value = conditions.values.bind(value.to_owned());
-            conditions.additions.payload = Some(format!(
-                "case when strpos(({payload})::text, {value}) > 0 then ({payload})::text ~ {pattern} end"
-            ));
+            if let Some(lack) = self.lack_of(Fact::Payload) {
+                return Err(Error::NotApplicable(lack.to_owned()));
+            }
+            conditions.additions.payload = Some(self.has_field(field, value, &mut conditions.values));
         }
         Ok(conditions)
+    }
+
+    /// The condition that a job's payload has this field and value. The queue must record payloads.
+    fn has_field(&self, field: &str, value: &str, values: &mut FilterValues) -> String {
+        let rough = values.bind(rough_pattern(field, value));
+        let exact = values.bind(exact_pattern(field, value));
+        let mut tests = Vec::new();
+        for text in self.builder().searched_texts() {
+            tests.push(format!("case when {text} like {rough} then {text} ~ {exact} end"));
+        }
+        format!("({})", tests.join(" or "))
     }
 
     async fn add_columns(&self, session: &Session, conditions: &mut Conditions) -> Result<(), Error> {
@@ -161,11 +168,9 @@ impl Queue {
             };
             let value = conditions.values.bind(wanted.value.clone());
             let mut or_payload = String::new();
-            if wanted.or_in_payload
-                && let Some(payload) = self.builder().searched_payload()
-            {
-                let pattern = conditions.values.bind(payload_pattern(&wanted.name, &wanted.value));
-                or_payload = format!(" or ({payload})::text ~ {pattern}");
+            if wanted.or_in_payload && self.lack_of(Fact::Payload).is_none() {
+                or_payload =
+                    format!(" or {}", self.has_field(&wanted.name, &wanted.value, &mut conditions.values));
             }
             let name = quote_literal(&wanted.name);
             conditions.additions.in_job_table.push(format!("({}{or_payload})", column.is(&value)));
@@ -225,20 +230,4 @@ impl Conditions {
         let bare = JobMatch { search: self.only.search.clone(), ..JobMatch::default() };
         self.values.text.as_deref().filter(|_| self.only == bare)
     }
-}
-
-/// A regular expression that finds this JSON field and value in a payload's text, whatever the column's type.
-fn payload_pattern(field: &str, value: &str) -> String {
-    let quote = |text: &str| {
-        let mut out = String::new();
-        for c in text.chars() {
-            if c.is_ascii() && !c.is_ascii_alphanumeric() {
-                out.push('\\');
-            }
-            out.push(c);
-        }
-        out
-    };
-    let (field, value) = (quote(field), quote(value));
-    format!(r#""{field}"\s*:\s*("{value}"|{value}\s*[],}}])"#)
 }

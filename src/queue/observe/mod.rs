@@ -11,6 +11,7 @@ mod conditions;
 mod dead_rows;
 mod ends;
 mod evidence;
+mod field_pattern;
 mod first_groups;
 mod first_jobs;
 mod groups;

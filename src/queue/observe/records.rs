@@ -109,7 +109,7 @@ impl LibraryBuilder<'_> {
             Fact::Claims => self.has_place_for(Fact::Jobs(JobState::Running)) || job.started_at.is_some(),
             Fact::Type => job.kind.is_some() || job.queue.is_some(),
             Fact::Error => job.error.is_some(),
-            Fact::Payload => job.payload.is_some(),
+            Fact::Payload => job.payload.is_some() || !self.l.arguments.is_empty(),
             Fact::Worker => !is_absent(&lease.holder),
             Fact::Added => job.created_at.is_some(),
             Fact::Due => !is_absent(&job.run_at),
@@ -142,7 +142,7 @@ impl LibraryBuilder<'_> {
             Fact::Error if state == JobState::Failed => {
                 Some(format!("{} and not {}", self.where_null(job.error.as_ref()?)?, self.is_given_up()))
             }
-            Fact::Payload => self.where_null(&self.decoded_payload()?),
+            Fact::Payload => Some(self.is_payload_unreadable()),
             Fact::Worker if matches!(state, JobState::Running | JobState::Done | JobState::Failed) => {
                 self.where_null(job.worker.as_ref().unwrap_or(&lease.holder))
             }

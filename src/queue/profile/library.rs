@@ -12,7 +12,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::sections::{
-    BlockedSql, HistorySql, JobLogSql, LookupSql, PollSql, RecurringSql, SessionsSql, WorkersSql,
+    ArgumentsSql, BlockedSql, HistorySql, JobLogSql, LookupSql, PollSql, RecurringSql, SessionsSql,
+    WorkersSql,
 };
 use super::{ActionSql, Partner, UndoSql};
 use crate::model::{Counting, Fencing, JobState, Rescue, Trouble};
@@ -90,6 +91,9 @@ pub struct Library {
     pub sql: BTreeMap<String, String>,
     #[serde(default)]
     pub job: JobSql,
+    /// All that fit the schema are searched.
+    #[serde(default)]
+    pub(in crate::queue) arguments: Vec<ArgumentsSql>,
     /// The row sources for each of the library's states. No row may belong to two states.
     #[serde(deserialize_with = "read_states")]
     pub states: BTreeMap<JobState, Vec<RowSource>>,
@@ -221,6 +225,8 @@ pub struct JobSql {
     /// The worker that ran a job that isn't running any more. By default `lease.holder`.
     pub worker: Option<String>,
     pub payload: Option<String>,
+    /// Whether a part of the payload is encrypted or encoded, so that a search can't read it.
+    pub is_encrypted: Option<String>,
     pub key: Option<String>,
     /// What a blocked job waits for, such as `its concurrency key mail`.
     pub waits_for: Option<String>,

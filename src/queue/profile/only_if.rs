@@ -15,6 +15,7 @@ impl Library {
         let sources = self.states.values().flatten().chain(self.mover.iter().flat_map(|mover| &mover.rows));
         let mut all: Vec<&Option<String>> = sources.map(|source| &source.only_if).collect();
         all.extend(self.history.iter().map(|history| &history.only_if));
+        all.extend(self.arguments.iter().map(|arguments| &arguments.only_if));
         all.extend(self.job_log.iter().map(|log| &log.only_if));
         all.extend(self.recurring.iter().map(|recurring| &recurring.only_if));
         all.extend(self.blocked.iter().map(|blocked| &blocked.only_if));
@@ -47,6 +48,7 @@ impl Library {
         self.unknown
             .retain(|state, why| self.states.get(state).is_none_or(Vec::is_empty) || lacks_zone(why));
         self.history.retain(|history| fits(&history.only_if));
+        self.arguments.retain(|arguments| fits(&arguments.only_if));
         self.job_log.retain(|log| fits(&log.only_if));
         self.recurring.retain(|recurring| fits(&recurring.only_if));
         self.blocked.retain(|blocked| fits(&blocked.only_if));

@@ -39,6 +39,17 @@ pub(in crate::queue) struct RecurringSql {
     pub select: String,
 }
 
+/// A place besides the payload that has arguments of a job.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(in crate::queue) struct ArgumentsSql {
+    pub only_if: Option<String>,
+    /// An expression over the job `t`.
+    pub value: String,
+    #[serde(default)]
+    pub is_bytea: bool,
+}
+
 /// The attempts of one job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
