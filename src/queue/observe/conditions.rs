@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use chrono::Utc;
 use tokio_postgres::types::Type;
 
-use super::field_pattern::{exact_pattern, rough_pattern};
+use super::field_pattern::{format_patterns, rough_pattern};
 use super::records::Fact;
 use super::sql::Additions;
 use crate::model::{JobMatch, JobQuery, JobState};
@@ -146,10 +146,16 @@ impl Queue {
     /// The condition that a job's payload has this field and value. The queue must record payloads.
     fn has_field(&self, field: &str, value: &str, values: &mut FilterValues) -> String {
         let rough = values.bind(rough_pattern(field, value));
-        let exact = values.bind(exact_pattern(field, value));
+        let mut formats = Vec::new();
+        for pattern in format_patterns(field, value) {
+            let (sign, exact) = (values.bind(pattern.sign.to_owned()), values.bind(pattern.exact));
+            formats.push(format!("case when searched ~ {sign} then searched ~ {exact} end"));
+        }
+        let in_any_format = formats.join(" or ");
         let mut tests = Vec::new();
         for text in self.builder().searched_texts() {
-            tests.push(format!("case when {text} like {rough} then {text} ~ {exact} end"));
+            // Without OFFSET 0, the text would be made again for each pattern.
+            tests.push(format!("case when {text} like {rough} then (select {in_any_format} from (select {text} offset 0) one(searched)) end"));
         }
         format!("({})", tests.join(" or "))
     }

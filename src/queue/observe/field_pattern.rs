@@ -2,15 +2,15 @@
 
 /// A double quote, however often it was escaped.
 const QUOTE: &str = r#"\\*""#;
-/// A double quote in JSON: plain, in one to three strings, and as .NET escapes it.
-const JSON_QUOTES: [&str; 5] = [r#"""#, r#"\\""#, r#"\\{3}""#, r#"\\{7}""#, r"\\+u0022"];
+/// A double quote of JSON that's inside one to three strings, and as .NET escapes it.
+const INNER_QUOTES: [&str; 4] = [r#"\\""#, r#"\\{3}""#, r#"\\{7}""#, r"\\+u0022"];
 const JSON_SPACE: &str = r"(?:\s|\\+[nrt])*";
 /// A name or a simple value in serialized PHP. A string ends at a `";` that another item follows.
 const PHP_ITEM: &str = r#"(?:N;|[idbrR]:[^;]*;|[sE]:[0-9]+:\\*"(?:[^"]|"+[^";]|"+;[^"}][^:;"])*"+;)"#;
 const LINE_START: &str = r"(?:^|\n)";
 const LINE_END: &str = r" *(?:\r?\n|$)";
 
-/// A LIKE pattern that every match fits. It's several times faster than the regular expression.
+/// A LIKE pattern that every match fits. It's several times faster than a regular expression.
 pub(super) fn rough_pattern(field: &str, value: &str) -> String {
     let value = if php_constant(value).is_some() { "" } else { value };
     format!("%{}%{}%", longest_word(field), longest_word(value))
@@ -21,22 +21,33 @@ fn longest_word(text: &str) -> &str {
     text.split(|c: char| !c.is_ascii_alphanumeric()).max_by_key(|word| word.len()).unwrap_or_default()
 }
 
-/// A regular expression for PostgreSQL.
-pub(super) fn exact_pattern(field: &str, value: &str) -> String {
-    [in_json(field, value), in_php(field, value), in_yaml(field, value), in_java(field, value)].join("|")
+/// Two regular expressions for PostgreSQL. A large one is slow, so it's only tried on texts that may have its format.
+pub(super) struct FormatPattern {
+    pub sign: &'static str,
+    pub exact: String,
 }
 
-fn in_json(field: &str, value: &str) -> String {
+pub(super) fn format_patterns(field: &str, value: &str) -> [FormatPattern; 6] {
+    let in_string = INNER_QUOTES.map(|quote| in_json(field, value, quote)).join("|");
+    [
+        FormatPattern { sign: "\"", exact: in_json(field, value, "\"") },
+        FormatPattern { sign: r#"[{](?:\s|\\+[nrt])*\\+["u]"#, exact: in_string },
+        FormatPattern { sign: "_aj_globalid", exact: as_global_id(field, value) },
+        FormatPattern { sign: "\";", exact: in_php(field, value) },
+        FormatPattern { sign: "^[^[{]", exact: in_yaml(field, value) },
+        FormatPattern { sign: "^[^[{]", exact: in_java(field, value) },
+    ]
+}
+
+fn in_json(field: &str, value: &str, quote: &str) -> String {
     let (field, value, space) = (spellings(field), spellings(value), JSON_SPACE);
-    // Active Job stores a record as its GlobalID.
-    let record = format!(r#"\{{{space}{QUOTE}_aj_globalid{QUOTE}: ?{QUOTE}gid:[^"]*/{value}{QUOTE}"#);
-    let mut forms = Vec::new();
-    for quote in JSON_QUOTES {
-        forms.push(format!("{quote}{field}{quote}{space}:{space}{quote}{value}{quote}"));
-    }
-    let quote = format!(r"(?:{QUOTE}|\\+u0022)");
-    forms.push(format!("{quote}{field}{quote}{space}:{space}(?:{value}{space}[],}}]|{record})"));
-    forms.join("|")
+    format!("{quote}{field}{quote}{space}:{space}(?:{quote}{value}{quote}|{value}{space}[],}}])")
+}
+
+/// How Active Job stores a record in JSON.
+fn as_global_id(field: &str, value: &str) -> String {
+    let (field, value) = (spellings(field), spellings(value));
+    format!(r#""{field}": ?\{{"_aj_globalid": ?"gid:[^"]*/{value}["?]"#)
 }
 
 fn in_php(field: &str, value: &str) -> String {
