@@ -48,6 +48,9 @@ pub(crate) fn text(watch: &Watch) -> String {
             ]);
         }
         out += &if rows.len() > 1 { table(&rows, "  ") } else { "  the table has no jobs\n".to_owned() };
+        if let Some(lack) = &sample.ways.lack_of_failures {
+            let _ = writeln!(out, "  {lack}");
+        }
         out += &recurring_text(watch, sample);
     }
     out
@@ -67,8 +70,12 @@ fn recurring_text(watch: &Watch, sample: &Sample) -> String {
         Some(why) => {
             _ = writeln!(out, "  can't see the schedules: {why}; pgwake doctor says what's missing")
         }
-        None if rows.len() == 1 => out += "  none is stored, and no type comes like clockwork\n",
-        None => {}
+        None => match (&sample.ways.lack_of_schedules, rows.len()) {
+            (Some(lack), 1) => _ = writeln!(out, "  no type comes like clockwork\n  {lack}"),
+            (Some(lack), _) => _ = writeln!(out, "  {lack}"),
+            (None, 1) => out += "  no schedule was found, and no type comes like clockwork\n",
+            (None, _) => {}
+        },
     }
     if rows.len() > 1 {
         out += &table(&rows, "  ");
@@ -130,6 +137,8 @@ pub(crate) fn json(watch: &Watch) -> Value {
             "types_reason": reason(activity.past.trouble(), activity.past.is_unread()),
             "types": records(sample).iter().map(record).collect::<Vec<_>>(),
             "recurring_reason": reason(activity.recurring.trouble(), activity.recurring.is_unread()),
+            "failures_unrecorded": sample.ways.lack_of_failures,
+            "recurring_unrecorded": sample.ways.lack_of_schedules,
             "recurring_is_cut": cut_of_schedules(sample).is_some(),
             "recurring": recurring(&watch.assessment(sample).schedules),
         }));

@@ -53,6 +53,12 @@ pub struct Ways {
     pub may_disconnect: bool,
     #[serde(skip_serializing_if = "Unrecorded::is_nothing")]
     pub unrecorded: Unrecorded,
+    /// A sentence for the user, if a job may have failed for good without staying in the table.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lack_of_failures: Option<String>,
+    /// A sentence for the user, if pgwake reads no schedules.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lack_of_schedules: Option<String>,
     /// The actions that the profile doesn't offer.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub refused: Vec<JobAction>,

@@ -162,3 +162,32 @@ async fn a_list_takes_a_column_of_another_table_and_says_that_done_jobs_are_gone
     let none = table.run(Whole, &["job", "--list", "--search", "order=4711"]);
     assert!(none.code == 0 && none.err.contains("done jobs are deleted or archived"), "{none:?}");
 }
+
+async fn deleted_failures_and_unread_schedules_are_not_denied(set: Set) {
+    for name in set.share(1, ["delayed-job", "pgqueuer", "symfony-messenger", "quartz", "db-scheduler"]) {
+        let table = Table::of(name).await;
+        table.add_late(1, "mail").await;
+        let failures = table.run(Whole, &["job", "failures"]);
+        assert!(failures.code == 0 && failures.out.contains(": can't "), "{name}: {failures:?}");
+        let list = table.run(Whole, &["job", "--list", "--state", "failed"]);
+        assert!(list.code == 0 && list.err.contains("doesn't record"), "{name}: {list:?}");
+        let types = table.run(Whole, &["job", "--types"]);
+        assert!(types.out.contains("doesn't record every failed job"), "{name}: {types:?}");
+        if !["pgqueuer", "db-scheduler"].contains(&name) {
+            assert!(types.out.contains("doesn't record schedules"), "{name}: {types:?}");
+            assert!(!types.out.contains(" 0 "), "no count of deaths: {name}: {types:?}");
+        }
+    }
+}
+in_two_sets!(deleted_failures_and_unread_schedules_are_not_denied);
+
+#[tokio::test]
+async fn a_filter_names_the_failed_jobs_of_laravel_that_have_no_time_of_adding() {
+    let table = Table::of("laravel").await;
+    table.add("failed", 2, "'mail', 'no'").await;
+    for command in [&["job", "--list"][..], &["job", "retry", "--dry-run"]] {
+        let ran = table.run(Whole, &[command, &["--added-since", "9h"]].concat());
+        let said = format!("{}{}", ran.out, ran.err);
+        assert!(said.contains("doesn't record the creation time of 2 failed jobs"), "{ran:?}");
+    }
+}

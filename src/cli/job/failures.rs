@@ -9,7 +9,7 @@ use crate::cli::options::hints::same_queue;
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, print, print_warnings};
 use crate::diagnosis::views::why_job_waits::describe_cause;
 use crate::model::{Backlog, Cause, Causes, JobAction, Quality, Trouble};
-use crate::queue::Queue;
+use crate::queue::{Fact, Queue};
 use crate::sampler::SlowSampler;
 use crate::text::{clean, count, counted, quote_shell};
 
@@ -37,6 +37,7 @@ pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcom
         }
     };
     print_warnings(&sampler.left_out());
+    let lack_in = |backlog: &Backlog| sampler.queue(&backlog.queue)?.lack_of(Fact::Failures).map(clean);
     if args.json {
         let all: Vec<_> = backlogs
             .iter()
@@ -46,7 +47,8 @@ pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcom
                 let total = read.and_then(|c| if c.more { c.total.current().copied() } else { Some(c.seen) });
                 let causes = read.map(as_json);
                 json!({ "queue": b.queue, "read": seen, "is_sample": more, "failed": total, "causes": causes, "reason": why,
-                        "is_cut": read.map(|c| c.is_cut), "cancelled": b.cancelled.current().map(|jobs| jobs.seen) })
+                        "is_cut": read.map(|c| c.is_cut), "cancelled": b.cancelled.current().map(|jobs| jobs.seen),
+                        "failures_unrecorded": lack_in(b) })
             })
             .collect();
         print(&format!("{:#}\n", json!(all)))?;
@@ -54,7 +56,7 @@ pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcom
     }
     for backlog in &backlogs {
         let options = same_queue(connect, &settings, &backlog.queue);
-        print(&as_text(backlog, &options))?;
+        print(&as_text(backlog, lack_in(backlog).as_deref(), &options))?;
         let has_failed = backlog.causes.value().is_some_and(|all| all.causes.iter().any(|c| c.jobs > 0));
         if has_failed && let Some(queue) = sampler.queue(&backlog.queue) {
             print(&format!("{}\n", how_to_retry(queue, &options)))?;
@@ -110,7 +112,7 @@ fn as_json(all: &Causes) -> Vec<serde_json::Value> {
 }
 
 /// `options` are appended to the suggested command, so that it targets this queue.
-fn as_text(backlog: &Backlog, options: &str) -> String {
+fn as_text(backlog: &Backlog, lack: Option<&str>, options: &str) -> String {
     let queue = &backlog.queue;
     let Some(found) = backlog.causes.value() else {
         let why = backlog.causes.trouble().map(ToString::to_string).unwrap_or_default();
@@ -122,7 +124,10 @@ fn as_text(backlog: &Backlog, options: &str) -> String {
             format!(", not counting {at_least}{}", counted(jobs.seen, "cancelled job"))
         });
     if found.causes.is_empty() {
-        return format!("{queue}: no job has failed{cancelled}\n");
+        return match lack {
+            Some(lack) => format!("{queue}: can't tell whether jobs have failed{cancelled}: {lack}\n"),
+            None => format!("{queue}: no job has failed{cancelled}\n"),
+        };
     }
     let of = if found.more
         && let Some(jobs) = found.total.current()
@@ -156,6 +161,9 @@ fn as_text(backlog: &Backlog, options: &str) -> String {
         let name = if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause };
         text +=
             &format!("  {name}: {}, {about}\n", found.quality_of(cause).counted(cause.all_jobs(), "job"));
+    }
+    if let Some(lack) = lack {
+        text += &format!("{lack}\n");
     }
     if let Some(id) =
         found.causes.iter().find_map(|cause| cause.example.as_ref().and(cause.example_id.as_ref()))

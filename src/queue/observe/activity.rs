@@ -4,6 +4,7 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::activity_plan::{ActivityPlan, Choice, ROWS};
+use super::records::Fact;
 use crate::model::{
     Attempts, Blocked, HeldBack, Hindrance, JobAction, JobState, Mover, Obstacle, OnFailure, Overdue,
     Repeater, Repeats, Unclaimable, Unrecorded, Ways,
@@ -60,6 +61,8 @@ impl Queue {
                 failed_jobs: !library.states.contains_key(&JobState::Failed),
                 scheduled_jobs: !library.states.contains_key(&JobState::Scheduled),
             },
+            lack_of_failures: self.lack_of(Fact::Failures).map(clean),
+            lack_of_schedules: self.lack_of(Fact::Schedules).map(clean),
             refused: JobAction::ALL.into_iter().filter(is_refused).collect(),
             refuses_pause: self.pauses_table().is_none() || self.pause_refusal(true).is_some(),
             refuses_wake_up: self.wake_refusal().is_some(),

@@ -223,6 +223,11 @@ impl Conditions {
         self.only.error.is_some() || self.only.cause.as_ref().is_some_and(|cause| !cause.is_empty())
     }
 
+    pub(super) fn asks_for_failures(&self) -> bool {
+        let is_about_ends = self.only.has_failed || self.names_error() || self.only.goes_by_time_ended();
+        self.wants(JobState::Failed) && (self.values.state.is_some() || is_about_ends)
+    }
+
     pub(super) fn wanted_states(&self) -> Vec<JobState> {
         JobState::ALL.into_iter().filter(|state| self.wants(*state)).collect()
     }

@@ -6,6 +6,7 @@ use tokio_postgres::types::Type;
 
 use super::activity::chosen;
 use super::activity_plan::ActivityPlan;
+use super::records::Fact;
 use super::slices::{Slice, Slicer};
 use super::sql::MOST_SUMS;
 use crate::model::{JobState, Limited, Recurring};
@@ -142,7 +143,10 @@ impl Queue {
         let selects = match source {
             PastSource::Log { statement, tells_deaths } => {
                 let part = read_part(session, statement, rows, until, None).await?;
-                return Ok(PastPart { lacks_deaths: !tells_deaths, ..part });
+                // A log that keeps every end also has the failed jobs that were deleted.
+                let keeps_all = self.inner.library.history.iter().all(|log| !log.may_delete);
+                let has_deaths = *tells_deaths && (keeps_all || self.lack_of(Fact::Failures).is_none());
+                return Ok(PastPart { lacks_deaths: !has_deaths, ..part });
             }
             PastSource::Deaths => builder.ends_beside(false, &self.inner.missing),
             // Slices by the time of the end lack the deaths that have another time, or none.
@@ -160,11 +164,13 @@ impl Queue {
         };
         if selects.is_empty() {
             let has_all_rows = matches!(source, PastSource::Table(slicer) if slicer.outside().is_none());
-            let has_deaths = has_all_rows && builder.has_state_in_table(JobState::Failed);
+            let has_deaths = has_all_rows
+                && builder.has_state_in_table(JobState::Failed)
+                && self.lack_of(Fact::Failures).is_none();
             return Ok(PastPart { lacks_deaths: !has_deaths, ..PastPart::default() });
         }
         let part = read_part(session, &builder.sums_of(&selects), rows, until, None).await?;
-        Ok(PastPart { lacks_deaths: part.ends >= rows || !self.has_state(JobState::Failed), ..part })
+        Ok(PastPart { lacks_deaths: part.ends >= rows || self.lack_of(Fact::Failures).is_some(), ..part })
     }
 
     /// `None` if the library stores nothing about recurring jobs. It reads at most `job_rows` of the job table.

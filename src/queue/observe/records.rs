@@ -10,8 +10,10 @@ use crate::queue::sql::LibraryBuilder;
 /// Something that a queue may not record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Fact {
-    /// Which jobs are in a state. For failed jobs, that's whether it records failures.
+    /// Which jobs are in a state.
     Jobs(JobState),
+    /// Every job that has failed for good. A library may have that state, and still delete most such jobs.
+    Failures,
     Schedules,
     Claims,
     Type,
@@ -40,6 +42,7 @@ impl Fact {
     pub(super) fn describe_lack(self, jobs: &str) -> String {
         let what = match self {
             Self::Jobs(state) => format!("{} jobs", state.word()),
+            Self::Failures => "every failed job".to_owned(),
             Self::Schedules => "schedules".to_owned(),
             Self::Claims => "claims".to_owned(),
             Self::Type => format!("the type of {jobs}"),
@@ -66,7 +69,11 @@ pub(in crate::queue) struct Records {
 impl Records {
     pub(in crate::queue) fn of(builder: &LibraryBuilder<'_>) -> Self {
         let mut records = Self::default();
-        let of_queue = JobState::ALL.map(Fact::Jobs).into_iter().chain([Fact::Schedules, Fact::Claims]);
+        let of_queue = JobState::ALL.map(Fact::Jobs).into_iter().chain([
+            Fact::Failures,
+            Fact::Schedules,
+            Fact::Claims,
+        ]);
         for fact in of_queue.chain(Fact::OF_A_JOB) {
             if !builder.has_place_for(fact) {
                 records.lacks.insert(fact, builder.why_unrecorded(fact));
@@ -105,6 +112,9 @@ impl LibraryBuilder<'_> {
         let (job, lease) = (&self.l.job, &self.l.lease);
         match fact {
             Fact::Jobs(state) => self.l.sources(state).iter().any(|source| source.condition != "false"),
+            Fact::Failures => {
+                self.has_place_for(Fact::Jobs(JobState::Failed)) && self.l.deletes_failed.is_none()
+            }
             Fact::Schedules => !self.l.recurring.is_empty(),
             Fact::Claims => self.has_place_for(Fact::Jobs(JobState::Running)) || job.started_at.is_some(),
             Fact::Type => job.kind.is_some() || job.queue.is_some(),
@@ -119,10 +129,17 @@ impl LibraryBuilder<'_> {
     }
 
     fn why_unrecorded(&self, fact: Fact) -> String {
+        if fact == Fact::Failures && self.l.deletes_failed.is_none() {
+            return self.why_unrecorded(Fact::Jobs(JobState::Failed));
+        }
         let lack = fact.describe_lack("a job");
+        if fact == Fact::Schedules {
+            return format!("{lack}, and pgwake doesn't read those that are kept elsewhere");
+        }
         let times = &self.l.unknown_times;
         let detail = match (fact, &times.due, &times.lease_end) {
             (Fact::Jobs(state), ..) => self.l.unknown.get(&state),
+            (Fact::Failures, ..) => self.l.deletes_failed.as_ref(),
             (Fact::Due, Some(Trouble::Skipped(why)), _)
             | (Fact::LeaseEnd, _, Some(Trouble::Skipped(why))) => Some(why),
             _ => None,

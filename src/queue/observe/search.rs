@@ -224,6 +224,12 @@ impl Search {
         {
             facts.retain(|fact| *fact != Fact::Error);
         }
+        if self.found.is_empty()
+            && self.conditions.asks_for_failures()
+            && self.queue.lack_of(Fact::Jobs(JobState::Failed)).is_none()
+        {
+            facts.push(Fact::Failures);
+        }
         // `lacks_done_jobs` says this.
         if !self.queue.has_state(JobState::Done) {
             facts.retain(|fact| *fact != Fact::Jobs(JobState::Done));

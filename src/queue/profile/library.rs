@@ -157,6 +157,8 @@ pub struct Library {
     #[serde(skip)]
     pub(in crate::queue) retried_at: Option<String>,
     pub(in crate::queue) undo: Option<UndoSql>,
+    /// Which failed jobs the library doesn't keep by default, as a remark in brackets.
+    pub(in crate::queue) deletes_failed: Option<String>,
     /// When the library deletes jobs that were given up, as a sentence without its full stop.
     pub(in crate::queue) deletes_given_up: Option<String>,
     /// Functions of the library that the actions call, with the types of their arguments.

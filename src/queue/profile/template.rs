@@ -37,6 +37,7 @@ const NOT_SENT: &[&str] = &[
     "limits",
     "unknown",
     "late_result",
+    "deletes_failed",
     "deletes_given_up",
     "effect",
     "warning",

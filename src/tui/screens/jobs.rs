@@ -92,12 +92,14 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     }
     let border = if is_current { Role::Focus } else { Role::Border };
     let inner = paint::draw_padded_panel(ui, buf, area, &title, border);
+    let lack = ui.app.sample().and_then(|s| s.ways.lack_of_failures.as_deref());
+    let none = lack.unwrap_or("no job has failed for good");
     let empty = match ui.app.sample().and_then(|s| s.counts.failed.current()) {
-        Some(0) => ("no job has failed for good".to_owned(), Role::Dim),
+        Some(0) => (none.to_owned(), Role::Dim),
         Some(_) if causes.is_some_and(Reading::is_current) => {
             ("loading: errors are read every few seconds".to_owned(), Role::Unknown)
         }
-        _ => empty_list(causes, "no job has failed for good"),
+        _ => empty_list(causes, none),
     };
     let grid = Grid { list: List::Causes, columns: Cause::COLUMNS, rows: ui.app.causes(), empty };
     let look = Look {
