@@ -146,7 +146,12 @@ fn one(
     if is_older {
         row.found.push(("shown under the library's name", is_named(&conninfo, older::split(name).0)));
     }
-    for version in if is_older && !is_only_watched(name) { &["current"] } else { actions::versions(name) } {
+    let has_own_actions = !actions::versions(older::split(name).0).is_empty();
+    for version in if is_older && has_own_actions && !is_only_watched(name) {
+        &["current"]
+    } else {
+        actions::versions(name)
+    } {
         let outcome = runtime.block_on(actions::compare(&driver, &databases, version));
         row.found.push(("actions as the library's own", outcome));
     }
@@ -166,7 +171,7 @@ fn one(
 
 /// Whether pgwake offers no action for this release of a library.
 fn is_only_watched(name: &str) -> bool {
-    matches!(older::split(name), ("django-tasks", _) | ("dbos", Some("1.14.0" | "2.10.0")))
+    matches!(older::split(name), ("dbos", Some("1.14.0" | "2.10.0")))
 }
 
 /// Checks that the library's profile finds the queue without a warning, and that the server accepts every statement.

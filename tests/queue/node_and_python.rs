@@ -187,8 +187,7 @@ async fn django_tasks_without_a_time_are_ready_since_they_were_enqueued() {
     django.assert_listed(7).await;
     assert_eq!(django.holders().await, ["web-1"]);
     assert!(django.error(FAILED_TASK).await.contains("KeyError: no such mailbox"));
-    django.assert_no_action();
-    django.assert_says(&["job", "release", "--live", "--yes", RUNNING_TASK], "enqueue the task again");
+    django.assert_says(&["job", "retry", "--yes", FAILED_TASK], "enqueue it again");
 }
 
 #[tokio::test]
