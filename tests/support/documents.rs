@@ -74,12 +74,15 @@ pub fn libraries() -> String {
          pgwake finds the tables of {} queue libraries by itself, in any schema. It also reads awa, but not the storage \
          that awa uses by default. It changes jobs the way the library does, and \
          never adds or runs any. For a table that isn't listed here, see [your own table](../profiles.md).\n\n\
-         | library | `--profile` | tested with | release | retry | give up | run now | times of ended jobs | errors | workers |\n\
-         |---|---|---|---|---|---|---|---|---|---|\n\
+         | library | `--profile` | tested with | release | retry | give up | run now | search | schedules | times of ended jobs | errors | workers |\n\
+         |---|---|---|---|---|---|---|---|---|---|---|---|\n\
          {table}\n\
          * **Tested with**: a version means that the tests run the library's own client and workers.\n\
-         * **Actions**: \"run\" means that a test runs the library's own operation beside pgwake's and compares the rows. \
-         \"read\" means that it was only compared with the library's source. \"—\" isn't offered, and pgwake says why if you try.\n\
+         * **Actions**: \"yes\" means that a test runs the action on the real library, and compares the rows with those of the \
+         library's own operation, if it has one. \"From its source\" means that it was only compared with the library's code. \
+         After a \"no\", pgwake says why if you try.\n\
+         * **Search**: whether [`--search order=4711`](../screens-and-keys.md#find-a-job) reads the library's default payloads.\n\
+         * **Schedules**: whether pgwake reads the library's recurring jobs.\n\
          * **The last three** are evidence for [the verdict](../verdict.md). Without the times, pgwake has to watch for a while. \
          Without a record of workers, it can't prove that one is dead.\n\n\
          An action's preview, or `--dry-run`, says exactly what it does. `pgwake doctor` prints the indexes that make the figures \
@@ -111,14 +114,27 @@ fn table_row(p: &Profile, l: &Library) -> String {
         "no"
     };
     format!(
-        "| [{}](#{}) | `{}` | {} | {} | {ended} | {} | {workers} |\n",
+        "| [{}](#{}) | `{}` | {} | {} | {} | {} | {ended} | {} | {workers} |\n",
         l.library,
         l.library.to_lowercase().replace(' ', "-").replace('.', ""),
         p.name,
         l.version.as_deref().unwrap_or("a copy of its table"),
         [&l.release, &l.retry, &l.give_up, &l.run_now].map(mark).join(" | "),
+        search(&p.name),
+        if keys["recurring"][0].is_null() { "no" } else { "yes" },
         if l.job.error.is_some() { "yes" } else { "no" },
     )
+}
+
+/// A profile doesn't say which format its library writes by default.
+fn search(profile: &str) -> &'static str {
+    match profile {
+        "db-scheduler" => "no, unless it's set to JSON",
+        "dbos" => "no in Python, which pickles them",
+        "quartz" => "yes, but in Java only strings",
+        "hangfire" | "jobrunr" => "yes, in arguments that are objects",
+        _ => "yes",
+    }
 }
 
 /// Where a library keeps its jobs, and who frees their leases.
@@ -174,10 +190,10 @@ const GENERATED: &str = "\n<!-- Generated. CONTRIBUTING.md says how. -->\n";
 /// How an action was compared with the library's own operation.
 fn mark(action: &ActionSql) -> &'static str {
     match (action.is_offered(), action.compared) {
-        (false, _) => "—",
-        (true, Some(Compared::Running)) => "run",
-        (true, Some(Compared::Reading)) => "read",
-        (true, None) => "not compared",
+        (false, _) => "no",
+        (true, Some(Compared::Running)) => "yes",
+        (true, Some(Compared::Reading)) => "yes, from its source",
+        (true, None) => "yes, unchecked",
     }
 }
 
