@@ -80,7 +80,7 @@ pub(crate) async fn run_checks_within(
     };
     checks.run("library release", releases).await;
     if queues.iter().any(|queue| queue.profile().schema != "pgwake") {
-        checks.run("claim success", settings::statement_counts(session)).await;
+        checks.run("claim success", settings::statement_counts(session, &queues)).await;
     }
     checks.run("wake-ups", channel::test_wakeup(session, conninfo, &queues)).await;
     for queue in &queues {

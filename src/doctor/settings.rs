@@ -3,6 +3,7 @@
 use super::or_pass;
 use crate::model::{Check, Standing};
 use crate::postgres::{Error, Fields, Session};
+use crate::queue::{Fact, Queue};
 use crate::text::{age, clean, quote_literal};
 
 /// Reads `reset_val`, the value a new session of this role starts with, because this session has changed some settings.
@@ -107,8 +108,12 @@ pub(super) async fn standbys(session: &Session) -> Result<Check, Error> {
 }
 
 /// A server without the extension is fine. It only leaves one figure unknown.
-pub(super) async fn statement_counts(session: &Session) -> Result<Check, Error> {
+pub(super) async fn statement_counts(session: &Session, queues: &[Queue]) -> Result<Check, Error> {
     const CHECK: &str = "claim success";
+    let lacks: Option<Vec<&str>> = queues.iter().map(|queue| queue.lack_of(Fact::Claims)).collect();
+    if let Some([why, ..]) = lacks.as_deref() {
+        return Ok(Check::pass(CHECK, format!("unknown: {why}")));
+    }
     let sql = "select exists (select from pg_extension where extname = 'pg_stat_statements')
                       and current_setting('pg_stat_statements.max', true) is not null as is_there";
     Ok(match crate::postgres::column(&session.query_one(sql, &[]).await?, "is_there")? {

@@ -82,6 +82,9 @@ pub struct Clients {
     /// An estimate from those claims, which no finding reads. `None` without claims.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub claim_success: Reading<Option<f64>>,
+    /// No statement of this library is a claim, so `pg_stat_statements` wouldn't help.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_claims: bool,
     /// Read only while jobs wait, or few connections are left.
     pub limits: Reading<Vec<ConnectionLimit>>,
     /// The notification queue was empty in the sample before, so its entries may still be on their way.

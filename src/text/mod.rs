@@ -11,6 +11,7 @@ mod format;
 mod ident;
 mod secret;
 mod statement;
+mod statement_pattern;
 mod time;
 mod width;
 
@@ -29,6 +30,7 @@ pub use statement::without_literals;
 pub(crate) use statement::{
     assigned_columns, bare_code, columns_of_row, parameters_of, replace_code, replace_first_parameter,
 };
+pub(crate) use statement_pattern::{StatementPattern, StatementWords};
 pub(crate) use time::parse_long_time;
 pub use time::{keep_text, parse_keep, parse_time, time_text};
 pub use width::{fit, fit_middle, hang, pad_left, width, wrap};

@@ -3,6 +3,7 @@
 //! An answer is right if it equals the story, or if the table doesn't record it and pgwake says so. Each table states
 //! what it records, so that pgwake can't pass by refusing.
 
+mod claims;
 mod hand_written;
 mod live;
 mod questions;

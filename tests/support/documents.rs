@@ -74,8 +74,8 @@ pub fn libraries() -> String {
          pgwake finds the tables of {} queue libraries by itself, in any schema. It also reads awa, but not the storage \
          that awa uses by default. It changes jobs the way the library does, and \
          never adds or runs any. For a table that isn't listed here, see [your own table](../profiles.md).\n\n\
-         | library | `--profile` | tested with | release | retry | give up | run now | search | schedules | times of ended jobs | errors | workers |\n\
-         |---|---|---|---|---|---|---|---|---|---|---|---|\n\
+         | library | `--profile` | tested with | release | retry | give up | run now | search | schedules | claim success | times of ended jobs | errors | workers |\n\
+         |---|---|---|---|---|---|---|---|---|---|---|---|---|\n\
          {table}\n\
          * **Tested with**: a version means that the tests run the library's own client and workers.\n\
          * **Actions**: \"yes\" means that a test runs the action on the real library, and compares the rows with those of the \
@@ -83,6 +83,8 @@ pub fn libraries() -> String {
          After a \"no\", pgwake says why if you try.\n\
          * **Search**: whether [`--search order=4711`](../screens-and-keys.md#find-a-job) reads the library's default payloads.\n\
          * **Schedules**: whether pgwake reads the library's recurring jobs.\n\
+         * **Claim success** is [an estimate](claims-and-reconnects.md#claim-success) that needs `pg_stat_statements`. \
+         \"with one queue\" means that several queues also need `pg_stat_statements.track = all`.\n\
          * **The last three** are evidence for [the verdict](../verdict.md). Without the times, pgwake has to watch for a while. \
          Without a record of workers, it can't prove that one is dead.\n\n\
          An action's preview, or `--dry-run`, says exactly what it does. `pgwake doctor` prints the indexes that make the figures \
@@ -106,6 +108,13 @@ fn table_row(p: &Profile, l: &Library) -> String {
     } else {
         "no"
     };
+    let claims = if keys["claim"]["unknown"].is_string() {
+        "no"
+    } else if keys["claim"]["shared_by"].is_string() {
+        "with one queue"
+    } else {
+        "yes"
+    };
     let workers = if !keys["workers"].is_null() {
         "yes"
     } else if keys["rescue"]["heartbeat"] == true {
@@ -114,7 +123,7 @@ fn table_row(p: &Profile, l: &Library) -> String {
         "no"
     };
     format!(
-        "| [{}](#{}) | `{}` | {} | {} | {} | {} | {ended} | {} | {workers} |\n",
+        "| [{}](#{}) | `{}` | {} | {} | {} | {} | {claims} | {ended} | {} | {workers} |\n",
         l.library,
         l.library.to_lowercase().replace(' ', "-").replace('.', ""),
         p.name,
@@ -161,6 +170,9 @@ fn notes(p: &Profile, l: &Library) -> Vec<String> {
     for (state, why) in &l.unknown {
         let always = if l.sources(*state).is_empty() { "" } else { " always" };
         notes.push(format!("pgwake doesn't{always} show {} jobs: {why}.", state.word()));
+    }
+    if let Some(why) = serde_json::to_value(l).unwrap()["claim"]["unknown"].as_str() {
+        notes.push(format!("Claim success is unknown: {why}."));
     }
     if l.release.is_offered() {
         notes.insert(

@@ -45,10 +45,6 @@ impl Queue {
         self.inner.library.sessions.as_ref().map(|sessions| sessions.worker.as_str())
     }
 
-    pub(crate) fn claim_function(&self) -> Option<&str> {
-        self.inner.library.claim_function.as_deref()
-    }
-
     pub(crate) async fn worker_sessions(&self, session: &Session) -> Result<Connected, Error> {
         let profile = self.profile();
         let pattern = self.worker_pattern();

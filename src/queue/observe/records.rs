@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::model::{JobState, Trouble};
 use crate::queue::Queue;
-use crate::queue::profile::RowSource;
+use crate::queue::profile::{ClaimPatterns, RowSource};
 use crate::queue::sql::LibraryBuilder;
 
 /// Something that a queue may not record.
@@ -64,11 +64,12 @@ pub(in crate::queue) struct Records {
     lacks: BTreeMap<Fact, String>,
     /// The condition for the jobs of a state that lack a fact. Only the rows show whether there are any.
     gaps: BTreeMap<Fact, BTreeMap<JobState, String>>,
+    claims: ClaimPatterns,
 }
 
 impl Records {
     pub(in crate::queue) fn of(builder: &LibraryBuilder<'_>) -> Self {
-        let mut records = Self::default();
+        let mut records = Self { claims: builder.l.claim_patterns(&builder.p.table), ..Self::default() };
         let of_queue = JobState::ALL.map(Fact::Jobs).into_iter().chain([
             Fact::Failures,
             Fact::Schedules,
@@ -96,6 +97,10 @@ impl Records {
 }
 
 impl Queue {
+    pub(crate) fn claim_patterns(&self) -> &ClaimPatterns {
+        &self.inner.records.claims
+    }
+
     /// The reason, if the queue records this fact for no job.
     pub(crate) fn lack_of(&self, fact: Fact) -> Option<&str> {
         self.inner.records.lacks.get(&fact).map(String::as_str)
@@ -116,7 +121,7 @@ impl LibraryBuilder<'_> {
                 self.has_place_for(Fact::Jobs(JobState::Failed)) && self.l.deletes_failed.is_none()
             }
             Fact::Schedules => !self.l.recurring.is_empty(),
-            Fact::Claims => self.has_place_for(Fact::Jobs(JobState::Running)) || job.started_at.is_some(),
+            Fact::Claims => self.l.why_claims_are_unknown().is_none(),
             Fact::Type => job.kind.is_some() || job.queue.is_some(),
             Fact::Error => job.error.is_some(),
             Fact::Payload => job.payload.is_some() || !self.l.arguments.is_empty(),
@@ -131,6 +136,9 @@ impl LibraryBuilder<'_> {
     fn why_unrecorded(&self, fact: Fact) -> String {
         if fact == Fact::Failures && self.l.deletes_failed.is_none() {
             return self.why_unrecorded(Fact::Jobs(JobState::Failed));
+        }
+        if let (Fact::Claims, Some(why)) = (fact, self.l.why_claims_are_unknown()) {
+            return why.to_owned();
         }
         let lack = fact.describe_lack("a job");
         if fact == Fact::Schedules {

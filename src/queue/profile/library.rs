@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::claim::{ClaimKeys, ClaimPatterns};
 use super::sections::{
     ArgumentsSql, BlockedSql, HistorySql, JobLogSql, LookupSql, PollSql, RecurringSql, SessionsSql,
     WorkersSql,
@@ -112,6 +113,7 @@ pub struct Library {
     /// Whether a running worker always has a session, so that missing sessions are evidence.
     #[serde(default)]
     pub(in crate::queue) keeps_connection: bool,
+    pub(in crate::queue) claim: Option<ClaimKeys>,
     /// How the name of the function begins with which workers claim, in lower case.
     pub(in crate::queue) claim_function: Option<String>,
     /// Whether workers hold jobs by advisory locks, so that the end of a session frees them.
@@ -484,6 +486,15 @@ impl Library {
         }
     }
 
+    pub(in crate::queue) fn claim_patterns(&self, table: &str) -> ClaimPatterns {
+        ClaimPatterns::new(self.claim.as_ref(), self.claim_function.as_deref(), table)
+    }
+
+    pub(in crate::queue) fn why_claims_are_unknown(&self) -> Option<&str> {
+        // A profile with a function may have inherited the reason.
+        if self.claim_function.is_some() { None } else { self.claim.as_ref()?.unknown.as_deref() }
+    }
+
     pub(super) fn problem(&self) -> Option<String> {
         if self.library.is_empty() || clean(&self.library) != self.library {
             return Some("library: must be a plain, non-empty name".to_owned());
@@ -497,7 +508,7 @@ impl Library {
         if self.history.iter().any(|history| !history.select.contains("$1")) {
             return Some("history.select: must end with limit $1".to_owned());
         }
-        self.action_problem().or_else(|| self.state_problem())
+        self.action_problem().or_else(|| self.state_problem()).or_else(|| self.claim.as_ref()?.problem())
     }
 
     fn state_problem(&self) -> Option<String> {

@@ -11,6 +11,7 @@
 mod action;
 mod assumed;
 mod builtin;
+mod claim;
 mod creation;
 mod expr;
 mod give_up_note;
@@ -48,6 +49,7 @@ pub use builtin::builtin;
 pub(crate) use builtin::builtin_where;
 #[doc(hidden)]
 pub use builtin::{BUILTIN, all_builtin};
+pub(crate) use claim::{ClaimForm, ClaimPatterns};
 #[doc(hidden)]
 pub use expr::MAX_EXPIRIES;
 pub(in crate::queue) use hold::{Finish, Hold};

@@ -9,6 +9,8 @@
 use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::queue::Queue;
+use crate::queue::profile::ClaimPatterns;
+use crate::text::StatementWords;
 
 /// A session that serves one poll doesn't claim for this long.
 const KEPT_FOR: TimeDelta = TimeDelta::seconds(2);
@@ -20,25 +22,39 @@ const JITTER: TimeDelta = TimeDelta::seconds(1);
 /// A session may be polling once it was seen in this many transactions.
 const POLLS: u32 = 3;
 
-/// The text by which a queue's claims are recognized.
+/// How the sessions of a queue's workers are recognized. Queues with the same text share a sign.
 #[derive(Clone, Debug)]
-pub(super) struct Sign {
+pub(super) struct Sign<'a> {
     pub text: String,
-    /// Otherwise it's a name that the statement contains.
+    /// Whether it's the profile's pattern for any statement of a worker. Otherwise it's a name.
     pub is_pattern: bool,
+    /// Whether a statement that locks rows and contains the name is taken for a claim.
+    pub is_guess: bool,
     pub relation: String,
+    pub claims: Vec<&'a ClaimPatterns>,
 }
 
-impl Sign {
-    pub(super) fn of(queue: &Queue) -> Self {
-        let profile = queue.profile();
-        let relation = profile.relation();
-        if let Some(pattern) = queue.worker_pattern() {
-            return Self { text: pattern.to_owned(), is_pattern: true, relation };
-        }
+impl<'a> Sign<'a> {
+    pub(super) fn of(queue: &'a Queue) -> Self {
+        let (profile, pattern, claims) = (queue.profile(), queue.worker_pattern(), queue.claim_patterns());
         let has_own_schema = !profile.is_of_application() && profile.schema != "public";
         let name = if has_own_schema { &profile.schema } else { &profile.table };
-        Self { text: name.to_lowercase(), is_pattern: false, relation }
+        Self {
+            text: pattern.map_or_else(|| name.to_lowercase(), str::to_owned),
+            is_pattern: pattern.is_some(),
+            is_guess: claims.needs_guess,
+            relation: profile.relation(),
+            claims: vec![claims],
+        }
+    }
+
+    pub(super) fn merge(&mut self, other: Self) {
+        self.is_guess |= other.is_guess;
+        self.claims.extend(other.claims);
+    }
+
+    pub(super) fn is_claim(&self, statement: &StatementWords) -> bool {
+        self.claims.iter().any(|claims| claims.form_of(statement).is_some())
     }
 }
 

@@ -6,7 +6,7 @@
 //! A listener's channel is one of the queue's, or is named after its library. A client is an address, a role and an
 //! application name. Sessions that it loses together count once, unless each of them listened.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 use tokio_postgres::Row;
@@ -16,7 +16,7 @@ use super::claiming::{Claiming, Sign};
 use crate::model::Reconnected;
 use crate::postgres::{Error, Fields, Param, Session, column, raw_text};
 use crate::queue::Queue;
-use crate::text::{channel_after, without_line_comments};
+use crate::text::{StatementWords, channel_after, without_line_comments};
 
 const MAX_SESSIONS: usize = 2000;
 /// How long a session that has ended waits for its successor.
@@ -124,21 +124,26 @@ impl Listeners {
         &self,
         session: &Session,
         others: &[i32],
-        signs: &[Sign],
+        signs: &[Sign<'_>],
     ) -> Result<Vec<Backend>, Error> {
         let pids: Vec<i32> = self.live.keys().chain(others).copied().collect();
         let since = self.read_at.map(|at| at - OVERLAP);
         let texts: Vec<&str> = signs.iter().map(|sign| sign.text.as_str()).collect();
         let are_patterns: Vec<bool> = signs.iter().map(|sign| sign.is_pattern).collect();
         let relations: Vec<&str> = signs.iter().map(|sign| sign.relation.as_str()).collect();
+        let are_guesses: Vec<bool> = signs.iter().map(|sign| sign.is_guess).collect();
+        let claims = signs.iter().flat_map(|sign| &sign.claims);
+        let likes = Vec::from_iter(BTreeSet::from_iter(claims.flat_map(|claims| &claims.rough_likes)));
         let limit = MAX_SESSIONS as i64;
-        let params: [Param<'_>; 6] = [
+        let params: [Param<'_>; 8] = [
             (&pids, Type::INT4_ARRAY),
             (&since, Type::TIMESTAMPTZ),
             (&texts, Type::TEXT_ARRAY),
             (&are_patterns, Type::BOOL_ARRAY),
             (&limit, Type::INT8),
             (&relations, Type::TEXT_ARRAY),
+            (&are_guesses, Type::BOOL_ARRAY),
+            (&likes, Type::TEXT_ARRAY),
         ];
         let sql = include_str!("listeners.sql")
             .replace("{user}", &raw_text("usename::text", 512))
@@ -147,7 +152,20 @@ impl Listeners {
         if rows.len() == MAX_SESSIONS {
             return Err(Error::NotApplicable("too many sessions to follow".to_owned()));
         }
-        rows.iter().map(parse_backend).collect()
+        let mut backends = Vec::new();
+        for row in &rows {
+            let mut backend = parse_backend(row)?;
+            if let Some(statement) = column::<Option<Vec<u8>>>(row, "like_a_claim")? {
+                let words = StatementWords::of(&String::from_utf8_lossy(&statement));
+                for sign in signs {
+                    if !backend.signs.contains(&sign.text) && sign.is_claim(&words) {
+                        backend.signs.push(sign.text.clone());
+                    }
+                }
+            }
+            backends.push(backend);
+        }
+        Ok(backends)
     }
 
     pub(super) fn update(&mut self, backends: &[Backend], now: DateTime<Utc>) {

@@ -2,16 +2,18 @@
 -- workers are left out, because they report their reconnects.
 -- $3 the signs of claims. $4 says for each whether it's a pattern, or else a name in the statement. $5 the limit.
 -- $6 has the table of each sign. A COMMIT or a pool's reset may hide a claim on any table that the role may change.
+-- $7 says for each name whether claims are guessed by it. $8 LIKE patterns for the claims that profiles describe.
 select pid, backend_start, coalesce(host(client_addr), 'the local socket'), {user}, application_name,
        coalesce(datname = current_database(), false), case when mentions then substring(head for 400) end,
-       pg_postmaster_start_time(), signs, possible_signs, query_start
+       pg_postmaster_start_time(), signs, possible_signs, query_start, like_a_claim
 from (
   select a.*, head, coalesce(encode(substring(head for 400), 'escape') ilike '%listen%', false) as mentions,
-         array(select sign from unnest($3::text[], $4::bool[]) s(sign, is_pattern)
+         case when may_claim and words like any ($8) then head end as like_a_claim,
+         array(select sign from unnest($3::text[], $4::bool[], $7::bool[]) s(sign, is_pattern, is_guess)
                where may_claim
                  -- A pattern that fits any statement doesn't tell a claim.
                  and case when is_pattern then words ~* sign and 'commit' !~* sign
-                          else strpos(words, sign) > 0
+                          else is_guess and strpos(words, sign) > 0
                                and words ~ 'skip\s+locked|for update|advisory_lock|^\s*(begin\s*;\s*)?update\s|get_job|claim\w*\('
                                and words !~ '^\s*insert' end) as signs,
          case when may_claim and (words ~ '^(\s|/\*[^*]*\*/)*(begin|commit|end|rollback|discard|deallocate)\M[^;]*;?\s*$'
@@ -26,5 +28,5 @@ from (
     and ($2 is null or greatest(state_change, backend_start) > $2 or pid = any ($1))
   offset 0
 ) a
-where mentions or signs <> '{}' or possible_signs <> '{}' or pid = any ($1) or backend_start > $2
+where mentions or like_a_claim is not null or signs <> '{}' or possible_signs <> '{}' or pid = any ($1) or backend_start > $2
 order by backend_start limit $5

@@ -18,7 +18,7 @@ use tokio::join;
 use super::standby;
 use crate::model::{Clients, ConnectionLimit, Reading, Sample, SessionMark, Trouble, WorkerRow};
 use crate::postgres::{Error, Session};
-use crate::queue::{self, LocalReports, Queue, WorkerPast};
+use crate::queue::{self, Fact, LocalReports, Queue, WorkerPast};
 use claiming::Sign;
 use claims::RecentClaims;
 pub(super) use limits::{IS_CLIENT, SERVER_LIMIT};
@@ -92,10 +92,12 @@ impl ClientWatch {
         let with_pasts = queues.iter().filter(|q| state(q).map_or(is_own(q), |s| s.needs_pasts));
         let with_pasts: Vec<&Queue> = with_pasts.collect();
         let needs_limits = queues.iter().any(|q| state(q).is_none_or(|s| s.needs_limits));
-        let mut signs: Vec<Sign> = Vec::new();
+        let mut signs: Vec<Sign<'_>> = Vec::new();
         for queue in queues.iter().filter(|q| state(q).map_or(!is_own(q), |s| s.needs_statements)) {
             let sign = Sign::of(queue);
-            if signs.len() < MAX_SIGNS && signs.iter().all(|known| known.text != sign.text) {
+            if let Some(known) = signs.iter_mut().find(|known| known.text == sign.text) {
+                known.merge(sign);
+            } else if signs.len() < MAX_SIGNS {
                 signs.push(sign);
             }
         }
@@ -162,6 +164,7 @@ impl ClientWatch {
             sample.clients.server_started = self.losses.server_started.clone();
             sample.clients.lost = self.losses.lost.clone();
             state.needs_statements = !has_live_report(sample) && !is_standby;
+            sample.clients.lacks_claims = queue.lack_of(Fact::Claims).is_some();
             sample.clients.claims = match self.statements.rates_of(queue) {
                 _ if has_live_report(sample) => not_applicable("the workers report their claims"),
                 Ok(rates) => Reading::estimate(rates, now),

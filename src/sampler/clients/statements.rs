@@ -1,16 +1,17 @@
-//! Measures other programs' claims with `pg_stat_statements`. A claim is a statement on the queue's table with
-//! SKIP LOCKED. If the server doesn't track the statements inside a library's function, each call of that function is one.
+//! Measures other programs' claims with `pg_stat_statements`. The profile says which statements are claims.
+//! If it doesn't, they're guessed among those with SKIP LOCKED on the queue's table.
 
-use std::collections::{BTreeSet, HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::time::{Duration, Instant};
 
 use tokio_postgres::types::Type;
 
 use super::claim_estimate::Calls;
 use crate::model::{ClaimRates, Trouble};
-use crate::postgres::{Error, Fields, Param, Session, Used, raw_text};
-use crate::queue::Queue;
-use crate::queue::profile::Profile;
+use crate::postgres::{Error, Fields, Param, Session, Used, column, raw_text};
+use crate::queue::profile::{ClaimForm, Profile};
+use crate::queue::{Fact, Queue};
+use crate::text::StatementWords;
 
 /// The server copies all its entries for each read, so reads are rare. The first few follow each other at once,
 /// for commands that look only briefly.
@@ -21,8 +22,10 @@ const SEARCH_EVERY: Duration = Duration::from_secs(60);
 /// Claim success is that of the last reads, over at least the first time and at most the second.
 const WINDOW: [Duration; 2] = [Duration::from_secs(20), Duration::from_secs(65)];
 const NOT_INSTALLED: &str = "needs the extension pg_stat_statements";
+const SHARED: &str =
+    "several queues share one function; only pg_stat_statements.track = all tells them apart";
 
-/// Libraries also use SKIP LOCKED to prune and to schedule jobs. Only a claim sets a column with such a name.
+/// Libraries also use SKIP LOCKED to prune and to schedule jobs. Usually only a claim has a column with such a name.
 const CLAIM_COLUMNS: [&str; 8] =
     ["attempt", "started_", "heartbeat", "locked_at", "locked_by", "locked_until", "lock_by", "read_ct"];
 
@@ -34,24 +37,46 @@ join pg_proc p on p.proname = 'pg_stat_statements' and p.pronamespace = e.extnam
 join pg_language l on l.oid = p.prolang and l.lanname = 'c'
 where e.extname = 'pg_stat_statements' limit 1";
 
-/// $1 says whether to search the texts. Otherwise only the statements in $2 are read. $3 names of functions that claim.
+/// $1 says whether to search the texts. Otherwise only the statements in $2 are read. $3 LIKE patterns for claims.
 const COUNTS: &str = "\
-select queryid, sum(calls)::int8, sum(rows)::int8, {text}
+select queryid, sum(calls)::int8, sum(rows)::int8, {text}, coalesce(min(query) ~* 'skip\\s+locked', false) as skips_locked
 from {function}($1)
 where dbid = (select oid from pg_database where datname = current_database()) and queryid is not null
-  and (queryid = any ($2) or query ~* 'skip\\s+locked' or query ilike any ($3))
+  and (queryid = any ($2) or query ~* 'skip\\s+locked' or lower(query) like any ($3))
 group by queryid order by 2 desc limit 200";
+
+/// The schemas in $1 with several tables whose names begin as in $2.
+const SCHEMAS_WITH_SEVERAL: &str = "\
+select s.name from (select distinct * from unnest($1, $2) given(name, prefix)) s
+where exists (select from pg_class c join pg_namespace n on n.oid = c.relnamespace
+              where n.nspname = s.name and starts_with(c.relname, s.prefix)
+                and c.relkind in ('r', 'p') and not c.relispartition offset 1)";
 
 #[derive(Debug)]
 struct Statement {
-    /// Its names in lower case and without quotes, such as `public.jobs`.
-    words: BTreeSet<String>,
+    words: StatementWords,
+    skips_locked: bool,
     calls: i64,
     rows: i64,
     /// Calls and rows per second. `None` after the first read, and after a reset.
     rates: Option<(f64, f64)>,
     /// What each of the last reads has added, newest first.
     gains: VecDeque<Gain>,
+}
+
+impl Statement {
+    /// `None` if it doesn't claim from this queue.
+    fn claim_form(&self, queue: &Queue) -> Option<ClaimForm> {
+        let patterns = queue.claim_patterns();
+        if patterns.needs_guess && self.skips_locked && looks_like_claim(&self.words, queue.profile()) {
+            return Some(ClaimForm::Statement);
+        }
+        patterns.form_of(&self.words)
+    }
+
+    fn was_called_lately(&self) -> bool {
+        self.gains.iter().any(|gain| gain.calls > 0)
+    }
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -66,6 +91,8 @@ struct Gain {
 pub(super) struct Statements {
     function: String,
     by_id: HashMap<i64, Statement>,
+    /// The schemas in which a shared claim may be another queue's.
+    shared_schemas: BTreeSet<String>,
     trouble: Option<Trouble>,
     searched_at: Option<Instant>,
     counted_at: Option<Instant>,
@@ -88,14 +115,16 @@ impl Statements {
         if searches {
             self.searched_at = Some(Instant::now());
             self.function = find_function(session).await?;
+            self.shared_schemas = find_shared_schemas(session, queues).await?;
         }
         let sql =
             COUNTS.replace("{text}", &raw_text("min(query)", 8000)).replace("{function}", &self.function);
         let ids: Vec<i64> = before.keys().copied().collect();
-        let functions: BTreeSet<&str> = queues.iter().filter_map(Queue::claim_function).collect();
-        let functions: Vec<String> = functions.iter().map(|name| format!("%{name}%")).collect();
+        let likes: BTreeSet<&String> =
+            queues.iter().flat_map(|queue| &queue.claim_patterns().rough_likes).collect();
+        let likes = Vec::from_iter(likes);
         let params: [Param<'_>; 3] =
-            [(&searches, Type::BOOL), (&ids, Type::INT8_ARRAY), (&functions, Type::TEXT_ARRAY)];
+            [(&searches, Type::BOOL), (&ids, Type::INT8_ARRAY), (&likes, Type::TEXT_ARRAY)];
         let rows = session.query(&sql, &params).await?;
         let read_before = self.counted_at.replace(Instant::now());
         let seconds = read_before.map(|at| at.elapsed().as_secs_f64());
@@ -113,11 +142,13 @@ impl Statements {
                 gains.retain(|gain| gain.since.elapsed() < WINDOW[1]);
                 gains.push_front(Gain { since, calls: calls - known.calls, rows: rows - known.rows });
             }
-            let words = match known {
-                Some(known) => known.words,
-                None => words(&row.text(3)?.unwrap_or_default()),
+            let (words, skips_locked) = match known {
+                Some(known) => (known.words, known.skips_locked),
+                None => {
+                    (StatementWords::of(&row.text(3)?.unwrap_or_default()), column(&row, "skips_locked")?)
+                }
             };
-            self.by_id.insert(id, Statement { words, calls, rows, rates, gains });
+            self.by_id.insert(id, Statement { words, skips_locked, calls, rows, rates, gains });
         }
         Ok(())
     }
@@ -125,27 +156,36 @@ impl Statements {
     /// The statements that claim from this queue, and whether their rows are jobs. A function may return an empty row.
     fn claims_of(&self, queue: &Queue) -> Result<(Vec<&Statement>, bool), Trouble> {
         let unknown = |why: &str| Err(Trouble::NotApplicable(why.to_owned()));
+        if let Some(why) = queue.lack_of(Fact::Claims) {
+            return unknown(why);
+        }
         match &self.trouble {
             Some(Trouble::NotApplicable(why)) => return unknown(why),
             Some(trouble) => return unknown(&format!("can't read pg_stat_statements: {trouble}")),
             None if self.searched_at.is_none() => return Err(Trouble::NotYet),
             None => {}
         }
-        let mut claims: Vec<_> =
-            self.by_id.values().filter(|s| is_claim(&s.words, queue.profile())).collect();
-        // The text of a function's definition has its claim, too, but is never called.
-        claims.retain(|statement| !statement.words.contains("create"));
-        let has_rows = !claims.is_empty();
-        if let Some(function) = queue.claim_function().filter(|_| !has_rows) {
-            claims.extend(self.by_id.values().filter(|s| calls_function(&s.words, function)));
+        let mut by_form: BTreeMap<ClaimForm, Vec<&Statement>> = BTreeMap::new();
+        for statement in self.by_id.values() {
+            if let Some(form) = statement.claim_form(queue) {
+                by_form.entry(form).or_default().push(statement);
+            }
         }
-        if claims.is_empty() {
-            return unknown("pg_stat_statements shows this role no claim with SKIP LOCKED");
+        // The server may count both a function's call and the claim inside it, so only one form counts.
+        let is_unused = |claims: &[&Statement]| !claims.iter().any(|claim| claim.was_called_lately());
+        let Some((form, claims)) = by_form.into_iter().min_by_key(|(_, claims)| is_unused(claims)) else {
+            if queue.claim_patterns().needs_guess {
+                return unknown("pg_stat_statements shows this role no claim with SKIP LOCKED");
+            }
+            return unknown("pg_stat_statements shows this role none of the library's claims");
+        };
+        if form == ClaimForm::Shared && self.shared_schemas.contains(&queue.profile().schema) {
+            return unknown(SHARED);
         }
         if claims.iter().all(|statement| statement.rates.is_none()) {
             return unknown("needs a second sample");
         }
-        Ok((claims, has_rows))
+        Ok((claims, form != ClaimForm::Function))
     }
 
     pub(super) fn rates_of(&self, queue: &Queue) -> Result<ClaimRates, Trouble> {
@@ -183,9 +223,19 @@ impl Statements {
     }
 }
 
-fn calls_function(words: &BTreeSet<String>, function: &str) -> bool {
-    let is_it = |word: &String| word.rsplit('.').next().is_some_and(|name| name.starts_with(function));
-    words.iter().any(is_it) && words.contains("select") && !words.contains("create")
+async fn find_shared_schemas(session: &Session, queues: &[Queue]) -> Result<BTreeSet<String>, Error> {
+    let (mut schemas, mut prefixes) = (Vec::new(), Vec::new());
+    for queue in queues {
+        if let Some(prefix) = &queue.claim_patterns().shared_by {
+            schemas.push(queue.profile().schema.as_str());
+            prefixes.push(prefix.as_str());
+        }
+    }
+    if schemas.is_empty() {
+        return Ok(BTreeSet::new());
+    }
+    let params: [Param<'_>; 2] = [(&schemas, Type::TEXT_ARRAY), (&prefixes, Type::TEXT_ARRAY)];
+    session.query(SCHEMAS_WITH_SEVERAL, &params).await?.iter().map(|row| column(row, "name")).collect()
 }
 
 async fn find_function(session: &Session) -> Result<String, Error> {
@@ -199,22 +249,14 @@ async fn find_function(session: &Session) -> Result<String, Error> {
     Ok(name)
 }
 
-fn words(statement: &str) -> BTreeSet<String> {
-    let plain = statement.to_lowercase().replace('"', "");
-    plain.split(|c: char| !c.is_alphanumeric() && !matches!(c, '_' | '.')).map(str::to_owned).collect()
-}
-
-fn is_claim(words: &BTreeSet<String>, profile: &Profile) -> bool {
-    let table = profile.table.to_lowercase();
-    let names = [format!("{}.{table}", profile.schema.to_lowercase()), table];
+/// Guesses whether a statement with SKIP LOCKED is a claim.
+fn looks_like_claim(statement: &StatementWords, profile: &Profile) -> bool {
+    let has_table = statement.has_table(&profile.schema, &profile.table);
     if profile.is_of_application() {
-        return names.iter().any(|name| words.contains(name));
+        return has_table;
     }
     // A library may claim from the table's default partition.
-    let is_table = |word: &String| {
-        let mut rests = names.iter().filter_map(|name| word.strip_prefix(name.as_str()));
-        rests.any(|rest| rest.is_empty() || rest == "_common")
-    };
-    let is_claim_column = |word: &String| CLAIM_COLUMNS.iter().any(|column| word.contains(column));
-    words.iter().any(is_table) && words.iter().any(is_claim_column) && !words.contains("delete")
+    (has_table || statement.has_table(&profile.schema, &format!("{}_common", profile.table)))
+        && statement.names().any(|name| CLAIM_COLUMNS.iter().any(|column| name.contains(column)))
+        && statement.names().all(|name| name != "delete")
 }

@@ -153,7 +153,10 @@ fn claims(page: &mut Page<'_>, facts: Facts<'_>) {
                 "These workers don't report. Success is estimated from the calls in pg_stat_statements, \
                            the jobs that started, and those that stayed due. It raises no alert.",
             );
-        } else if !clients.claim_success.is_unread() && clients.claims.value().is_none() {
+        } else if !clients.claim_success.is_unread()
+            && clients.claims.value().is_none()
+            && !clients.lacks_claims
+        {
             explain(page, &format!("For an estimate of success, {}.", Clients::HOW_TO_ESTIMATE));
         }
     }
