@@ -6,6 +6,7 @@ mod connection;
 mod conninfo;
 mod doubts;
 mod error;
+mod guard;
 mod index_paths;
 mod late_commit;
 mod listen;

@@ -20,7 +20,7 @@ use tokio::time::timeout;
 use tokio_postgres::{SimpleQueryMessage, SimpleQueryRow};
 
 use super::error::{Error, sqlstate};
-use super::owner_check::Guard;
+use super::guard::Guard;
 use super::session_settings::as_sql;
 use super::{DEADLINE, Session};
 use crate::text::quote_literal;

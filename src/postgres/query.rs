@@ -10,7 +10,7 @@ use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Row, Statement};
 
 use super::error::{Error, sqlstate};
-use super::owner_check::Guard;
+use super::guard::Guard;
 use super::{DEADLINE, Param, Session};
 use crate::model::ErrorDetails;
 
