@@ -30,8 +30,11 @@ fn taken_jobs(table: LayoutSql<'_>, is_like_own: bool) -> String {
     if is_like_own {
         words.truncate(1);
     }
-    let mut text =
-        if words.is_empty() { "jobs".to_owned() } else { format!("'{}' jobs", words.join("' or '")) };
+    let mut text = if words.is_empty() {
+        "waiting jobs".to_owned()
+    } else {
+        format!("'{}' jobs", words.join("' or '"))
+    };
     let due: Vec<&str> = table.due_columns().map(|column| column.name.as_str()).collect();
     if !due.is_empty() {
         text += &format!(" that are due by {}", due.join(" and "));

@@ -131,7 +131,7 @@ impl Draft {
         self.groups.iter().filter(move |group| group.word.as_deref() == Some(word))
     }
 
-    fn unclear_words(&self) -> impl Iterator<Item = &String> {
+    pub(super) fn unclear_words(&self) -> impl Iterator<Item = &String> {
         self.reading.words.iter().filter(|word| self.layout().state_of(word).is_none())
     }
 
@@ -280,8 +280,9 @@ impl Draft {
         if self.running_word().is_some() {
             return Meaning::Hold(Hold::Word);
         }
-        match self.likely_word(JobState::Running) {
-            Some(word) => Meaning::Name(word),
+        // A word's place is too little evidence, because the worker would write it.
+        match self.unclear_words().find(|word| self.evident_state(word) == Some(JobState::Running)) {
+            Some(word) => Meaning::Name(word.clone()),
             None if self.describe_hold(Hold::Marker).is_some() => Meaning::Hold(Hold::Marker),
             None => Meaning::Hold(Hold::RowLock),
         }
@@ -364,9 +365,13 @@ impl Draft {
     }
 
     pub(super) fn likely_state(&self, word: &str) -> Option<JobState> {
+        self.evident_state(word).or_else(|| self.state_by_place(word))
+    }
+
+    fn evident_state(&self, word: &str) -> Option<JobState> {
         let hinted = HINTS.iter().find(|(parts, _)| fits(word, parts)).map(|(_, state)| *state);
         let by_word = self.layout().state_of(word).or(usual_state(word)).or(hinted);
-        by_word.or_else(|| self.state_by_rows(word)).or_else(|| self.state_by_place(word))
+        by_word.or_else(|| self.state_by_rows(word))
     }
 
     fn state_by_rows(&self, word: &str) -> Option<JobState> {

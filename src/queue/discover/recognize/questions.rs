@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use super::answers::{ANSWERED, Topic};
 use super::draft::Draft;
 use crate::model::{Counted, JobState, ReadingLine, WriteNeed};
-use crate::queue::profile::{Basis, Clock, Column, LayoutSql, Role, Rule, STATES, Unknown};
+use crate::queue::profile::{Basis, Clock, Column, LayoutSql, Role, Rule, STATES, Unknown, usual_state};
 use crate::text::{clean, quote_ident, quote_literal, sql_name};
 
 struct Line {
@@ -87,6 +87,14 @@ impl Draft {
         }
         let mut topics = Vec::new();
         if matches!(need, WriteNeed::Work | WriteNeed::Failures) {
+            if self.is_hold_open() {
+                // Its rows may be due, and a failure may have to write it.
+                let failed = self.unclear_words().find(|word| {
+                    usual_state(word) == Some(JobState::Failed)
+                        && self.reading.why_word.get(*word) != Some(&ANSWERED)
+                });
+                topics.extend(failed.cloned().map(Topic::Word));
+            }
             topics.extend(self.is_hold_open().then_some(Topic::Hold));
             topics.extend(self.is_deletion_open().then_some(Topic::Deletion));
             if let Some(name) = layout.column(Role::DoneAt)
