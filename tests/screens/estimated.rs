@@ -56,6 +56,7 @@ impl Watched {
             figures.workers = Reading::exact(vec![self.worker.clone()], now);
         }
         let counted = Counted {
+            counts_unmarked: false,
             figures,
             holders: None,
             arrived: Ok(None),
