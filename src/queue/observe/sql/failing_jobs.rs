@@ -68,7 +68,9 @@ impl LibraryBuilder<'_> {
     pub(super) fn end_on_page(&self) -> String {
         let job = &self.l.job;
         let finished = self.finite(job.finished_at.as_ref());
-        if self.p.layout.is_none() || job.failed_at.is_none() && job.cancelled_at.is_none() {
+        if self.p.layout.is_none() && self.p.library.is_none()
+            || job.failed_at.is_none() && job.cancelled_at.is_none()
+        {
             return finished;
         }
         format!(
