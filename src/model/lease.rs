@@ -192,8 +192,10 @@ pub struct Holder {
 }
 
 impl Holder {
+    pub(crate) const STARTS_OF_DESCRIPTIONS: [&str; 4] = ["a ", "an ", "no ", "lease "];
+
     /// Whether this is a worker's name. Where a table has none, its profile gives a description, such as `a worker of mail`.
     pub(crate) fn is_name(holder: &str) -> bool {
-        !holder.is_empty() && !["a ", "an ", "no ", "lease "].iter().any(|start| holder.starts_with(start))
+        !holder.is_empty() && !Self::STARTS_OF_DESCRIPTIONS.iter().any(|start| holder.starts_with(start))
     }
 }

@@ -18,7 +18,7 @@ use super::watch::{Look, Waits};
 use super::{Connect, Failure, Options, Outcome, print, print_warnings};
 use crate::diagnosis::views::why_job_waits::{Why, explain, explain_unread, history};
 use crate::export::types;
-use crate::model::{JobAction, JobDetail, JobFacts, JobState, Trouble};
+use crate::model::{Holder, JobAction, JobDetail, JobFacts, JobState, Trouble};
 use crate::postgres::Error;
 use crate::text::{bytes_count, clean, did_you_mean, job_name};
 
@@ -222,7 +222,7 @@ fn as_json(detail: &JobDetail, job: &JobFacts, why: &Why, fix: Option<&str>) -> 
         "waits_for": job.waits_for,
         "attempts": job.row.attempts,
         "max_attempts": job.row.max_attempts,
-        "worker": job.ran_by().or(job.row.holder.as_ref()),
+        "worker": job.ran_by().or(job.row.holder.as_ref().filter(|name| Holder::is_name(name))),
         "created": job.created,
         "due": job.run_at,
         "started": job.started,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::{JobState, Trouble};
+use crate::model::{Holder, JobState, Trouble};
 use crate::queue::Queue;
 use crate::queue::profile::{ClaimPatterns, RowSource};
 use crate::queue::sql::LibraryBuilder;
@@ -169,7 +169,20 @@ impl LibraryBuilder<'_> {
             }
             Fact::Payload => Some(self.is_payload_unreadable()),
             Fact::Worker if matches!(state, JobState::Running | JobState::Done | JobState::Failed) => {
-                self.where_null(job.worker.as_ref().unwrap_or(&lease.holder))
+                if self.p.library.is_none() {
+                    return self.where_null(&lease.holder);
+                }
+                let starts = Holder::STARTS_OF_DESCRIPTIONS.join("|");
+                Some(format!("coalesce(({})::text, '') ~ '^({starts}|$)'", lease.holder))
+            }
+            Fact::Error
+                if matches!(state, JobState::Ready | JobState::Scheduled) && self.p.library.is_some() =>
+            {
+                let may_have_failed = match job.has_failed.as_deref()? {
+                    "false" => format!("({}) > 0", job.attempts.as_ref()?),
+                    _ => self.has_failed_in(state)?,
+                };
+                Some(format!("{may_have_failed} and {}", self.where_null(job.error.as_ref()?)?))
             }
             Fact::Added => self.where_null(job.created_at.as_ref()?),
             Fact::Due if !is_running => self.where_null(&self.waits_since(&RowSource::default())),
