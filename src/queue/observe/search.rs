@@ -207,7 +207,8 @@ impl Search {
             took_s: self.took.as_secs_f64(),
             has_column: self.has_column,
             unrecorded: self.unrecorded(!has_read_all),
-            lacks_done_jobs: self.conditions.wants(JobState::Done) && !self.queue.has_state(JobState::Done),
+            lacks_done_jobs: self.conditions.wants(JobState::Done)
+                && (!self.queue.has_state(JobState::Done) || self.queue.inner.library.deletes_done),
             sums: self.found.sums.clone(),
         }
     }

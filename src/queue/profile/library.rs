@@ -161,6 +161,9 @@ pub struct Library {
     pub(in crate::queue) undo: Option<UndoSql>,
     /// Which failed jobs the library doesn't keep by default, as a remark in brackets.
     pub(in crate::queue) deletes_failed: Option<String>,
+    /// Whether done jobs are deleted by default, although the table has that state.
+    #[serde(default)]
+    pub(in crate::queue) deletes_done: bool,
     /// When the library deletes jobs that were given up, as a sentence without its full stop.
     pub(in crate::queue) deletes_given_up: Option<String>,
     /// Functions of the library that the actions call, with the types of their arguments.

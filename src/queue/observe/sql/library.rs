@@ -373,11 +373,12 @@ format!("(select {id} as pgwake_id, {due} as pgwake_due from {rows} and $1 in ({
     /// The columns of one job in full. `pgwake_state` is its state.
     fn all_columns(&self, payload: bool) -> String {
         let j = &self.l.job;
-        let stored = self.payload_bytes().or(j.payload.as_deref());
-        let payload = match stored.zip(self.shown_payload()) {
+        let shown = self.shown_payload();
+        let stored = self.payload_bytes().or(j.payload.as_deref()).or(shown.as_deref());
+        let payload = match stored.zip(shown.as_ref()) {
             Some((stored, shown)) if payload => format!(
                 "pg_column_size({stored})::int8 as p1, octet_length(({shown})::text)::int8 as p2, {} as p3",
-                self.text(Some(&shown), PAYLOAD)
+                self.text(Some(shown), PAYLOAD)
             ),
             Some((stored, _)) => {
                 format!("pg_column_size({stored})::int8 as p1, null::int8 as p2, null::text as p3")

@@ -71,6 +71,9 @@ impl LibraryBuilder<'_> {
 
     /// A binary value looks as it does in psql.
     pub(super) fn shown_payload(&self) -> Option<String> {
+        if self.l.job.payload.is_none() && !self.l.arguments.is_empty() {
+            return Some(format!("nullif(concat_ws(chr(10), {}), '')", self.searched_texts().join(", ")));
+        }
         let Some(bytes) = self.payload_bytes() else { return self.l.job.payload.clone() };
         Some(format!("coalesce({}, {bytes}::text)", decoded(bytes)))
     }
