@@ -6,6 +6,7 @@ use serde_json::Value;
 use super::table::Reach::Whole;
 use super::table::{Table, json};
 use crate::sets::{Set, in_two_sets};
+use crate::support::library::in_manual;
 use crate::support::queue::ask;
 
 struct Library {
@@ -84,6 +85,15 @@ async fn with_schedule(library: &Library) -> (Table, DateTime<Utc>) {
     let last = ask(&table.client, hour).await.unwrap();
     table.sql(&library.sql.replace("{last}", &format!("'{last}'::timestamptz"))).await;
     (table, last.parse().unwrap())
+}
+
+#[test]
+fn the_manual_promises_schedules_for_just_these_libraries() {
+    for (name, _) in pgwake::queue::profile::BUILTIN {
+        if let Some(said) = in_manual(name, "schedules") {
+            assert_eq!(said == "yes", LIBRARIES.iter().any(|library| *library.name == name[..]), "{name}");
+        }
+    }
 }
 
 fn time(value: &Value) -> Option<DateTime<Utc>> {

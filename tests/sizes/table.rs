@@ -1,13 +1,12 @@
 //! A queue table from `tables/`, which can be filled to any size, and what pgwake's commands say about it.
 
-use std::path::{Path, PathBuf};
-
 use pgwake::queue::profile::{BUILTIN, builtin};
 use serde_json::Value;
 use tokio_postgres::Client;
 
 use crate::program::{self, Ran};
-use crate::support::queue::{ask, migrate_in, run};
+use crate::support::queue::{ask, run};
+use crate::support::schemas::{header, load_schema};
 use crate::support::server_errors::NoServerErrors;
 use crate::support::{Db, database};
 
@@ -35,29 +34,11 @@ pub struct Table {
     pub errors: Option<NoServerErrors>,
 }
 
-fn header<'a>(sql: &'a str, name: &str) -> Option<&'a str> {
-    sql.lines().find_map(|line| line.strip_prefix(&format!("-- {name}: ")))
-}
-
-/// Runs a file, after the one whose tables it builds on.
-async fn load(db: &Db, client: &Client, file: &Path) {
-    let sql = std::fs::read_to_string(file).unwrap_or_else(|e| panic!("{}: {e}", file.display()));
-    match header(&sql, "tables") {
-        Some("migrate") => migrate_in(db).await,
-        Some(other) => Box::pin(load(db, client, &file.with_file_name(other))).await,
-        None => {}
-    }
-    run(client, &sql).await;
-}
-
 impl Table {
     pub async fn of(name: &str) -> Self {
-        let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("tests/sizes/tables/{name}.sql"));
         let db = database().await;
         let client = db.connect().await;
-        run(&client, "set timezone = 'UTC'; set jit = off").await;
-        load(&db, &client, &file).await;
-        let sql = std::fs::read_to_string(&file).unwrap();
+        let sql = load_schema(&db, &client, name).await;
         let words = |name| header(&sql, name).unwrap().split(' ').map(str::to_owned).collect::<Vec<_>>();
         let types = words("types").into_iter().filter(|word| word != "none").collect();
         Self { errors: Some(NoServerErrors::of(&db)), db, client, args: words("args"), types }

@@ -23,6 +23,15 @@ pub fn fixture(name: &str) -> &'static str {
         "laravel" => include_str!("../libraries/fixtures/laravel.sql"),
         "symfony-messenger" => include_str!("../libraries/fixtures/symfony-messenger.sql"),
         "delayed-job" => include_str!("../libraries/fixtures/delayed-job.sql"),
+        "hangfire" => include_str!("../libraries/fixtures/hangfire.sql"),
+        "db-scheduler" => include_str!("../libraries/fixtures/db-scheduler.sql"),
+        "jobrunr" => include_str!("../libraries/fixtures/jobrunr.sql"),
+        "quartz" => include_str!("../libraries/fixtures/quartz.sql"),
+        "spring-modulith" => include_str!("../libraries/fixtures/spring-modulith.sql"),
+        "cap" => include_str!("../libraries/fixtures/cap.sql"),
+        "bullmq" => include_str!("../libraries/fixtures/bullmq.sql"),
+        "django-tasks" => include_str!("../libraries/fixtures/django-tasks.sql"),
+        "dbos" => include_str!("../libraries/fixtures/dbos.sql"),
         other => panic!("no fixture {other}"),
     }
 }
@@ -47,4 +56,13 @@ pub async fn the_one(session: &Session, name: &str) -> Queue {
     let names: Vec<&str> = found.iter().map(Queue::name).collect();
     assert_eq!(names, [name]);
     found.remove(0)
+}
+
+/// A cell of the manual's table of libraries. `None` for a profile without a row, such as that of an older release.
+pub fn in_manual(profile: &str, column: &str) -> Option<String> {
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/libraries.md"))
+        .unwrap();
+    let cells = |with: &str| Some(page.lines().find(|line| line.contains(with))?.split('|').map(str::trim));
+    let place = cells("| library |").unwrap().position(|title| title == column).unwrap();
+    cells(&format!("| `{profile}` |"))?.nth(place).map(str::to_owned)
 }

@@ -15,6 +15,7 @@ pub mod one_sample;
 pub mod processes;
 pub mod proxy;
 pub mod queue;
+pub mod schemas;
 pub mod server_errors;
 pub mod standby;
 pub mod turns;

@@ -4,7 +4,9 @@
 create schema pgboss;
 create table pgboss.version as select 26 as version;
 create type pgboss.job_state as enum ('created', 'retry', 'active', 'completed', 'cancelled', 'failed');
-create table pgboss.queue (name text primary key, policy text not null default 'standard');
+create table pgboss.queue (
+  name text primary key, policy text not null default 'standard', retry_limit int, retry_delay int, retry_backoff boolean,
+  retention_seconds int, deletion_seconds int, expire_seconds int);
 insert into pgboss.queue values ('mail'), ('report');
 create table pgboss.job (
   id uuid default gen_random_uuid(), name text, primary key (name, id), priority int not null default 0, data jsonb,

@@ -15,7 +15,7 @@ create index on pgqueuer (entrypoint, priority desc, id) where status = 'queued'
 create index on pgqueuer (entrypoint, execute_after) where status = 'queued';
 create unique index on pgqueuer (dedupe_key) where status in ('queued', 'picked') and dedupe_key is not null;
 create table pgqueuer_log (
-  id bigint generated always as identity primary key, created timestamptz not null, job_id bigint not null,
+  id bigint generated always as identity primary key, created timestamptz not null default now(), job_id bigint not null,
   status pgqueuer_status not null, priority int not null default 0, entrypoint text not null, traceback jsonb,
   aggregated boolean default false);
 create index on pgqueuer_log ((1)) where not aggregated;

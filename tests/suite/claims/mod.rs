@@ -14,7 +14,9 @@ use pgwake::sampler::{Sampler, Setup};
 use tokio_postgres::Client;
 
 use crate::sets::{Set, in_two_sets};
+use crate::support::library::in_manual;
 use crate::support::queue::{patient, run};
+use crate::support::schemas::load_schema;
 use crate::support::{DEADLINE, Db, copied, database_on, wait_until};
 
 const FIRST: [&str; 4] = ["laravel", "solid-queue", "dbos", "cap"];
@@ -24,15 +26,6 @@ const BETWEEN_READS: Duration = Duration::from_millis(550);
 
 fn path(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(name)
-}
-
-/// The SQL of a file, after that of the one whose tables it builds on.
-fn tables_in(file: &Path) -> Vec<String> {
-    let sql = std::fs::read_to_string(file).unwrap();
-    let base = sql.lines().find_map(|line| line.strip_prefix("-- tables: "));
-    let mut all = base.map_or_else(Vec::new, |base| tables_in(&file.with_file_name(base)));
-    all.push(sql);
-    all
 }
 
 fn server() -> Server {
@@ -59,9 +52,7 @@ impl Case {
         let db = database_on(server).await;
         let client = db.connect().await;
         run(&client, "create extension pg_stat_statements").await;
-        for sql in tables_in(&path(&format!("tests/sizes/tables/{name}.sql"))) {
-            run(&client, &sql).await;
-        }
+        load_schema(&db, &client, name).await;
         let read = |name: &str| {
             std::fs::read_to_string(path(&format!("tests/suite/claims/statements/{name}.sql")))
         };
@@ -94,11 +85,7 @@ impl Case {
 
     /// The library's cell under "claim success".
     fn in_manual(&self) -> String {
-        let page = std::fs::read_to_string(path("docs/reference/libraries.md")).unwrap();
-        let cells =
-            |with: &str| page.lines().find(|line| line.contains(with)).unwrap().split('|').map(str::trim);
-        let column = cells("| library |").position(|title| title == "claim success").unwrap();
-        cells(&format!("| `{}` |", self.current_release)).nth(column).unwrap().to_owned()
+        in_manual(&self.current_release, "claim success").unwrap()
     }
 
     async fn assert_sessions_are_followed(&self) {
