@@ -5,6 +5,7 @@
 
 mod claims;
 mod hand_written;
+mod libraries;
 mod live;
 mod questions;
 mod story;
@@ -14,6 +15,8 @@ use std::ops::Range;
 use std::sync::Mutex;
 use std::thread;
 
+use pgwake::queue::profile::BUILTIN;
+
 use crate::effort::effort;
 use crate::sets::{Set, in_two_sets};
 use table::Table;
@@ -22,7 +25,7 @@ use table::Table;
 const TABLES_AT_ONCE: usize = 4;
 
 /// Fails with the wrong answers of all tables.
-fn ask_all<C: Send + std::fmt::Debug>(cases: Vec<C>, store: impl AsyncFn(C) -> Table + Sync) {
+fn ask_all<C: Send + std::fmt::Display>(cases: Vec<C>, store: impl AsyncFn(C) -> Table + Sync) {
     let cases = Mutex::new(cases.into_iter());
     let failed = Mutex::new(Vec::new());
     let next = || cases.lock().unwrap().next();
@@ -35,7 +38,7 @@ fn ask_all<C: Send + std::fmt::Debug>(cases: Vec<C>, store: impl AsyncFn(C) -> T
             scope.spawn(|| {
                 while let Some(case) = next() {
                     // A thread's name chooses its server, and its end drops its database.
-                    let name = format!("{case:?}");
+                    let name = case.to_string();
                     let thread = thread::Builder::new().name(format!("suite::{name}"));
                     if thread.spawn_scoped(scope, move || ask(case)).unwrap().join().is_err() {
                         failed.lock().unwrap().push(name);
@@ -63,3 +66,15 @@ fn hand_written_tables(set: Set) {
     ask_all(seeds, hand_written::store);
 }
 in_two_sets!(sync hand_written_tables);
+
+/// `PGWAKE_PROFILES` has names, such as `river,oban`.
+fn built_in_profiles(set: Set) {
+    let first = ["laravel", "solid-queue", "river"];
+    let mut names: Vec<&str> = BUILTIN.iter().map(|(name, _)| *name).collect();
+    match std::env::var("PGWAKE_PROFILES") {
+        Ok(chosen) => names.retain(|name| chosen.split(',').any(|it| it == *name)),
+        Err(_) => names.retain(|name| first.contains(name) == (set == Set::First)),
+    }
+    ask_all(names, libraries::store);
+}
+in_two_sets!(sync built_in_profiles);

@@ -55,6 +55,12 @@ pub struct Job {
     pub error: Option<&'static str>,
     /// A running one counts.
     pub attempts: i64,
+    /// Kind, worker and error in the table's spelling: a library may add a queue or a class, or number its workers.
+    pub type_name: String,
+    pub holder: Option<String>,
+    pub error_line: Option<String>,
+    /// The attempts as the table counts them. Some libraries count only ends, failures or retries.
+    pub counter: i64,
 }
 
 impl Job {
@@ -129,10 +135,16 @@ impl Story {
                 let at = |minutes| now - TimeDelta::minutes(minutes) + TimeDelta::seconds(7 * i);
                 let started = chapter.started.map(at);
                 let n = jobs.len() as i64 + 1;
+                let attempts =
+                    if chapter.state == State::Failed { MOST_ATTEMPTS } else { started.is_some().into() };
+                let kind = chapter.kinds[i as usize % chapter.kinds.len()];
                 jobs.push(Job {
+                    type_name: kind.to_owned(),
+                    holder: started.map(|_| chapter.worker.to_owned()),
+                    error_line: chapter.error.map(str::to_owned),
                     n,
                     order_no: 4700 + n,
-                    kind: chapter.kinds[i as usize % chapter.kinds.len()],
+                    kind,
                     state: chapter.state,
                     added: at(chapter.added),
                     due: at(chapter.due),
@@ -144,11 +156,8 @@ impl Story {
                     },
                     worker: started.and(Some(chapter.worker)),
                     error: chapter.error,
-                    attempts: if chapter.state == State::Failed {
-                        MOST_ATTEMPTS
-                    } else {
-                        started.is_some().into()
-                    },
+                    attempts,
+                    counter: attempts,
                 });
             }
         }
@@ -164,7 +173,47 @@ impl Story {
         let sql = "create temporary table story as
             select *, jsonb_build_object('order', order_no, 'to', 'c' || n || '@shop.example') as payload
             from jsonb_to_recordset($1) as job(n int, order_no int, kind text, state text, added timestamptz, due timestamptz,
-              started timestamptz, lease_end timestamptz, ended timestamptz, worker text, error text, attempts int)";
+              started timestamptz, lease_end timestamptz, ended timestamptz, worker text, error text, attempts int,
+              type_name text, holder text, error_line text, counter int)";
         client.execute(sql, &[&serde_json::json!(self.jobs)]).await.unwrap();
+    }
+
+    /// Takes over what was changed in that table.
+    pub async fn read_back(&mut self, client: &Client) {
+        let mut jobs = Vec::new();
+        for row in client.query("select * from story order by n", &[]).await.unwrap() {
+            let job = &self.jobs[row.get::<_, i32>("n") as usize - 1];
+            jobs.push(Job {
+                added: row.get("added"),
+                due: row.get("due"),
+                started: row.get("started"),
+                lease_end: row.get("lease_end"),
+                ended: row.get("ended"),
+                worker: row.get::<_, Option<&str>>("worker").and(job.worker),
+                error: row.get::<_, Option<&str>>("error").and(job.error),
+                attempts: row.get::<_, i32>("attempts").into(),
+                type_name: row.get("type_name"),
+                holder: row.get("holder"),
+                error_line: row.get("error_line"),
+                counter: row.get::<_, i32>("counter").into(),
+                ..*job
+            });
+        }
+        self.jobs = jobs;
+    }
+
+    /// As the waiting jobs of this kind spell it.
+    pub fn type_name(&self, kind: &str) -> &str {
+        &self.jobs.iter().rfind(|job| job.kind == kind).unwrap().type_name
+    }
+
+    pub fn holder<'a>(&'a self, worker: &'a str) -> &'a str {
+        let job = self.jobs.iter().find(|job| job.worker == Some(worker));
+        job.and_then(|job| job.holder.as_deref()).unwrap_or(worker)
+    }
+
+    pub fn error_line<'a>(&'a self, error: &'a str) -> &'a str {
+        let job = self.jobs.iter().find(|job| job.error == Some(error));
+        job.and_then(|job| job.error_line.as_deref()).unwrap_or(error)
     }
 }

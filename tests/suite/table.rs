@@ -9,7 +9,7 @@ use crate::program::{self, Ran};
 use crate::support::{Db, server};
 
 /// Something about a job that a table may not record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
 pub enum Fact {
     /// Without it, the job's row was deleted.
     Row,
@@ -25,10 +25,14 @@ pub enum Fact {
 }
 
 /// A change that a table may not allow.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
 pub enum Change {
     Release,
+    /// Only where the worker is gone.
+    ReleaseExpired,
     Retry,
+    /// Not of failed jobs.
+    RetryCancelled,
     RunNow,
     GiveUp,
     Undo,
@@ -48,6 +52,7 @@ pub struct Table {
     pub story: Story,
     pub records: Records,
     pub changes: Vec<Change>,
+    pub has_unread_schedules: bool,
     /// A column that has the order number.
     pub order_column: Option<String>,
     /// Selects `order_no`, and the fields of [`Row`] as the table's own application would see them.

@@ -52,6 +52,7 @@ pub async fn store(seed: u64) -> Table {
         records: Box::new(move |job, fact| design.records(job, fact)),
         changes: design.changes(),
         order_column: Some(design.name("order_no")),
+        has_unread_schedules: true,
         select_rows: format!(
             "select {} as order_no, {id} as id, {} as state, to_json(t)::text as whole from {} t",
             design.quoted("order_no"),

@@ -16,6 +16,7 @@ const STOPPED: &[&str] = &["cancelled", "failed"];
 pub async fn has_changed(exam: &Exam<'_>, what: &str, before: &Rows, orders: &[i64], states: &[&str]) {
     let after = exam.table.rows().await;
     let mut faults = BTreeSet::new();
+    let mut example = String::new();
     for (order, was) in before {
         let row = after.get(order);
         let state = row.map_or(GONE, |row| &row.state);
@@ -24,9 +25,10 @@ pub async fn has_changed(exam: &Exam<'_>, what: &str, before: &Rows, orders: &[i
         }
         if !orders.contains(order) && row.map(|row| &row.whole) != Some(&was.whole) {
             faults.insert(format!("another {} job has changed, and is {state}", was.state));
+            example = format!("\n  {was:?}\n  {row:?}");
         }
     }
-    exam.expect(faults.is_empty(), || format!("{faults:?} after {what}"));
+    exam.expect(faults.is_empty(), || format!("{faults:?} after {what}{example}"));
 }
 
 /// Where the table doesn't allow the change, or doesn't record what the command goes by, nothing may change.
@@ -41,7 +43,8 @@ async fn act(
     let before = table.rows().await;
     let is_untouched =
         |job: &Job| before.get(&job.order_no).is_some_and(|row| row.state == job.state.word());
-    let is_allowed = table.changes.contains(&change);
+    let is_allowed = table.changes.contains(&change)
+        || change == Change::ReleaseExpired && table.changes.contains(&Change::Release);
     let jobs =
         table.jobs(|job| is_allowed && chosen(job) && is_untouched(job) && table.records(job, needs));
     let orders: Vec<i64> = jobs.iter().map(|job| job.order_no).collect();
@@ -62,7 +65,8 @@ async fn act_by_id(exam: &Exam<'_>, change: Change, command: &[&str], state: Sta
 
 async fn give_up_and_undo(exam: &Exam<'_>) {
     let has_types = exam.table.records_all(&exam.in_state(State::Ready), Fact::Type);
-    let command: &[&str] = if has_types { &["give-up", "--type", "mail"] } else { &["give-up", "--all"] };
+    let mail = exam.table.story.type_name("mail");
+    let command: &[&str] = if has_types { &["give-up", "--type", mail] } else { &["give-up", "--all"] };
     let chosen = |job: &Job| job.state.waits() && (!has_types || job.kind == "mail");
     let ran = act(exam, Change::GiveUp, command, Fact::Row, chosen).await;
     if !exam.table.changes.contains(&Change::Undo) {
@@ -77,17 +81,19 @@ async fn give_up_and_undo(exam: &Exam<'_>) {
 }
 
 pub async fn each_action(exam: &Exam<'_>) {
+    let story = &exam.table.story;
     give_up_and_undo(exam).await;
+    let is_later_mail = |job: &Job| job.state == State::Scheduled && job.kind == "mail";
+    let mail = if story.type_name("mail").contains("mail") { story.type_name("mail") } else { "mail" };
+    act(exam, Change::RunNow, &["run-now", "--type", mail], Fact::Type, is_later_mail).await;
+    act_by_id(exam, Change::RunNow, &["run-now"], State::Scheduled).await;
     act_by_id(exam, Change::Release, &["release", "--live"], State::Running).await;
-    act(exam, Change::Release, &["release", "--all"], Fact::LeaseEnd, Job::is_expired).await;
+    act(exam, Change::ReleaseExpired, &["release", "--all"], Fact::LeaseEnd, Job::is_expired).await;
     act_by_id(exam, Change::Retry, &["retry"], State::Failed).await;
-    act(exam, Change::Retry, &["retry", "--cause", DECLINED], Fact::Error, |job| {
+    act(exam, Change::Retry, &["retry", "--cause", story.error_line(DECLINED)], Fact::Error, |job| {
         job.error == Some(DECLINED)
     })
     .await;
     act(exam, Change::Retry, &["retry", "--all"], Fact::Row, |job| job.state == State::Failed).await;
-    let is_later_mail = |job: &Job| job.state == State::Scheduled && job.kind == "mail";
-    act(exam, Change::RunNow, &["run-now", "--type", "mail"], Fact::Type, is_later_mail).await;
-    act_by_id(exam, Change::RunNow, &["run-now"], State::Scheduled).await;
     act_by_id(exam, Change::GiveUp, &["give-up"], State::Ready).await;
 }

@@ -1,5 +1,6 @@
 //! Collects the wrong answers about one table.
 
+use std::collections::BTreeSet;
 use std::sync::Mutex;
 
 use chrono::{DateTime, Utc};
@@ -10,7 +11,7 @@ use crate::suite::story::{Job, State};
 use crate::suite::table::{Fact, Rows, Table};
 
 /// How pgwake says that a table lacks something.
-const LACKS: [&str; 4] = ["doesn't record", "doesn't say", "has no payload", "done jobs are deleted"];
+const LACKS: [&str; 3] = ["doesn't record", "doesn't say", "has no payload"];
 
 pub fn admits_a_lack(ran: &Ran) -> bool {
     LACKS.iter().any(|words| ran.err.contains(words))
@@ -51,7 +52,8 @@ impl<'a> Exam<'a> {
     pub fn end(self) {
         let mut wrong = self.wrong.into_inner().unwrap();
         // Many jobs may have one fault.
-        wrong.dedup_by_key(|line| line.replace(|c: char| c.is_ascii_digit(), ""));
+        let mut kinds = BTreeSet::new();
+        wrong.retain(|line| kinds.insert(line.replace(|c: char| c.is_ascii_digit(), "")));
         assert!(wrong.is_empty(), "{}\n{}", self.table.description, wrong.join("\n"));
     }
 
@@ -101,11 +103,15 @@ impl<'a> Exam<'a> {
         let what = |key: &str| format!("{place}: {key} of a {} job", job.state.word());
         let has = |fact| self.table.records(job, fact);
         self.value(&what("state"), &said["state"], job.state, true);
-        self.value(&what("type"), &said["type"], job.kind, has(Fact::Type));
-        self.value(&what("attempts"), &said["attempts"], job.attempts, has(Fact::Attempts));
-        self.value(&what("error"), &said["error_headline"], job.error, has(Fact::Error));
-        self.value(&what("worker"), &said["worker"], job.worker, has(Fact::Worker));
-        self.time(&what("end"), &said["ended"], job.ended, has(Fact::Ended));
+        self.value(&what("type"), &said["type"], &job.type_name, has(Fact::Type));
+        self.value(&what("attempts"), &said["attempts"], job.counter, has(Fact::Attempts));
+        // A list goes on with the start of the trace.
+        let error = &said["error_headline"];
+        if !error.as_str().zip(job.error_line.as_ref()).is_some_and(|(said, line)| said.starts_with(line)) {
+            self.value(&what("error"), error, &job.error_line, has(Fact::Error));
+        }
+        self.value(&what("worker"), &said["worker"], &job.holder, has(Fact::Worker));
+        self.time(&what("end"), &said["ended"], job.ended, has(Fact::Ended) && !job.is_retry());
         self.time(&what("lease end"), &said["lease_expires"], job.lease_end, has(Fact::LeaseEnd));
         self.time(&what("due time"), &said["due"], Some(job.due), job.state.waits() && has(Fact::Due));
     }

@@ -11,7 +11,7 @@ const COUNTED: [State; 5] =
     [State::Ready, State::Scheduled, State::Running, State::Failed, State::Cancelled];
 
 fn count(exam: &Exam, place: &str, state: State, said: &Value) {
-    let jobs = exam.in_state(state);
+    let jobs = exam.table.jobs(|job| job.state == state && exam.table.records(job, Fact::Row));
     exam.value(
         &format!("{place}: {}", state.word()),
         said,
@@ -49,8 +49,13 @@ pub fn status(exam: &Exam) {
         table.records_all(&expired, Fact::LeaseEnd),
     );
     for name in ["w-west", "w-gone"] {
-        let jobs = table.jobs(|job| job.state == State::Running && job.worker == Some(name));
-        let holder = items(&queue["holders"]).iter().find(|it| it["name"] == name).unwrap_or(&Value::Null);
+        let jobs = table.jobs(|job| {
+            job.state == State::Running && job.holder.as_deref() == Some(table.story.holder(name))
+        });
+        let holder = items(&queue["holders"])
+            .iter()
+            .find(|it| it["name"] == table.story.holder(name))
+            .unwrap_or(&Value::Null);
         exam.value(
             "status: what a worker holds",
             &holder["held"],

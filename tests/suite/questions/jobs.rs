@@ -10,7 +10,7 @@ use crate::suite::table::Fact;
 pub fn by_id(exam: &Exam) {
     let table = exam.table;
     let stored = table.jobs(|job| table.records(job, Fact::Row));
-    let job = stored[table.description.len() % stored.len()];
+    let job = stored[table.description.bytes().map(usize::from).sum::<usize>() % stored.len()];
     let page = &exam.json(&["job", exam.id(job), "--payload"])[0];
     exam.describes("job ID", page, job);
     exam.time(
@@ -27,7 +27,11 @@ pub fn by_id(exam: &Exam) {
 
 /// `jobs` has the right one first, which takes `time` to know.
 fn finds_first(exam: &Exam, jobs: &[&Job], time: Fact) {
-    let ran = exam.table.run(&["job", jobs[0].kind, "--json"]);
+    // Where the queue stands in for the type, all jobs have the same.
+    if jobs.is_empty() || !jobs[0].type_name.contains(jobs[0].kind) {
+        return;
+    }
+    let ran = exam.table.run(&["job", &jobs[0].type_name, "--json"]);
     let found = exam.job_with_id(&serde_json::from_str::<Value>(&ran.out).unwrap_or_default()[0]["id"]);
     let is_right = match found {
         Some(job) if exam.table.records_all(jobs, time) => job.n == jobs[0].n,
@@ -64,15 +68,17 @@ pub fn missing(exam: &Exam) {
 pub fn types(exam: &Exam) {
     let table = exam.table;
     let said = exam.json(&["job", "--types"]);
+    exam.expect(!table.has_unread_schedules || said[0]["recurring_unrecorded"].is_string(), || {
+        "types: nothing says that schedules aren't read".to_owned()
+    });
     let has_types = table.records_all(&exam.in_state(State::Ready), Fact::Type);
-    let record = items(&said[0]["types"])
-        .iter()
-        .find(|it| !has_types || it["type"] == "mail")
-        .unwrap_or(&Value::Null);
+    let mail = table.story.type_name("mail");
+    let record =
+        items(&said[0]["types"]).iter().find(|it| !has_types || it["type"] == mail).unwrap_or(&Value::Null);
     for (state, last, sum) in
         [(State::Done, "last_success", "successes"), (State::Failed, "last_death", "deaths")]
     {
-        let jobs = table.jobs(|job| job.state == state && (!has_types || job.kind == "mail"));
+        let jobs = table.jobs(|job| job.state == state && (!has_types || job.type_name == mail));
         let is_recorded = has_types && table.records_all(&jobs, Fact::Ended);
         exam.time(
             &format!("types: {last}"),
@@ -103,8 +109,8 @@ pub fn leases(exam: &Exam) {
     for job in running {
         let lease = items(&said).iter().find(|it| it["id"] == exam.id(job)).unwrap_or(&Value::Null);
         let has = |fact| exam.table.records(job, fact);
-        exam.value("leases: the type", &lease["type"], job.kind, has(Fact::Type));
-        exam.value("leases: the holder", &lease["holder"], job.worker, has(Fact::Worker));
+        exam.value("leases: the type", &lease["type"], &job.type_name, has(Fact::Type));
+        exam.value("leases: the holder", &lease["holder"], &job.holder, has(Fact::Worker));
         exam.time("leases: the end", &lease["expires"], job.lease_end, has(Fact::LeaseEnd));
         if has(Fact::LeaseEnd) {
             exam.value("leases: expired", &lease["expired"], job.is_expired(), true);
@@ -117,10 +123,19 @@ pub fn failures(exam: &Exam) {
     let ran = table.run(&["job", "failures", "--json"]);
     let said = &serde_json::from_str::<Value>(&ran.out).unwrap_or_default()[0];
     let failed = exam.in_state(State::Failed);
+    if failed.iter().any(|job| !table.records(job, Fact::Row)) {
+        let ran = table.run(&["job", "failures"]);
+        let is_admitted = ran.out.contains("doesn't record") || admits_a_lack(&ran);
+        return exam
+            .expect(is_admitted, || format!("failures: nothing says that they are deleted: {ran:?}"));
+    }
     exam.value("failures: the total", &said["failed"], failed.len(), table.records_all(&failed, Fact::Row));
     for error in [REFUSED, DECLINED] {
         let jobs = table.jobs(|job| job.state == State::Failed && job.error == Some(error));
-        let cause = items(&said["causes"]).iter().find(|it| it["cause"] == error).unwrap_or(&Value::Null);
+        let cause = items(&said["causes"])
+            .iter()
+            .find(|it| it["cause"] == table.story.error_line(error))
+            .unwrap_or(&Value::Null);
         let has_error = table.records_all(&jobs, Fact::Error);
         exam.value("failures: the jobs of a cause", &cause["jobs"], jobs.len(), has_error);
         if has_error {

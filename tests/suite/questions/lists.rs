@@ -36,8 +36,10 @@ fn filter(exam: &Exam, options: &[&str], needs: Fact, matches: impl Fn(&Job) -> 
     for job in &table.story.jobs {
         let times = listed.iter().filter(|other| other.n == job.n).count();
         // Nobody expects deleted jobs beside those that were found. A row may not show that its job has failed before.
+        let is_known_deleted =
+            !listed.is_empty() || job.state == State::Done && ran.err.contains("done jobs are deleted");
         let is_excused =
-            !table.records(job, Fact::Row) && !listed.is_empty() || needs == Fact::Ended && job.is_retry();
+            !table.records(job, Fact::Row) && is_known_deleted || needs == Fact::Ended && job.is_retry();
         let fault = match (times, matches(job)) {
             (0, false) | (1, true) => continue,
             (0, true) if table.records(job, needs) => "misses",
@@ -50,7 +52,10 @@ fn filter(exam: &Exam, options: &[&str], needs: Fact, matches: impl Fn(&Job) -> 
     if ran.code != 0 && !admits_a_lack(&ran) {
         faults.insert("fails".to_owned());
     }
-    if !listed.is_empty() && admits_a_lack(&ran) && table.records_all(&table.jobs(|_| true), needs) {
+    let has_all = |fact| table.records_all(&table.jobs(|_| true), fact);
+    // A word may also be in an error.
+    let is_word = options[0] == "--search" && needs == Fact::Type;
+    if !listed.is_empty() && admits_a_lack(&ran) && has_all(needs) && (!is_word || has_all(Fact::Error)) {
         faults.insert("warns without a reason".to_owned());
     }
     exam.expect(faults.is_empty(), || format!("list {options:?} {faults:?}: {}", ran.err.trim()));
@@ -62,14 +67,23 @@ pub fn filters(exam: &Exam) {
         filter(exam, &["--state", &state.word()], Fact::Row, |job| job.state == state);
     }
     filter(exam, &["--search", "failed"], Fact::Row, |job| job.state == State::Failed);
-    filter(exam, &["--type", "report"], Fact::Type, |job| job.kind == "report");
-    filter(exam, &["--search", "charg"], Fact::Type, |job| job.kind == "charge");
+    let report = story.type_name("report");
+    filter(exam, &["--type", report], Fact::Type, |job| job.type_name == report);
+    filter(exam, &["--search", "charg"], Fact::Type, |job| job.type_name.contains("charge"));
     filter(exam, &["--error", "Refused"], Fact::Error, |job| job.error == Some(REFUSED));
-    filter(exam, &["--cause", DECLINED], Fact::Error, |job| job.error == Some(DECLINED));
-    filter(exam, &["--worker", "w-west"], Fact::Worker, |job| job.worker == Some("w-west"));
+    filter(exam, &["--cause", story.error_line(DECLINED)], Fact::Error, |job| job.error == Some(DECLINED));
+    let is_west = |job: &Job| job.worker == Some("w-west");
+    let is_named = exam.table.records_all(&exam.table.jobs(is_west), Fact::Worker);
+    filter(
+        exam,
+        &["--worker", if is_named { story.holder("w-west") } else { "w-west" }],
+        Fact::Worker,
+        is_west,
+    );
     filter(exam, &["--expired"], Fact::LeaseEnd, Job::is_expired);
     filter(exam, &["--search", "order=4795"], Fact::Payload, |job| job.order_no == 4795);
     filter(exam, &["--search", "to=c25@shop.example"], Fact::Payload, |job| job.n == 25);
+    filter(exam, &["--search", "to=c96@shop.example"], Fact::Payload, |job| job.n == 96);
     if let Some(column) = &exam.table.order_column {
         filter(exam, &["--column", &format!("{column}=4780")], Fact::Row, |job| job.order_no == 4780);
     }

@@ -24,6 +24,9 @@ const READING: [&[fn(&Exam)]; 4] = [
 /// Panics with all wrong answers.
 pub async fn ask(table: &Table) {
     table.save_on_request();
+    // Reported late, the story's rows would look like new jobs.
+    let report = "do $$ begin perform pg_stat_force_next_flush(); exception when undefined_function then perform pg_sleep(1); end $$";
+    table.client.batch_execute(report).await.unwrap();
     let log = NoServerErrors::of(&table.db);
     let exam = Exam::of(table).await;
     std::thread::scope(|scope| {

@@ -2,7 +2,7 @@
 
 use super::exam::Exam;
 use crate::program::Screen;
-use crate::suite::story::{DECLINED, State};
+use crate::suite::story::{DECLINED, Job, State};
 use crate::suite::table::Fact;
 
 /// The key of each screen, and a title that the one before lacks.
@@ -27,9 +27,8 @@ pub fn each_screen(exam: &Exam) {
         screen.press(key);
         let text = screen.wait_for(title);
         if matches!(key, "3" | "4") && table.records_all(&running, Fact::Worker) {
-            exam.expect(text.contains("w-west") && text.contains("w-gone"), || {
-                format!("screen {key}:\n{text}")
-            });
+            let shows = |job: &&Job| job.holder.as_ref().is_some_and(|name| text.contains(&name[..6]));
+            exam.expect(running.iter().all(shows), || format!("screen {key}:\n{text}"));
         }
         let has_failed = !exam.in_state(State::Failed).is_empty();
         let denies = text.contains(" in, 0 done") || has_failed && text.contains("done, 0 failed");

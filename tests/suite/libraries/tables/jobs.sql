@@ -1,0 +1,14 @@
+-- pgwake's own jobs.
+-- options: --queue jobs
+-- states: ready scheduled=ready running done failed
+-- changes: Release Retry GiveUp RunNow Undo Work
+-- lacks Worker LeaseEnd: state <> 'running'
+-- lacks Ended: is_retry
+insert into pgwake.jobs (job_type, payload, status, run_at, created_at, attempts, max_attempts, started_at, finished_at,
+  last_error, locked_by, locked_until, lease_token)
+select kind, payload, word, due, added, attempts, 3, started, finished, error, case state when 'running' then worker end,
+  case state when 'running' then lease_end end, case state when 'running' then uuid end
+from story order by n;
+
+create temporary view stored as
+select payload ->> 'order' as order_no, id, pg_temp.state(status, run_at), to_json(t) as whole from pgwake.jobs t;

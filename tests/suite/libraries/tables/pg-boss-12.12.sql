@@ -1,0 +1,2 @@
+-- pg-boss 12.12.
+-- include: pg-boss-11

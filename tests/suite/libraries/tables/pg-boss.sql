@@ -1,0 +1,3 @@
+-- pg-boss 12.40.
+-- changes: Release Retry GiveUp RunNow Undo
+-- include: pg-boss-11
