@@ -2,7 +2,8 @@
 
 use pgwake::sampler::Sampler;
 
-use super::library_actions::{Fixture, SOLID_JOBS};
+use super::library_actions::SOLID_JOBS;
+use super::library_fixture::Fixture;
 use crate::program::undo;
 use crate::sets::{Set, in_two_sets};
 use crate::support::one_sample::figures;

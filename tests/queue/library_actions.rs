@@ -1,111 +1,12 @@
 //! Actions on other libraries' jobs must leave the rows as the library's own operation would. The expected values come
 //! from each library's source, in the version that its profile names.
 
-use std::future::poll_fn;
+use pgwake::model::JobAction;
 
-use serde_json::Value;
-use tokio::sync::mpsc;
-use tokio_postgres::{AsyncMessage, Client, NoTls};
-
-use crate::program::{self, Ran};
+use super::library_fixture::{Fixture, uuid};
 use crate::sets::{Set, in_two_sets};
-use crate::support::library::database_of;
-use crate::support::one_sample::figures;
-use crate::support::queue::{ask, run};
-use crate::support::{DEADLINE, Db, database};
-
-/// A database with a library's fixture.
-pub(super) struct Fixture {
-    pub(super) db: Db,
-    pub(super) client: Client,
-    table: &'static str,
-}
-
-impl Fixture {
-    pub(super) async fn of(library: &str, table: &'static str) -> Self {
-        let db = database_of(library).await;
-        Self { client: db.connect().await, db, table }
-    }
-
-    /// The same with other SQL in place of a library's fixture.
-    pub(super) async fn with(sql: &str, table: &'static str) -> Self {
-        let db = database().await;
-        let client = db.connect().await;
-        run(&client, sql).await;
-        Self { db, client, table }
-    }
-
-    pub(super) async fn run(&self, sql: &str) {
-        run(&self.client, sql).await;
-    }
-
-    pub(super) fn pgwake(&self, command: &str) -> Ran {
-        let conninfo = self.db.conninfo();
-        let args: Vec<&str> = command.split(' ').chain(["-d", conninfo]).collect();
-        program::run(&args, &[], "")
-    }
-
-    /// Runs `pgwake job COMMAND --yes`, which must succeed. Returns its output.
-    #[track_caller]
-    pub(super) fn act(&self, command: &str) -> String {
-        let ran = self.pgwake(&format!("job {command} --yes"));
-        assert_eq!(ran.code, 0, "{command}: {ran:?}");
-        ran.out + &ran.err
-    }
-
-    /// Runs `pgwake job COMMAND --yes`, which must fail, give this reason and change no job.
-    pub(super) async fn refuses(&self, command: &str, reason: &str) {
-        let all = format!("select string_agg(t::text, ' ' order by t::text) from {} t", self.table);
-        let before = ask(&self.client, &all).await;
-        let ran = self.pgwake(&format!("job {command} --yes"));
-        assert!(ran.code == 1 && format!("{}{}", ran.out, ran.err).contains(reason), "{command}: {ran:?}");
-        assert_eq!(ask(&self.client, &all).await, before, "{command}");
-    }
-
-    /// Asserts that the job whose id ends in `n` meets a SQL condition.
-    pub(super) async fn is(&self, n: u32, condition: &str) {
-        let id = if self.table.contains("r_mail") { "run_id" } else { "id" };
-        let row = format!("from {} t where t.{id}::text ~ '(^|0000){n}$'", self.table);
-        let is_met = ask(&self.client, &format!("select {condition} {row}")).await;
-        let found = ask(&self.client, &format!("select to_json(t) {row}")).await;
-        assert_eq!(is_met.as_deref(), Some("true"), "job {n} is not: {condition}\nbut {found:?}");
-    }
-
-    #[track_caller]
-    pub(super) fn counts(&self, expected: &[(&str, u64)]) {
-        let queue = figures(&self.db);
-        for (state, jobs) in expected {
-            assert_eq!(queue[state]["value"].as_u64(), Some(*jobs), "{state}");
-        }
-    }
-
-    /// The JSON payloads that an action sends on a channel.
-    async fn notifications(&self, channel: &str, command: &str) -> Vec<Value> {
-        let (client, mut connection) = tokio_postgres::connect(self.db.conninfo(), NoTls).await.unwrap();
-        let (send, mut heard) = mpsc::unbounded_channel();
-        tokio::spawn(async move {
-            while let Some(Ok(message)) = poll_fn(|cx| connection.poll_message(cx)).await {
-                if let AsyncMessage::Notification(note) = message {
-                    send.send(note.payload().to_owned()).unwrap();
-                }
-            }
-        });
-        run(&client, &format!("listen \"{channel}\"")).await;
-        self.act(command);
-        run(&client, &format!("notify \"{channel}\", 'the end'")).await;
-        let mut payloads = Vec::new();
-        loop {
-            match tokio::time::timeout(DEADLINE, heard.recv()).await.unwrap().unwrap().as_str() {
-                "the end" => return payloads,
-                payload => payloads.push(serde_json::from_str(payload).unwrap()),
-            }
-        }
-    }
-}
-
-fn uuid(n: u32) -> String {
-    format!("00000000-0000-4000-8000-0000000000{n:02}")
-}
+use crate::support::library;
+use crate::support::queue::{act, session, shown};
 
 #[tokio::test]
 async fn a_released_good_job_keeps_the_start_of_its_interrupted_run_and_is_ready() {
@@ -397,4 +298,71 @@ async fn a_chancy_release_asks_the_old_worker_to_stop() {
     let stop = serde_json::json!({ "t": "job.recovered", "j": uuid(2), "c": claim });
     assert!(sent.contains(&stop), "{sent:?}");
     f.is(2, "state = 'pending' and claim_id is null and max_attempts = 4").await;
+}
+
+#[tokio::test]
+async fn a_dbos_workflow_isnt_cancelled_while_another_is_suspended_on_it() {
+    let waiter =
+        "update workflow_status set result_waiter_ids = '{suspended}' where workflow_uuid = 'oldest'";
+    let dbos = Fixture::changed(library::fixture("dbos"), waiter).await;
+    for id in ["oldest", "suspended"] {
+        dbos.says(&format!("job give-up --yes {id}"), 1, "dbos workflow cancel");
+    }
+    assert_eq!(dbos.tally().await, "3 1 1 - 3 1 1");
+}
+
+#[tokio::test]
+async fn a_bulk_retry_unlocks_delayed_jobs_and_leaves_those_that_were_given_up() {
+    let delayed = Fixture::changed(library::fixture("delayed-job"), "").await;
+    delayed.says("job give-up 1 --yes", 0, "");
+    delayed.says("job retry --all --yes", 0, "");
+    assert_eq!(delayed.tally().await, "7 4 2 1 1 - -");
+    delayed.holds("attempts = 0 and locked_by is null from delayed_jobs where id = 12").await;
+    delayed.says("job retry 1 --yes", 0, "");
+    delayed.holds("failed_at is null and last_error is null from delayed_jobs where id = 1").await;
+}
+
+#[tokio::test]
+async fn a_retry_adds_an_attempt_and_a_lost_last_attempt_ends_the_job() {
+    for (library, table) in [("river", "river_job"), ("oban", "oban_jobs")] {
+        let jobs = Fixture::of(library, table).await;
+        jobs.act("retry 13");
+        jobs.is(13, "state = 'available' and attempt = 3 and max_attempts = 4").await;
+        jobs.run(&format!("update {table} set attempt = max_attempts where id = 11")).await;
+        jobs.act("release 11");
+        jobs.is(11, "state = 'discarded'").await;
+    }
+    let underway = Fixture::of("underway", "underway.task").await;
+    underway.act("release --all");
+    underway.is(10, "state = 'pending' and completed_at is null").await;
+    underway.is(11, "state = 'failed' and completed_at is not null").await;
+    underway.holds("count(*) = 0 from underway.task_attempt where state = 'in_progress'").await;
+}
+
+#[tokio::test]
+async fn a_job_that_was_claimed_again_since_it_was_shown_is_not_released() {
+    for (name, claim_again) in [
+        ("river", "update river_job set attempt = 3, attempted_at = now() where id = 11"),
+        ("oban", "update oban_jobs set attempted_at = now() at time zone 'utc' where id = 11"),
+        ("good-job", "insert into good_job_processes (id, created_at, updated_at)
+                  values ('beef0000-0000-4000-8000-000000000002', now() at time zone 'utc', now() at time zone 'utc');
+                  update good_jobs set locked_by_id = 'beef0000-0000-4000-8000-000000000002', locked_at = now() at time zone 'utc'
+                  where id::text like '%11'"),
+        ("solid-queue", "insert into solid_queue_processes (id, kind, last_heartbeat_at, pid, created_at, name)
+                  values (2, 'Worker', now() at time zone 'utc', 1, now() at time zone 'utc', 'worker-new');
+                  update solid_queue_claimed_executions set process_id = 2 where job_id = 11"),
+        ("underway", "update underway.task set last_attempt_at = now(), last_heartbeat_at = now() where id::text like '%11'"),
+        ("pgmq", "update pgmq.q_orders set read_ct = 3, vt = now() + interval '30 seconds' where msg_id = 11"),
+    ] {
+        let jobs = Fixture::changed(library::fixture(name), "").await;
+        let ((_, queue), session) = (jobs.open().await, session(&jobs.db).await);
+        let leases = queue.leases(&session, 9).await.unwrap();
+        let id = &leases.iter().find(|lease| lease.id.ends_with("11")).unwrap().id;
+        let earlier = shown(&session, &queue, id).await;
+        jobs.run(claim_again).await;
+        assert!(!act(&session, &queue, JobAction::Release, &earlier).await, "{name}");
+        let now = shown(&session, &queue, id).await;
+        assert!(act(&session, &queue, JobAction::Release, &now).await, "{name}");
+        assert!(!act(&session, &queue, JobAction::Release, &now).await, "{name}: it isn't held any more");
+    }
 }
