@@ -85,7 +85,7 @@ impl Run {
                 None => queue.claim_unsuspected(&session, &sent.request).await.map(Taken::from),
             };
             let took = sent.sent_at.elapsed();
-            Outcome::Claimed(sent, took, outcome)
+            Outcome::Claimed(sent, took, Box::new(outcome))
         });
     }
 

@@ -304,7 +304,7 @@ impl Run {
             }
             Outcome::SessionEnded(error) => self.sessions.lost(id, &error),
             Outcome::Reported(report, paused) => self.reported(id, report, paused),
-            Outcome::Claimed(sent, took, outcome) => self.claim_answered(id, sent, took, outcome),
+            Outcome::Claimed(sent, took, outcome) => self.claim_answered(id, sent, took, *outcome),
             Outcome::NextDueChecked(check, earliest) => self.next_due_checked(id, &check, earliest),
             Outcome::HistoryRead(point) => self.history_read(point),
             Outcome::ClaimUndone(queue, jobs) => self.claim_undone(queue, jobs),

@@ -227,7 +227,7 @@ pub(super) enum Outcome {
     /// A heartbeat finished. Holds the server's clock if a dashboard is watching, and each queue's paused job types if
     /// they could be read.
     Reported(Result<Option<ServerClock>, Error>, Vec<Option<Vec<String>>>),
-    Claimed(SentClaim, Duration, Result<Taken, Error>),
+    Claimed(SentClaim, Duration, Box<Result<Taken, Error>>),
     NextDueChecked(NextDueCheck, Result<NextDue, Error>),
     /// A lost claim was undone. Holds the queue's index and the number of jobs given back.
     ClaimUndone(usize, u64),
