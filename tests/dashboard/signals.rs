@@ -304,8 +304,10 @@ async fn the_log_says_why_a_worker_gets_no_session_and_why_results_are_refused()
     );
     scene.sql.batch_execute(&grants).await.unwrap();
     let log = scene.folder.join("log");
-    let work = format!("CONN=\"$CONN user={role}\"; work sh -c 'exit 3' 2> $D/log & read x");
+    let work =
+        format!("CONN=\"$CONN user={role}\"; work sh -c 'exit 3' 2> $D/log & echo $! > $D/pid; read x");
     let screen = scene.shell(&work);
+    let pid = scene.file("pid", 1).await;
     // A listener that connects after the limit would log a refusal of its own.
     let listens = format!(
         "select count(*) from pg_stat_activity where usename = '{role}' and application_name like 'pgwake/listen%'"
@@ -331,11 +333,15 @@ async fn the_log_says_why_a_worker_gets_no_session_and_why_results_are_refused()
     logged("connected again").await;
     logged("jobs: job 1 failed (attempt 1 of 5): exit status 3").await;
     logged("P0001 not now").await;
-    logged("1 job (1) ran without a recorded result").await;
+    scene.sql.batch_execute("drop trigger refuse on pgwake.jobs").await.unwrap();
+    scene
+        .until("the result is recorded", 1, "select count(*) from pgwake.jobs where last_error is not null")
+        .await;
+    signal("-TERM", &pid);
     scene.until_left().await;
     drop(screen);
     let log = fs::read_to_string(log).unwrap();
-    assert_eq!(log.matches("can't connect").count(), 1, "{log}");
+    assert_eq!((log.matches("can't connect").count(), log.matches("not now").count()), (1, 1), "{log}");
     scene.sql.batch_execute(&format!("drop owned by {role}; drop role {role}")).await.unwrap();
 }
 
