@@ -7,12 +7,6 @@ use crate::program::Screen;
 #[tokio::test(flavor = "multi_thread")]
 async fn released_jobs_with_random_ids_are_no_failures() {
     let table = Table::of("pg-boss").await;
-    table
-        .sql(
-            "alter table pgboss.queue add retry_limit int, add retry_delay int, add retry_backoff bool, add retention_seconds int,
-               add deletion_seconds int, add expire_seconds int, add heartbeat_seconds int",
-        )
-        .await;
     table.add("done", 3, "'mail'").await;
     table
         .sql("select public.add_jobs(40, 'mail', 'active', now() - interval '1 h', now() - interval '1 h')")

@@ -21,7 +21,7 @@ use super::story::Story;
 use super::table::{Fact, Table};
 use crate::support::database;
 use crate::support::library::in_manual;
-use crate::support::queue::run;
+use crate::support::queue::{ask, run};
 use crate::support::schemas::{header, load_schema};
 
 fn read(name: &str) -> String {
@@ -61,6 +61,21 @@ async fn lacks(client: &Client, sql: &str) -> Vec<Lack> {
     all
 }
 
+/// An ordinary role that may use all tables.
+async fn add_operator(client: &Client, role: &str) {
+    let schemas =
+        "select string_agg(nspname, ', ') from pg_namespace where nspname !~ '^(pg_|information_schema)'";
+    let schemas = ask(client, schemas).await.unwrap();
+    run(
+        client,
+        &format!("create role {role} login in role pg_monitor; grant usage on schema {schemas} to {role}"),
+    )
+    .await;
+    for objects in ["tables", "sequences", "functions"] {
+        run(client, &format!("grant all on all {objects} in schema {schemas} to {role}")).await;
+    }
+}
+
 pub async fn store(profile: &'static str) -> Table {
     let sql = read(&format!("tables/{profile}"));
     let db = database().await;
@@ -79,12 +94,15 @@ pub async fn store(profile: &'static str) -> Table {
     run(&client, "select setval(seqrelid, 1000) from pg_sequence").await;
     story.read_back(&client).await;
 
+    add_operator(&client, &db.name).await;
+    let mut options = words(header(&sql, "options"));
+    options.extend(["-U".to_owned(), db.name.clone()]);
     let lacks = lacks(&client, &sql).await;
     let table = Table {
         description: format!("profile {profile}"),
         db,
         client,
-        options: words(header(&sql, "options")),
+        options,
         story,
         records: Box::new(move |job, fact| {
             !lacks.iter().any(|it| it.facts.contains(&fact) && it.jobs.contains(&job.n))
