@@ -100,7 +100,7 @@ pub(crate) use proof::Proof;
 #[doc(hidden)]
 pub use reading::*;
 #[doc(hidden)]
-pub use row_locks::RowLocks;
+pub(crate) use row_locks::RowLocks;
 pub use sample::*;
 #[doc(hidden)]
 pub use server::*;
