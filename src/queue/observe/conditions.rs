@@ -155,7 +155,8 @@ impl Queue {
         let mut tests = Vec::new();
         for text in self.builder().searched_texts() {
             // Without OFFSET 0, the text would be made again for each pattern.
-            tests.push(format!("case when {text} like {rough} then (select {in_any_format} from (select {text} offset 0) one(searched)) end"));
+            let is_found = format!("select {in_any_format} from (select {text} offset 0) one(searched)");
+            tests.push(format!("case when {text} like {rough} then ({is_found}) end"));
         }
         format!("({})", tests.join(" or "))
     }
