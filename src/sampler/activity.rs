@@ -12,6 +12,7 @@ use super::ends::EndsReader;
 use super::fast::Histories;
 use super::first_jobs::FirstJobsReader;
 use super::own_releases::OwnReleases;
+use super::pacer::{Pacer, Read};
 use super::past::{Allowance, PastReader};
 use super::readings::{Audience, Budget};
 use super::{server_figures, standby};
@@ -22,14 +23,6 @@ use crate::model::{Activity, Attempts, Limits, Reading, Sample, SlowClaims, Trou
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, Connected, Ends, Queue};
 
-/// How often the activity is read, unless that would use more than 1/[`SHARE`] of the server's time.
-const EVERY: Duration = Duration::from_secs(3);
-const SHARE: u32 = 300;
-/// The same while a survey takes its part of that time.
-const SHARE_BESIDE_SURVEY: u32 = 500;
-/// The same while jobs are late, because the verdict then needs recent ends.
-const SHARE_WHILE_LATE: u32 = 100;
-const AT_LEAST_EVERY: Duration = Duration::from_secs(60);
 /// A table that has grown may need another statement.
 const PLAN_EVERY: Duration = Duration::from_secs(300);
 /// Seconds after which a ready job counts as waiting.
@@ -62,6 +55,7 @@ struct Watch {
 pub(super) struct Context<'a> {
     pub session: &'a Session,
     pub sampling: &'a Sampling,
+    pub pacer: &'a Pacer,
     pub limits: &'a [Limits],
     pub histories: &'a Histories,
     pub releases: &'a OwnReleases,
@@ -116,7 +110,8 @@ impl ActivityWatch {
             watch.still.take_if(|(counts, _)| has_arrivals || still_counts(queue, sample) != Some(*counts));
         }
         let is_due = |watch: &Watch, sample: &Sample| {
-            let rests = context.is_unseen && watch.still.is_some_and(|(_, at)| now - at < AT_LEAST_EVERY);
+            let rests = context.is_unseen
+                && watch.still.is_some_and(|(_, at)| now - at < Read::Activity.longest_pause());
             watch.read_again_at.is_none_or(|at| at <= now) && !rests && !context.skips(sample)
         };
         let due: Vec<bool> =
@@ -128,20 +123,21 @@ impl ActivityWatch {
         let mut all = if due.contains(&true) {
             let (all, took_ms) =
                 server_figures::measure(context.session, context.sampling.probe_timeout, reads).await;
-            let share = share_of_time(samples);
+            let read = kind_of_read(samples);
+            context.pacer.spend(read, Duration::from_secs_f64(took_ms / 1e3), now);
             for (watch, _) in watches.iter_mut().zip(&due).filter(|(_, is_due)| **is_due) {
                 // One slow read may have planned its statements, or waited for a busy processor.
                 let usual_ms = std::mem::replace(&mut watch.took_ms, took_ms).min(took_ms);
                 let usual_ms = if context.is_one_of_many { took_ms } else { usual_ms };
-                let pause = Duration::from_secs_f64(usual_ms / 1e3) * share;
-                watch.read_again_at = Some(now + pause.clamp(EVERY, AT_LEAST_EVERY));
+                let pause = context.pacer.pause(read, Duration::from_secs_f64(usual_ms / 1e3), now);
+                watch.read_again_at = Some(now + pause);
             }
             all
         } else {
             reads.await
         };
         // The past has its own pace, so its time mustn't count for that of the activity.
-        let budget = Budget::new(context.audience, context.sampling);
+        let budget = Budget::new(context.audience, context.sampling, context.pacer);
         let each = watches.iter_mut().zip(queues).zip(samples).zip(&mut all);
         join_all(each.map(|(((watch, queue), sample), followed)| {
             Box::pin(watch.read_past(context, &budget, queue, sample, followed))
@@ -369,14 +365,13 @@ fn may_have_late_jobs(sample: &Sample) -> bool {
     oldest_s(sample).is_none_or(|seconds| seconds >= SlowClaims::AFTER_S)
 }
 
-/// The pause after a read, as a multiple of the server's time for it.
-fn share_of_time(samples: &[Sample]) -> u32 {
+fn kind_of_read(samples: &[Sample]) -> Read {
     if samples.iter().any(may_have_late_jobs) {
-        SHARE_WHILE_LATE
+        Read::ActivityWhileLate
     } else if samples.iter().any(|sample| sample.survey.is_some()) {
-        SHARE_BESIDE_SURVEY
+        Read::ActivityBesideSurvey
     } else {
-        SHARE
+        Read::Activity
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::pacer::{Pacer, Read};
 use crate::model::FEW_QUEUES;
 use crate::queue::{CatalogStamp, Queue};
 
@@ -11,15 +12,13 @@ const INTERVALS: u32 = 30;
 const RARELY: Duration = Duration::from_secs(120);
 /// It's this many times rarer if the rows have nothing more to show.
 const SETTLED_FACTOR: u32 = 4;
-/// Opening a large table may read a sample of it. That takes 1/this of the time, or rests for [`LONGEST_REST`].
-const SHARE: u32 = 1_000;
-const LONGEST_REST: Duration = Duration::from_secs(300);
 /// Searches that take less than this cost too little to rest for.
 const QUICK: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
 pub(super) struct CatalogWatch {
     interval: Duration,
+    pacer: Pacer,
     /// The catalog just before the last search. `None` if it couldn't be read, or if the search failed or met a lock.
     stamp: Option<CatalogStamp>,
     search_at: Instant,
@@ -27,8 +26,8 @@ pub(super) struct CatalogWatch {
 
 impl CatalogWatch {
     /// The first search is due at once. `interval` is the time between two samples.
-    pub(super) fn new(interval: Duration) -> Self {
-        Self { interval, stamp: None, search_at: Instant::now() }
+    pub(super) fn new(interval: Duration, pacer: Pacer) -> Self {
+        Self { interval, pacer, stamp: None, search_at: Instant::now() }
     }
 
     pub(super) fn stamp(&self) -> Option<CatalogStamp> {
@@ -54,12 +53,12 @@ impl CatalogWatch {
         let for_size = (queues.len() / FEW_QUEUES).clamp(1, 10) as u32;
         let mut pause = (self.interval * INTERVALS * for_size).min(RARELY);
         if stamp.is_none() {
-            pause = (pause / 6).max(took * 10);
+            pause = (pause / 6).max(self.pacer.pause(Read::SearchAfterError, took, Instant::now()));
         } else if queues.iter().all(Queue::is_settled) {
             pause *= SETTLED_FACTOR;
         }
         if stamp.is_some() && took > QUICK && queues.iter().any(Queue::needs_places) {
-            pause = pause.max((took * SHARE).min(LONGEST_REST));
+            pause = pause.max(self.pacer.pause(Read::Search, took, Instant::now()));
         }
         // The members of a fleet mustn't all search at the same time.
         self.search_at = Instant::now() + pause.mul_f64(0.75 + fastrand::f64() / 2.0);

@@ -13,6 +13,7 @@ use super::answers::{only_if, reading};
 use super::ask_server::{ServerAnswers, ServerQuestions, SharedFigures, ask_server};
 use super::clients::ClientWatch;
 use super::glimpses::Glimpses;
+use super::pacer::Pacer;
 use super::readings::{Answers, Audience, Budget, Context, JobFigures, Readings, Sharers, Surveys};
 use super::row_holders::mark_holders;
 use super::server_figures;
@@ -62,6 +63,7 @@ pub(super) type Histories = HashMap<String, History>;
 #[derive(Clone, Copy)]
 pub(super) struct Pass<'a> {
     pub sampling: &'a Sampling,
+    pub pacer: &'a Pacer,
     pub thresholds: &'a Thresholds,
     pub limits: &'a [Limits],
     pub surveys: &'a Surveys,
@@ -177,7 +179,7 @@ pub(super) async fn run_pass(
     for history in histories.values() {
         history.readings.add_to(&mut sharers);
     }
-    let budget = Budget::new(pass.audience, sampling).shared_by(sharers);
+    let budget = Budget::new(pass.audience, sampling, pass.pacer).shared_by(sharers);
     let mut histories = histories_of(histories, opened);
     let mut queues = Vec::new();
     let mut contexts = Vec::new();

@@ -15,12 +15,12 @@ use super::fast::Batch;
 use super::known::Known;
 use super::looking_back::read_last_hour;
 use super::opened::{Opened, open};
+use super::pacer::{Pacer, Read};
 use super::passes::{Extent, Passes, Site};
 use super::queue_changes::describe_changes;
 use super::readings::{Audience, Surveys};
 use super::setup::Setup;
 use super::standby::Lag;
-use crate::config::Sampling;
 use crate::model::{
     Audited, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink, Trouble,
     WorkerRow,
@@ -45,12 +45,13 @@ const WORKERS_RETURN: Duration = Duration::from_secs(15);
 const BEFORE_RECOUNT: Duration = Duration::from_millis(250);
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_INTERVAL: Duration = Duration::from_secs(30);
-/// The part of the budget that passes get. The rest is for the reads that have their own pace, such as that of the ends.
-const FOR_PASSES: f64 = 0.8;
+/// The first passes fill the session's caches, and may spend a survey's reserve.
+const WARM_UP_PASSES: u64 = 2;
 
 pub struct Sampler {
     setup: Setup,
     slots: Slots,
+    pacer: Pacer,
     open: Opened,
     /// Wake-up channels of the open queues.
     channels: watch::Sender<Vec<String>>,
@@ -75,10 +76,12 @@ pub struct Sampler {
 impl Sampler {
     pub async fn connect(setup: Setup) -> Result<Self, QueueError> {
         let slots = Slots::default();
-        let open = open_for_passes(&setup, &slots, &[]).await?;
+        let pacer = Pacer::new(&setup.sampling);
+        let open = open_for_passes(&setup, &slots, &pacer, &[]).await?;
         let passes = Passes::default();
         Ok(Self {
             slots,
+            pacer,
             setup,
             channels: watch::Sender::new(queue::channels(&open.known.queues)),
             channel_watch: ChannelWatch::default(),
@@ -102,6 +105,10 @@ impl Sampler {
     /// For the other sessions of the same watch.
     pub(crate) fn slots(&self) -> Slots {
         self.slots.clone()
+    }
+
+    pub(super) fn pacer(&self) -> Pacer {
+        self.pacer.clone()
     }
 
     pub(crate) fn own_releases(&self) -> super::OwnReleases {
@@ -165,7 +172,9 @@ impl Sampler {
     /// It asks only every few seconds.
     async fn ensure_same_tables(&mut self) -> Result<(), Error> {
         self.open.ensure_same_tables(false).await?;
-        if Box::pin(self.channel_watch.has_news(&self.open.session, &self.open.known.queues)).await? {
+        if Box::pin(self.channel_watch.has_news(&self.open.session, &self.open.known.queues, &self.pacer))
+            .await?
+        {
             Box::pin(self.open.ensure_same_queues()).await?;
         }
         Ok(())
@@ -246,7 +255,12 @@ impl Sampler {
             is_unseen: round != Round::Shown && shown.is_some_and(|shown| shown.queue.is_some()),
             shared: None,
         };
-        let site = Site { session: &self.open.session, known: &self.open.known, setup: &self.setup };
+        let site = Site {
+            session: &self.open.session,
+            known: &self.open.known,
+            setup: &self.setup,
+            pacer: &self.pacer,
+        };
         let checks_access = round == Round::All { checks_access: true };
         let access =
             async { if checks_access { self.open.ensure_same_write_access().await } else { Ok(()) } };
@@ -257,6 +271,15 @@ impl Sampler {
         let Batch { samples, is_standby } = batch?;
         self.open.ensure_same_role(is_standby)?;
         access?;
+        if self.passes.number > WARM_UP_PASSES
+            && let Some(sample) = samples.first()
+        {
+            self.pacer.spend(
+                Read::Pass,
+                Duration::from_secs_f64(sample.cost.pass_ms / 1e3),
+                Instant::now(),
+            );
+        }
         if let Some(attention) = &self.attention {
             attention.note(&samples);
         }
@@ -287,7 +310,7 @@ impl Sampler {
     fn stretch(&mut self, took_ms: f64) -> Duration {
         self.recent_ms.rotate_left(1);
         self.recent_ms[2] = took_ms;
-        stretch_interval(self.setup.sampling.interval, self.recent_ms, self.setup.sampling.budget)
+        stretch_interval(self.setup.sampling.interval, self.recent_ms, &self.pacer)
     }
 
     /// Samples until stopped, and reconnects whenever the session is lost. `intervals` delivers the user's changes to
@@ -357,11 +380,12 @@ impl Sampler {
 
     /// Returns what was known before.
     async fn replace_session(&mut self) -> Result<Known, QueueError> {
-        let mut open = open_for_passes(&self.setup, &self.slots, &self.open.known.queues).await?;
+        let mut open =
+            open_for_passes(&self.setup, &self.slots, &self.pacer, &self.open.known.queues).await?;
         if open.session.is_guest() && open.known.read_only_default != self.open.known.read_only_default {
             // Only a new login gets the new default.
             open.session.hang_up().await;
-            open = open_for_passes(&self.setup, &self.slots, &self.open.known.queues).await?;
+            open = open_for_passes(&self.setup, &self.slots, &self.pacer, &self.open.known.queues).await?;
         }
         Ok(std::mem::replace(&mut self.open, open).known)
     }
@@ -484,8 +508,9 @@ impl Sampler {
             let queues: Vec<Queue> = self.open.known.queues.iter().filter(is_wanted).cloned().collect();
             let mut samples = self.read_shown(&queues).await?;
             let took_ms = samples.first().map_or(0.0, |sample| sample.cost.pass_ms);
-            let Sampling { interval, budget, .. } = self.setup.sampling;
-            pause = stretch_interval(interval, [took_ms; 3], budget).max(self.pause_of_shown());
+
+            pause = stretch_interval(self.setup.sampling.interval, [took_ms; 3], &self.pacer)
+                .max(self.pause_of_shown());
             next = started + pause;
             self.complete(&mut samples, rhythm.pass_ms.unwrap_or(took_ms), rhythm.all);
             for mut sample in samples {
@@ -505,7 +530,13 @@ impl Sampler {
                 && history.glimpses.next_at().is_some_and(|at| at <= Instant::now())
             {
                 let queue = self.passes.surveys.queue(queue);
-                let read = history.glimpses.read(&self.open.session, &queue, &mut history.estimator);
+                let read = history.glimpses.read(
+                    &self.open.session,
+                    &queue,
+                    &mut history.estimator,
+                    &self.setup.sampling,
+                    &self.pacer,
+                );
                 timeout(deadline, read).await.map_err(|_| Error::Deadline(deadline))?;
             }
         }
@@ -605,16 +636,20 @@ fn error_details(error: &QueueError) -> ErrorDetails {
     }
 }
 
-/// Lengthens the interval to keep passes within `budget`. It goes by the fastest recent pass, so that a single slow
+/// Lengthens the interval to keep passes within their share. It goes by the fastest recent pass, so that a single slow
 /// pass doesn't slow down the screen, and a single fast pass restores the interval.
-fn stretch_interval(interval: Duration, recent_ms: [f64; 3], budget: f64) -> Duration {
+fn stretch_interval(interval: Duration, recent_ms: [f64; 3], pacer: &Pacer) -> Duration {
     let took_ms = recent_ms.into_iter().fold(f64::MAX, f64::min);
-    let needed = Duration::from_secs_f64((took_ms / 1000.0 / (budget * FOR_PASSES)).max(0.0));
-    interval.max(needed.min(MAX_INTERVAL))
+    interval.max(pacer.pause(Read::Pass, Duration::from_secs_f64(took_ms / 1e3), Instant::now()))
 }
 
-async fn open_for_passes(setup: &Setup, slots: &Slots, before: &[Queue]) -> Result<Opened, QueueError> {
-    let mut opened = Box::pin(open(setup, slots, before, setup.sampling.interval)).await?;
+async fn open_for_passes(
+    setup: &Setup,
+    slots: &Slots,
+    pacer: &Pacer,
+    before: &[Queue],
+) -> Result<Opened, QueueError> {
+    let mut opened = Box::pin(open(setup, slots, pacer, before, setup.sampling.interval)).await?;
     opened.session.plan_once().await?;
     Ok(opened)
 }
@@ -641,7 +676,11 @@ mod tests {
             ([3.0, 8000.0, 100.0], second),
             ([8000.0, 80.0, 8000.0], second * 2),
         ] {
-            assert_eq!(stretch_interval(second, recent_ms, 0.05), interval, "{recent_ms:?}");
+            assert_eq!(
+                stretch_interval(second, recent_ms, &Pacer::new(&Default::default())),
+                interval,
+                "{recent_ms:?}"
+            );
         }
     }
 }

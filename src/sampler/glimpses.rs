@@ -5,14 +5,13 @@ use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
 
+use super::pacer::{Pacer, Read};
+use super::server_figures::measure;
+use crate::config::Sampling;
 use crate::estimate::{Estimator, MOST_GLIMPSED};
 use crate::postgres::Session;
 use crate::queue::Queue;
 
-/// It doesn't divide a second, so that the reads don't keep missing jobs that a timer adds.
-const PAUSE: Duration = Duration::from_millis(70);
-/// After a slow read, the pause is this many times as long as the read.
-const PAUSE_PER_READ: u32 = 5;
 /// A queue gets this many reads in a period.
 const READS: u32 = 150;
 const PERIOD: Duration = Duration::from_secs(300);
@@ -40,7 +39,11 @@ impl Glimpses {
             self.period_began = Some(now);
             self.reads_left = READS;
         }
-        self.next = is_wanted.then_some(Next { at: now + PAUSE, taken_at, arrived_at: now });
+        self.next = is_wanted.then_some(Next {
+            at: now + Read::Glimpse.shortest_pause(),
+            taken_at,
+            arrived_at: now,
+        });
     }
 
     pub(super) fn next_at(&self) -> Option<Instant> {
@@ -48,14 +51,23 @@ impl Glimpses {
     }
 
     /// A read that fails is the last of its period. The next pass reports the error.
-    pub(super) async fn read(&mut self, session: &Session, queue: &Queue, estimator: &mut Estimator) {
+    pub(super) async fn read(
+        &mut self,
+        session: &Session,
+        queue: &Queue,
+        estimator: &mut Estimator,
+        sampling: &Sampling,
+        pacer: &Pacer,
+    ) {
         let Some(next) = &mut self.next else { return };
-        let began = Instant::now();
         let reads_left = std::mem::take(&mut self.reads_left);
-        if let Ok(leases) = queue.leases(session, MOST_GLIMPSED as i64).await {
+        let (leases, took_ms) =
+            measure(session, sampling.probe_timeout, queue.leases(session, MOST_GLIMPSED as i64)).await;
+        if let Ok(leases) = leases {
             estimator.add_glimpse(leases, next.taken_at + next.arrived_at.elapsed());
             self.reads_left = reads_left.saturating_sub(1);
-            next.at = Instant::now() + PAUSE.max(began.elapsed() * PAUSE_PER_READ);
+            next.at =
+                pacer.next_after(Read::Glimpse, Duration::from_secs_f64(took_ms / 1e3), Instant::now());
         }
     }
 }

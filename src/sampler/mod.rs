@@ -20,6 +20,7 @@ mod locks;
 mod looking_back;
 mod opened;
 mod own_releases;
+mod pacer;
 mod passes;
 mod past;
 mod queue_changes;

@@ -7,6 +7,7 @@ use tokio::sync::watch;
 
 use super::catalog_watch::CatalogWatch;
 use super::known::{Known, limit_passes, limit_search};
+use super::pacer::{Pacer, Read};
 use super::server_figures;
 use super::setup::Setup;
 use crate::model::{Note, Role};
@@ -14,10 +15,6 @@ use crate::postgres::{Error, Purpose, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{self, CatalogStamp, Found, Queue, QueueError};
 
-/// How often the catalog is checked for changes, unless that would use more than 1/[`LIST_SHARE`] of the time.
-const LIST_EVERY: Duration = Duration::from_secs(5);
-const LIST_SHARE: u32 = 100;
-const LIST_AT_LEAST_EVERY: Duration = Duration::from_secs(30);
 const QUEUES_CHANGED: &str = "the list of queues has changed";
 const TIMES_CHANGED: &str = "the rows show how the table keeps its times";
 
@@ -30,6 +27,7 @@ pub(super) struct Opened {
     profiles: Vec<Profile>,
     live_profiles: Option<watch::Receiver<Vec<Profile>>>,
     probe_timeout: Duration,
+    pacer: Pacer,
     pub(super) list_again_at: Instant,
     /// Whether only the queues have changed, so that the session can stay.
     are_queues_outdated: bool,
@@ -55,8 +53,7 @@ impl Opened {
             Box::pin(self.ensure_same_queues()).await?;
         }
         let in_other_zones = self.known.in_other_zones(&self.session, |_| began).await?;
-        let pause = (began.elapsed() * LIST_SHARE).clamp(LIST_EVERY, LIST_AT_LEAST_EVERY);
-        self.list_again_at = Instant::now() + pause;
+        self.list_again_at = self.pacer.next_after(Read::CatalogStamp, began.elapsed(), Instant::now());
         if in_other_zones.is_empty() { Ok(()) } else { Err(self.outdate(TIMES_CHANGED)) }
     }
 
@@ -65,7 +62,7 @@ impl Opened {
         if Instant::now() < self.list_again_at {
             return false;
         }
-        self.list_again_at = Instant::now() + LIST_EVERY;
+        self.list_again_at = Instant::now() + Read::CatalogStamp.shortest_pause();
         self.catalog.needs_search(CatalogStamp::read(&self.session).await.ok())
     }
 
@@ -173,7 +170,7 @@ impl Opened {
         let mut known = found?;
         // Only a new login gets a new default, so the change must stay noticeable.
         known.read_only_default.clone_from(&self.known.read_only_default);
-        self.list_again_at = Instant::now() + LIST_EVERY;
+        self.list_again_at = Instant::now() + Read::CatalogStamp.shortest_pause();
         self.catalog.note_search(known.stamp, &known.queues, Duration::ZERO);
         Ok(Some(std::mem::replace(&mut self.known, known)))
     }
@@ -215,6 +212,7 @@ impl Opened {
 pub(super) async fn open(
     setup: &Setup,
     slots: &Slots,
+    pacer: &Pacer,
     before: &[Queue],
     interval: Duration,
 ) -> Result<Opened, QueueError> {
@@ -224,7 +222,7 @@ pub(super) async fn open(
         .as_mut()
         .map_or_else(|| setup.profiles.clone(), |live| live.borrow_and_update().clone());
     let known = Known::find(&session, setup, &profiles, before).await?;
-    let mut catalog = CatalogWatch::new(interval);
+    let mut catalog = CatalogWatch::new(interval, pacer.clone());
     catalog.note_search(known.stamp, &known.queues, Duration::ZERO);
     Ok(Opened {
         session,
@@ -233,7 +231,8 @@ pub(super) async fn open(
         profiles,
         live_profiles,
         probe_timeout: setup.sampling.probe_timeout,
-        list_again_at: Instant::now() + LIST_EVERY,
+        pacer: pacer.clone(),
+        list_again_at: Instant::now() + Read::CatalogStamp.shortest_pause(),
         are_queues_outdated: false,
         search_failure: None,
         note: None,

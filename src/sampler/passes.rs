@@ -6,6 +6,7 @@ use super::ask_server::SharedFigures;
 use super::fast::{Batch, Histories, Pass, Rewinds, note_dead_holders, run_pass};
 use super::known::Known;
 use super::own_releases::OwnReleases;
+use super::pacer::Pacer;
 use super::readings::{Audience, Surveys};
 use super::setup::Setup;
 use crate::postgres::{Error, Session};
@@ -28,6 +29,7 @@ pub(super) struct Site<'a> {
     pub session: &'a Session,
     pub known: &'a Known,
     pub setup: &'a Setup,
+    pub pacer: &'a Pacer,
 }
 
 /// What a batch may leave out. [`Pass`] and [`Context`] explain the fields.
@@ -75,11 +77,12 @@ impl Passes {
         queues: &[Queue],
         extent: Extent<'_>,
     ) -> Result<Batch, Error> {
-        let Site { session, known, setup } = site;
+        let Site { session, known, setup, pacer } = site;
         let Setup { sampling, thresholds, limits, conninfo, .. } = setup;
         let is_one_of_many = known.queues.len() > BATCH;
         let pass = Pass {
             sampling,
+            pacer,
             thresholds,
             limits,
             surveys: &self.surveys,
@@ -97,6 +100,7 @@ impl Passes {
         let context = Context {
             session,
             sampling,
+            pacer,
             limits,
             histories: &self.histories,
             releases: &self.releases,

@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
 
+use super::pacer::Read;
 use super::readings::{Audience, Budget};
 use crate::estimate::PastRead;
 use crate::model::{Limited, Reach, Sample, Trouble};
@@ -25,8 +26,6 @@ const COSTLY_PART: u64 = 10;
 /// No slice begins later than this in a look, or in one pass of a lasting watch.
 const LOOK_TAKES: Duration = Duration::from_millis(700);
 const PASS_TAKES: Duration = Duration::from_millis(80);
-/// The part of the budget that a lasting watch spends on it.
-const BUDGET_PART: f64 = 0.3;
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 /// Where the history of ends misses old jobs that end now, everything is read again this often.
 const AGAIN_EVERY: Duration = Duration::from_secs(3600);
@@ -110,9 +109,11 @@ impl PastReader {
             return Found { past: None, schedules };
         }
         let past = self.go_on(allowance, queue, plan, sample, most_rows, began).await;
-        let rest =
-            if past.is_ok() { allowance.budget.rest(began.elapsed(), BUDGET_PART) } else { RETRY_AFTER };
-        self.rests_until = Instant::now().checked_add(rest);
+        let now = Instant::now();
+        self.rests_until = Some(match past {
+            Ok(_) => allowance.budget.pacer.next_after(Read::Past, now - began, now),
+            Err(_) => now + RETRY_AFTER,
+        });
         Found { past: past.map_err(|e| e.trouble()).transpose(), schedules }
     }
 

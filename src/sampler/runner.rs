@@ -86,7 +86,7 @@ impl Runner {
         config.deadline = config.deadline.max(setup.sampling.probe_timeout);
         let listener =
             Arc::new(Listener::follow(config, sampler.channels(), Some(sampler.slots()), sink.clone()));
-        let slow = Box::new(SlowSampler::new(setup).beside(sampler.surveys(), sampler.slots()));
+        let slow = Box::new(SlowSampler::new(setup).beside(&sampler));
         Self { sampler: Box::new(sampler), slow, listener, sink }
     }
 
@@ -94,7 +94,7 @@ impl Runner {
     pub(crate) fn follow_screen(&mut self) -> Attention {
         let attention = self.sampler.attention();
         let slow = SlowSampler::for_dashboard(self.sampler.setup().clone(), attention.clone());
-        *self.slow = slow.beside(self.sampler.surveys(), self.sampler.slots());
+        *self.slow = slow.beside(&self.sampler);
         attention
     }
 

@@ -15,9 +15,11 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::answers::reading;
 use super::attention::Attention;
+use super::fast_loop::Sampler;
 use super::listing::Listing;
 use super::looking_back::LookingBack;
 use super::opened::{Opened, open};
+use super::pacer::{Pacer, Read};
 use super::readings::{Audience, Budget, Context, Readings, Surveys};
 use super::server_figures::Clock;
 use super::setup::Setup;
@@ -43,8 +45,6 @@ const MAX_INCONSISTENT: i64 = 100;
 const MAX_DONE: i64 = 1_000;
 /// Without a fast pass, how often jobs are counted.
 const COUNT_EVERY: Duration = Duration::from_secs(2);
-/// The share of `sampling.budget` that passes get while the fast pass has to read pages.
-const LARGE_TABLE_SHARE: f64 = 0.05;
 /// How long a pass waits for the first look at a table whose lists need it.
 const FAST_PASS_WITHIN: Duration = Duration::from_secs(5);
 /// Longest pause after a failed pass.
@@ -53,6 +53,7 @@ const RETRY_AFTER: Duration = Duration::from_secs(5);
 pub struct SlowSampler {
     setup: Setup,
     slots: Slots,
+    pacer: Pacer,
     open: Option<Opened>,
     last: HashMap<String, Backlog>,
     looking_back: Option<LookingBack>,
@@ -70,6 +71,7 @@ pub struct SlowSampler {
 impl SlowSampler {
     pub fn new(setup: Setup) -> Self {
         Self {
+            pacer: Pacer::new(&setup.sampling),
             setup,
             slots: Slots::default(),
             open: None,
@@ -83,10 +85,10 @@ impl SlowSampler {
         }
     }
 
-    /// Uses what a fast pass finds out about large tables, and its connection if no other is free.
+    /// Uses what a fast pass finds out about large tables, its budget, and its connection if no other is free.
     #[must_use]
-    pub(crate) fn beside(self, surveys: Surveys, slots: Slots) -> Self {
-        Self { surveys, slots, readings: None, ..self }
+    pub(super) fn beside(self, fast: &Sampler) -> Self {
+        Self { surveys: fast.surveys(), slots: fast.slots(), pacer: fast.pacer(), readings: None, ..self }
     }
 
     /// Opens the session ahead of the first pass.
@@ -206,7 +208,7 @@ impl SlowSampler {
             sampling: &sampling,
             attention: &self.attention,
             surveys: &self.surveys,
-            audience,
+            budget: &Budget::new(audience, &sampling, &self.pacer),
             is_full,
         };
         if self.readings.is_none() {
@@ -220,10 +222,11 @@ impl SlowSampler {
                 return Err(e.into());
             }
         };
-        let is_large = self.surveys.are_running();
-        let share = if is_large { LARGE_TABLE_SHARE } else { 1.0 };
-        let needed = Duration::from_secs_f64(pass_ms / 1e3 / (sampling.budget.max(1e-3) * share));
-        let interval = sampling.slow_interval.max(needed.min(Duration::from_secs(300)));
+        let read = if self.surveys.are_running() { Read::SlowPassBesideSurvey } else { Read::SlowPass };
+        let took = Duration::from_secs_f64(pass_ms / 1e3);
+        let now = Instant::now().into_std();
+        self.pacer.spend(read, took, now);
+        let interval = sampling.slow_interval.max(self.pacer.pause(read, took, now));
         for backlog in &mut backlogs {
             if let Some(blockers) = &blockers {
                 backlog.vacuum_blockers = blockers.clone().or_last(&backlog.vacuum_blockers);
@@ -407,7 +410,7 @@ impl SlowSampler {
             None => {
                 let opened = timeout(
                     OPEN_DEADLINE,
-                    open(&self.setup, &self.slots, &[], self.setup.sampling.slow_interval),
+                    open(&self.setup, &self.slots, &self.pacer, &[], self.setup.sampling.slow_interval),
                 )
                 .await;
                 let mut opened = opened.unwrap_or(Err(Error::Deadline(OPEN_DEADLINE).into()))?;
@@ -464,7 +467,7 @@ struct How<'a> {
     sampling: &'a Sampling,
     attention: &'a Attention,
     surveys: &'a Surveys,
-    audience: Audience,
+    budget: &'a Budget,
     is_full: bool,
 }
 
@@ -500,8 +503,7 @@ async fn read_queues(
                     .cloned()
                     .unwrap_or_else(|| Backlog::empty(queue.name(), clock.now));
                 if let Some(readings) = &mut readings {
-                    let budget = Budget::new(how.audience, sampling);
-                    let context = context_alone(session, sampling, how.surveys, &budget);
+                    let context = context_alone(session, sampling, how.surveys, how.budget);
                     let own = readings.entry(queue.name().to_owned()).or_default();
                     let figures = Box::pin(own.read_alone(context, queue, clock.now)).await;
                     backlog = backlog.with_groups(&figures.groups, clock.now);

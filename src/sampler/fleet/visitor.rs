@@ -16,6 +16,7 @@ use crate::queue::profile::Profile;
 use crate::queue::{BATCH, CatalogStamp, Queue, QueueError, Skipped};
 use crate::sampler::catalog_watch::CatalogWatch;
 use crate::sampler::known::{Known, limit_passes};
+use crate::sampler::pacer::Pacer;
 use crate::sampler::passes::{Extent, Passes, Site};
 use crate::sampler::readings::Audience;
 use crate::sampler::server_figures;
@@ -41,6 +42,7 @@ struct Visitor<'a> {
     /// `None` if the database has no queue, or hasn't been searched.
     known: Option<Known>,
     catalog: CatalogWatch,
+    pacer: Pacer,
     /// The catalog at the last look.
     stamp: Option<CatalogStamp>,
     left_out: Vec<String>,
@@ -119,7 +121,7 @@ impl Reader for Visitor<'_> {
         }
         let Some(known) = &self.known else { return Ok(None) };
         self.passes.number += 1;
-        let site = Site { session, known, setup: &self.setup };
+        let site = Site { session, known, setup: &self.setup, pacer: &self.pacer };
         let figures = self.gate.figures.of_server(self.server_started());
         let extent = Extent {
             audience: Audience::Fleet,
@@ -155,6 +157,7 @@ impl<'a> Visitor<'a> {
             fleet.sampling.longest_sweep.unwrap_or(Duration::MAX).min(fleet.sampling.probe_timeout * 2),
         );
         let sampling = Sampling { interval: fleet.settings.interval, longest_sweep, ..fleet.sampling };
+        let pacer = Pacer::new(&sampling);
         Self {
             shared,
             gate,
@@ -166,7 +169,8 @@ impl<'a> Visitor<'a> {
                 ..Setup::new(conninfo)
             },
             known: None,
-            catalog: CatalogWatch::new(sampling.interval),
+            catalog: CatalogWatch::new(sampling.interval, pacer.clone()),
+            pacer,
             stamp: None,
             left_out: Vec::new(),
             passes: Passes::default(),

@@ -1,8 +1,9 @@
-//! What readings may cost the server, and the pauses that keep them to that. Every kind of watch goes by this file.
+//! How much work the readings of each kind of watch may be, and which of them a sample waits for.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use crate::config::Sampling;
+use crate::sampler::pacer::{Pacer, Read};
 
 /// The rows that are always worth counting, and the default of the setting `cap`.
 pub(super) const FEW_ROWS: u64 = 10_000;
@@ -14,16 +15,8 @@ pub(super) const CHEAP: Duration = Duration::from_millis(10);
 const WORK: u64 = 200_000;
 /// The budget and the longest pause pay for so many queues with that much work. More of them share it.
 const LARGE_QUEUES: usize = 6;
-/// A dashboard spends more than [`USUAL_PART`] rather than pause for longer than this.
-const USUAL_PAUSE: Duration = Duration::from_secs(5);
-const LONGEST_PAUSE: Duration = Duration::from_secs(30);
-/// The part of `sampling.budget` that exact readings get at most. The rest is for the other statements of a pass.
-const FOR_READINGS: f64 = 0.85;
-const USUAL_PART: f64 = 0.6;
-/// The same for states such as the failed jobs, which no sample has to wait for.
-const RESTING_PART: f64 = 0.1;
-/// An exporter gets this part of what a dashboard gets, and pauses that much longer.
-const EXPORTER_PART: f64 = 0.4;
+/// An exporter pauses this many times longer than a dashboard.
+const EXPORTER_SLOWNESS: f64 = 2.5;
 /// A fleet reads each database every few seconds anyway, but has many of them.
 const FLEET_PART: f64 = 0.12;
 
@@ -38,16 +31,14 @@ pub(in crate::sampler) enum Audience {
     Fleet,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(in crate::sampler) struct Budget {
     pub(super) audience: Audience,
     /// The most work for one queue's exact counts. It follows from the settings, and never from a measured time.
     pub(super) work: u64,
     /// A limit for counts that the user has set.
     pub(super) cap: Option<u64>,
-    /// Of a server's core.
-    share: f64,
-    usual_pause: Duration,
+    pub(in crate::sampler) pacer: Pacer,
 }
 
 /// The queues of one watch that share its budget.
@@ -60,8 +51,8 @@ pub(in crate::sampler) struct Sharers {
 }
 
 impl Budget {
-    pub(in crate::sampler) fn new(audience: Audience, sampling: &Sampling) -> Self {
-        let part = if audience == Audience::Exporter { EXPORTER_PART } else { 1.0 };
+    pub(in crate::sampler) fn new(audience: Audience, sampling: &Sampling, pacer: &Pacer) -> Self {
+        let slowness = if audience == Audience::Exporter { EXPORTER_SLOWNESS } else { 1.0 };
         let usual = Sampling::default();
         let more_time = sampling.probe_timeout.div_duration_f64(usual.probe_timeout);
         let mut work = WORK as f64 * more_time.min(sampling.budget / usual.budget).max(1.0);
@@ -73,15 +64,14 @@ impl Budget {
             audience,
             work: work as u64,
             cap: (cap != FEW_ROWS).then_some(cap),
-            share: sampling.budget * part,
-            usual_pause: USUAL_PAUSE.div_f64(part),
+            pacer: pacer.slowed_by(slowness),
         }
     }
 
     /// The budget of each.
-    pub(in crate::sampler) fn shared_by(self, sharers: Sharers) -> Self {
+    pub(in crate::sampler) fn shared_by(&self, sharers: Sharers) -> Self {
         let work = self.work * LARGE_QUEUES as u64 / sharers.large.max(LARGE_QUEUES) as u64;
-        Self { work: work.max(FEW_ROWS), share: self.share / sharers.slow.max(1) as f64, ..self }
+        Self { work: work.max(FEW_ROWS), pacer: self.pacer.shared_by(sharers.slow), ..*self }
     }
 
     pub(in crate::sampler) fn audience(&self) -> Audience {
@@ -92,26 +82,15 @@ impl Budget {
         matches!(self.audience, Audience::Dashboard | Audience::Exporter)
     }
 
-    /// The time from one run of a statement to the next, if it gets this part of the budget.
-    pub(in crate::sampler) fn rest(&self, took: Duration, part: f64) -> Duration {
-        Duration::try_from_secs_f64(took.as_secs_f64() / (self.share * part)).unwrap_or(Duration::MAX)
-    }
-
-    /// The same for figures that must stay recent. They get up to the whole budget rather than grow old.
-    pub(super) fn short_rest(&self, took: Duration, part: f64) -> Duration {
-        let usual = self.rest(took, part).min(self.usual_pause);
-        usual.max(self.rest(took, FOR_READINGS)).min(LONGEST_PAUSE)
-    }
-
     /// The pauses after readings. `leading` is the time of those that run with every sample.
-    pub(super) fn pauses(&self, leading: Duration, resting: Duration) -> Pauses {
+    pub(super) fn pauses(&self, leading: Duration, resting: Duration, now: Instant) -> Pauses {
         if !self.is_lasting() {
             return Pauses::default();
         }
-        let common = self.short_rest(leading + resting, USUAL_PART);
+        let common = self.pacer.pause(Read::Counts, leading + resting, now);
         Pauses {
             of_samples: if leading > CHEAP { common } else { Duration::ZERO },
-            of_resting: common.max(self.short_rest(resting, RESTING_PART)),
+            of_resting: common.max(self.pacer.pause(Read::RestingCounts, resting, now)),
         }
     }
 }
@@ -123,13 +102,21 @@ pub(super) struct Pauses {
 }
 
 #[cfg(test)]
+impl Budget {
+    pub(in crate::sampler) fn by_default(audience: Audience) -> Self {
+        let sampling = Sampling::default();
+        Self::new(audience, &sampling, &Pacer::new(&sampling))
+    }
+}
+
+#[cfg(test)]
 mod tests {
     use super::*;
 
     fn share_of_a_core(audience: Audience, leading_ms: u64, resting_ms: u64) -> f64 {
-        let budget = Budget::new(audience, &Sampling::default());
+        let budget = Budget::by_default(audience);
         let (leading, resting) = (Duration::from_millis(leading_ms), Duration::from_millis(resting_ms));
-        let pauses = budget.pauses(leading, resting);
+        let pauses = budget.pauses(leading, resting, Instant::now());
         let second = Duration::from_secs(1);
         leading.div_duration_f64(pauses.of_samples.max(second))
             + resting.div_duration_f64(pauses.of_resting.max(second))
@@ -147,16 +134,18 @@ mod tests {
 
     #[test]
     fn a_dashboard_pauses_for_30_s_at_most_and_old_failures_do_not_slow_its_samples() {
-        let budget = Budget::new(Audience::Dashboard, &Sampling::default());
-        let pause_s = |ms| budget.pauses(Duration::from_millis(ms), Duration::ZERO).of_samples.as_secs();
+        let budget = Budget::by_default(Audience::Dashboard);
+        let pause_s = |ms| {
+            budget.pauses(Duration::from_millis(ms), Duration::ZERO, Instant::now()).of_samples.as_secs()
+        };
         assert_eq!([200, 499, 8_000].map(pause_s), [5, 11, 30]);
-        let pauses = budget.pauses(Duration::from_millis(1), Duration::from_millis(200));
-        assert_eq!((pauses.of_samples, pauses.of_resting), (Duration::ZERO, USUAL_PAUSE));
+        let pauses = budget.pauses(Duration::from_millis(1), Duration::from_millis(200), Instant::now());
+        assert_eq!((pauses.of_samples, pauses.of_resting), (Duration::ZERO, Duration::from_secs(5)));
     }
 
     #[test]
     fn slow_queues_share_the_time_and_only_many_large_ones_the_work() {
-        let budget = Budget::new(Audience::Dashboard, &Sampling::default());
+        let budget = Budget::by_default(Audience::Dashboard);
         assert_eq!(budget.shared_by(Sharers { slow: 40, large: 2 }).work, 200_000);
         assert_eq!(budget.shared_by(Sharers { slow: 0, large: 24 }).work, 50_000);
     }

@@ -154,7 +154,7 @@ impl Counting {
                 leading += chooser.cost();
             }
         }
-        let Pauses { of_samples, of_resting } = budget.pauses(leading, resting);
+        let Pauses { of_samples, of_resting } = budget.pauses(leading, resting, Instant::now());
         if has_read_resting {
             // The rest ends a little early, so that it doesn't just miss a sample.
             self.rests_until = Some(Instant::now() + of_resting.mul_f64(0.9));

@@ -17,10 +17,8 @@ use crate::config::Sampling;
 use crate::model::{Reading, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{Detail, Group, Groups, Question, Queue, Ranges, Rows, Thinning};
+use crate::sampler::pacer::Read;
 
-/// Parts of the budget: for errors, and for the types of a large state, which are always due.
-const ERRORS_PART: f64 = 0.2;
-const TYPES_PART: f64 = 0.05;
 /// The part of the counts' work that one read may be. A person who waits for a command allows more time, and so more work.
 const WORK_PART: f64 = 0.3;
 const FEWEST_ROWS: u64 = 100;
@@ -35,7 +33,6 @@ const PAGES: u64 = 600;
 const PAGES_PART: f64 = 0.15;
 /// A row may change in ways that its version doesn't show.
 const OLDEST: Duration = Duration::from_secs(120);
-const AFTER_ERROR: Duration = Duration::from_secs(5);
 
 /// What was read of a state.
 #[derive(Clone, Debug)]
@@ -154,14 +151,16 @@ impl DetailReader {
                 }
             }
         }
+        of.budget.pacer.spend(Read::Errors, last.took, Instant::now());
         self.last = Some(last);
     }
 
     fn is_due(&self, of: Subject<'_>) -> bool {
         let Some(last) = self.last.filter(|last| last.reads_errors == of.reads_errors) else { return true };
-        let since = last.at.elapsed();
+        let now = Instant::now();
+        let since = now - last.at;
         let Some(details) = self.details.current() else {
-            return since >= AFTER_ERROR.max(of.budget.rest(last.took, ERRORS_PART));
+            return since >= of.budget.pacer.pause(Read::DetailsAfterError, last.took, now);
         };
         if details.count.detail != of.count.detail {
             return true;
@@ -178,8 +177,8 @@ impl DetailReader {
         let took = last.took.mul_f64(shrinkage);
         let rest = match of.count.has_types() {
             _ if took < CHEAP / 5 => Duration::ZERO,
-            true => of.budget.short_rest(took, ERRORS_PART),
-            false => of.budget.rest(took, TYPES_PART),
+            true => of.budget.pacer.pause(Read::Errors, took, now),
+            false => of.budget.pacer.pause(Read::Types, took, now),
         };
         let pages_s = last.pages * shrinkage / PAGES_PART / of.sampling.pages as f64;
         since >= rest && since.as_secs_f64() >= pages_s

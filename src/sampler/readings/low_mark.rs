@@ -14,6 +14,7 @@ use super::method::{KEEPS_TIMING_OUT, RETRY_AFTER};
 use crate::model::{OldSnapshot, Trouble, VacuumBlocker};
 use crate::postgres::Session;
 use crate::queue::{DeadPages, Extent, Groups, Mark, Question, Queue, ReadFrom, Rows};
+use crate::sampler::pacer::{Pacer, Read};
 
 /// Dead pages are counted if a read takes this much longer than its jobs explain.
 const SLOW: Duration = Duration::from_millis(20);
@@ -26,8 +27,6 @@ const SOME_PAGES: u64 = 1_000;
 const MANY_PAGES: u64 = 5_000;
 /// If even that count times out, this many dead rows in the server's statistics are the reason.
 const MANY_ROWS: u64 = 100_000;
-/// Full reads past many dead pages may use at most 1/`SHARE` of the time.
-const SHARE: u32 = 200;
 /// How often the VACUUM blockers and the table's size are read while there are dead rows.
 const BLOCKERS_EVERY: Duration = Duration::from_secs(5);
 /// Marks trail the first job by this much, because concurrent producers don't commit in due order.
@@ -130,6 +129,7 @@ impl LowMark {
         queue: &Queue,
         found: &Found,
         limit: Duration,
+        pacer: &Pacer,
     ) {
         if found.is_full && self.needs_count(found.took) {
             match queue.dead_pages(session).await {
@@ -143,7 +143,7 @@ impl LowMark {
                 Err(_) => self.counted_at = Some(Instant::now()),
             }
         }
-        self.update(found, limit);
+        self.update(found, limit, pacer);
     }
 
     fn needs_count(&self, took: Option<Duration>) -> bool {
@@ -163,7 +163,7 @@ impl LowMark {
         (self.passing_took, self.counted_at) = (dead.took, Some(Instant::now()));
     }
 
-    fn update(&mut self, found: &Found, limit: Duration) {
+    fn update(&mut self, found: &Found, limit: Duration, pacer: &Pacer) {
         let took = found.took.unwrap_or(limit);
         self.timeouts = if found.took.is_none() { self.timeouts + 1 } else { 0 };
         if found.is_full {
@@ -173,7 +173,9 @@ impl LowMark {
             if self.dead_rows == DeadRows::Few {
                 self.blocker = None;
             }
-            self.full_at = self.is_sick().then(|| Instant::now() + took.max(self.passing_took) * SHARE);
+            let now = Instant::now();
+            let pause = pacer.pause(Read::PastDeadRows, took.max(self.passing_took), now);
+            self.full_at = self.is_sick().then_some(now + pause);
             self.is_mark_guessed = found.took.is_none();
             self.back = self.is_mark_guessed.then_some(SLACK);
         } else if let Some(back) = self.back {
@@ -230,7 +232,7 @@ mod tests {
             let now = DateTime::UNIX_EPOCH;
             let found =
                 Found { is_full: true, took: Some(took), now, first_ready: None, first_lease: None };
-            mark.update(&found, Duration::from_secs(1));
+            mark.update(&found, Duration::from_secs(1), &Pacer::new(&Default::default()));
             mark.set_blocker(Some(&VacuumBlocker::default()));
         }
         mark

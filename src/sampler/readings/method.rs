@@ -239,7 +239,6 @@ impl Chooser {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::config::Sampling;
     use crate::sampler::readings::{Audience, Budget};
 
     const TIMEOUT: Duration = Duration::from_millis(500);
@@ -263,7 +262,7 @@ mod tests {
         fn new(has_costly_types: bool) -> Self {
             Self {
                 chooser: Chooser::new(has_costly_types),
-                budget: Budget::new(Audience::Dashboard, &Sampling::default()),
+                budget: Budget::by_default(Audience::Dashboard),
                 start: Instant::now(),
                 seconds: 0.0,
                 spent_s: 0.0,
@@ -295,7 +294,7 @@ mod tests {
                 chooser.note_estimate(jobs);
             }
             let pass = Pass { at_s: self.seconds, method: chooser.method() };
-            let pause = self.budget.pauses(chooser.cost(), Duration::ZERO).of_samples;
+            let pause = self.budget.pauses(chooser.cost(), Duration::ZERO, now).of_samples;
             self.seconds += pause.as_secs_f64().max(1.0);
             pass
         }

@@ -441,7 +441,9 @@ impl Readings {
                 found.first_lease = figures.leases.current().and_then(|leases| leases.first()?.expires);
             }
         }
-        self.low_mark.follow(session, queue, &found, context.sampling.probe_timeout).await;
+        self.low_mark
+            .follow(session, queue, &found, context.sampling.probe_timeout, &context.budget.pacer)
+            .await;
         if self.low_mark.avoids_indexes(queue)
             && self.without_indexes.is_none()
             && self

@@ -3,13 +3,12 @@
 use std::time::{Duration, Instant};
 
 use crate::config::Sampling;
+use crate::sampler::pacer::Read;
 
 /// The reserve has the pages of this many seconds.
 const RESERVE_S: f64 = 300.0;
 /// The server's time in the reserve, in time limits of a statement.
 const RESERVE_LIMITS: f64 = 4.0;
-/// The share of `sampling.budget` that's for pages.
-const BUDGET_SHARE: f64 = 0.08;
 /// Passes spend this share of the rate. The rest is for samples, and fills the reserve again.
 const ROUTINE_SHARE: f64 = 0.8;
 /// A pass after a long pause doesn't make up for more than this.
@@ -43,7 +42,10 @@ impl Effort {
     }
 
     fn earned(sampling: &Sampling, seconds: f64) -> Self {
-        Self { pages: sampling.pages as f64 * seconds, seconds: sampling.budget * BUDGET_SHARE * seconds }
+        Self {
+            pages: sampling.pages as f64 * seconds,
+            seconds: sampling.budget * Read::SurveyPages.usual_part() * seconds,
+        }
     }
 }
 

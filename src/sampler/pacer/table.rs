@@ -1,0 +1,121 @@
+//! Each read's share of `sampling.budget`, and the bounds of its pauses.
+
+use std::time::Duration;
+
+/// The part of the budget that the pacer hands out. The rest is for small reads that aren't timed.
+pub(super) const PACED: f64 = 0.85;
+
+/// Reads that spend one share together.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Account {
+    Passes,
+    Activity,
+    Details,
+    Past,
+    SlowPasses,
+    Catalog,
+    Glimpses,
+}
+
+impl Account {
+    /// What it gets even if all others are costly, too.
+    pub(super) fn share(self) -> f64 {
+        match self {
+            Self::Passes => 0.50,
+            Self::Activity => 0.12,
+            Self::Details | Self::Past => 0.07,
+            Self::Catalog => 0.04,
+            Self::SlowPasses => 0.03,
+            Self::Glimpses => 0.02,
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(in crate::sampler) enum Read {
+    /// A fast pass. Its time includes that of the next four.
+    Pass,
+    Counts,
+    /// States such as the failed jobs, which no sample has to wait for.
+    RestingCounts,
+    /// A count that has to pass many dead pages.
+    PastDeadRows,
+    SurveyPages,
+    Activity,
+    /// The verdict then needs recent ends.
+    ActivityWhileLate,
+    ActivityBesideSurvey,
+    Errors,
+    /// The types of a state that's too large to group.
+    Types,
+    DetailsAfterError,
+    Past,
+    SlowPass,
+    SlowPassBesideSurvey,
+    CatalogStamp,
+    Channels,
+    /// A search for queues that reads a sample of a large table.
+    Search,
+    SearchAfterError,
+    Glimpse,
+}
+
+pub(super) struct Row {
+    pub account: Account,
+    /// The part of the budget that it takes while the other accounts leave that much.
+    pub usual: f64,
+    pub shortest: Duration,
+    /// Rather than pause for longer than this, it takes all that the others leave.
+    pub fresh_for: Duration,
+    /// Rather than pause for longer than this, it exceeds the budget.
+    pub longest: Duration,
+}
+
+impl Read {
+    #[rustfmt::skip]
+    pub(super) fn row(self) -> Row {
+        let row = |account, usual, shortest_s, fresh_s, longest_s| Row {
+            account,
+            usual,
+            shortest: Duration::from_secs_f64(shortest_s),
+            fresh_for: Duration::from_secs(fresh_s),
+            longest: Duration::from_secs(longest_s),
+        };
+        match self {
+            //                                account              usual shortest fresh longest
+            Self::Pass                 => row(Account::Passes,     0.80, 0.0,     30,   30),
+            Self::Counts               => row(Account::Passes,     0.60, 0.0,     5,    30),
+            Self::RestingCounts        => row(Account::Passes,     0.10, 0.0,     5,    30),
+            Self::PastDeadRows         => row(Account::Passes,     0.10, 0.0,     600,  600),
+            Self::SurveyPages          => row(Account::Passes,     0.08, 0.0,     30,   30),
+            Self::Activity             => row(Account::Activity,   0.07, 3.0,     60,   60),
+            Self::ActivityWhileLate    => row(Account::Activity,   0.20, 3.0,     60,   60),
+            Self::ActivityBesideSurvey => row(Account::Activity,   0.04, 3.0,     60,   60),
+            Self::Errors               => row(Account::Details,    0.20, 0.0,     5,    30),
+            Self::Types                => row(Account::Details,    0.05, 0.0,     600,  600),
+            Self::DetailsAfterError    => row(Account::Details,    0.20, 5.0,     600,  600),
+            Self::Past                 => row(Account::Past,       0.30, 0.0,     600,  600),
+            Self::SlowPass             => row(Account::SlowPasses, 0.80, 0.0,     300,  300),
+            Self::SlowPassBesideSurvey => row(Account::SlowPasses, 0.05, 0.0,     300,  300),
+            Self::CatalogStamp         => row(Account::Catalog,    0.20, 5.0,     30,   30),
+            Self::Channels             => row(Account::Catalog,    0.20, 4.0,     30,   30),
+            Self::Search               => row(Account::Catalog,    0.02, 0.0,     300,  300),
+            Self::SearchAfterError     => row(Account::Catalog,    0.80, 0.0,     20,   20),
+            // 70 ms don't divide a second, so that the reads don't keep missing jobs that a timer adds.
+            Self::Glimpse              => row(Account::Glimpses,   0.80, 0.07,    30,   30),
+        }
+    }
+
+    pub(in crate::sampler) fn shortest_pause(self) -> Duration {
+        self.row().shortest
+    }
+
+    pub(in crate::sampler) fn longest_pause(self) -> Duration {
+        self.row().longest
+    }
+
+    /// For a read that adapts its size instead of its pause.
+    pub(in crate::sampler) fn usual_part(self) -> f64 {
+        self.row().usual
+    }
+}
