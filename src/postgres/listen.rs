@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use tokio::sync::{broadcast, watch};
-use tokio::time::{sleep, timeout};
+use tokio::time::{sleep, sleep_until, timeout};
 
 use super::backoff::Backoff;
 use super::conninfo::Conninfo;
@@ -22,6 +22,7 @@ use super::probe::{describe_difference, share_a_backend};
 use super::session::{Purpose, Session};
 use super::session_settings::DISABLE_IDLE_TIMEOUT;
 use super::slots::Slots;
+use super::tick::end_on_tick;
 use crate::model::{ErrorDetails, Event, Listen, Phases, Sink, Wake};
 use crate::text::{channel_problem, clean, quote_ident};
 
@@ -409,7 +410,7 @@ async fn listen_until_lost(
 ) -> (ErrorDetails, bool) {
     let heartbeat = async {
         loop {
-            sleep(config.heartbeat).await;
+            sleep_until(end_on_tick(Instant::now(), config.heartbeat).into()).await;
             match find_listen_problem(config, session, &mut is_read_only).await {
                 Ok(None) => {}
                 Ok(Some(why)) => return (ErrorDetails::new(None, why), true),

@@ -22,6 +22,7 @@ mod resting;
 mod session;
 mod session_settings;
 mod slots;
+mod tick;
 mod tls;
 mod wakeup_counts;
 
@@ -58,6 +59,7 @@ pub(crate) use session::{DEADLINE, Param};
 #[doc(hidden)]
 pub use session::{Purpose, Session};
 pub(crate) use slots::Slots;
+pub(crate) use tick::end_on_tick;
 
 /// Oldest supported major version: the first with CREATE OR REPLACE TRIGGER.
 pub(crate) const OLDEST_SERVER: u32 = 14;

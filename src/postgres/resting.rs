@@ -8,14 +8,14 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::task::{Context, Poll, ready};
-use std::time::Duration;
+use std::time::Instant;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, UnixStream};
-use tokio::time::{Sleep, sleep};
+use tokio::time::{Sleep, sleep_until};
 
-/// It's short enough for each sample of a second to get its wake-ups.
-const REST: Duration = Duration::from_millis(400);
+use super::tick::next_tick;
+
 /// After this many at once, the socket doesn't rest. If it filled up, the server would have to keep them.
 const MOST_AT_ONCE: u32 = 200;
 
@@ -106,7 +106,10 @@ impl<S: Socket> AsyncRead for Resting<S> {
                 return read;
             }
             if let Some(socket) = self.awake.take() {
-                self.asleep = Some(Asleep { socket: socket.unregister()?, until: Box::pin(sleep(REST)) });
+                self.asleep = Some(Asleep {
+                    socket: socket.unregister()?,
+                    until: Box::pin(sleep_until(next_tick(Instant::now()).into())),
+                });
             }
         }
     }

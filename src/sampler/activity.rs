@@ -20,7 +20,7 @@ use crate::config::Sampling;
 use crate::estimate::Followed;
 use crate::model::constants::WAITS_S;
 use crate::model::{Activity, Attempts, Limits, Reading, Sample, SlowClaims, Trouble, WorkerSessions};
-use crate::postgres::{Error, Session};
+use crate::postgres::{Error, Session, end_on_tick};
 use crate::queue::{ActivityPlan, Connected, Ends, Queue};
 
 /// A table that has grown may need another statement.
@@ -130,7 +130,7 @@ impl ActivityWatch {
                 let usual_ms = std::mem::replace(&mut watch.took_ms, took_ms).min(took_ms);
                 let usual_ms = if context.is_one_of_many { took_ms } else { usual_ms };
                 let pause = context.pacer.pause(read, Duration::from_secs_f64(usual_ms / 1e3), now);
-                watch.read_again_at = Some(now + pause);
+                watch.read_again_at = Some(end_on_tick(now, pause));
             }
             all
         } else {

@@ -25,7 +25,7 @@ use crate::model::{
     Audited, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink, Trouble,
     WorkerRow,
 };
-use crate::postgres::{Backoff, Error, Slots, sqlstate};
+use crate::postgres::{Backoff, Error, Slots, end_on_tick, sqlstate};
 use crate::queue::{self, AuditTrail, BATCH, Queue, QueueError};
 
 /// Maximum number of statements that a pass runs per queue, and for the server-wide figures.
@@ -468,9 +468,9 @@ impl Sampler {
         let attention = self.attention.clone().unwrap_or_default();
         let mut shown = attention.shown.subscribe();
         let mut before = shown.borrow_and_update().queue.clone();
-        let (due, mut pause) = (began + rhythm.all, self.setup.sampling.interval);
-        pause = pause.max(self.pause_of_shown());
-        let mut next = began + pause;
+        let due = end_on_tick(began, rhythm.all);
+        let mut pause = self.setup.sampling.interval.max(self.pause_of_shown());
+        let mut next = end_on_tick(began, pause);
         loop {
             self.ensure_same_tables().await?;
             let glimpse_at = self.passes.histories.values().filter_map(|it| it.glimpses.next_at()).min();
@@ -511,7 +511,7 @@ impl Sampler {
 
             pause = stretch_interval(self.setup.sampling.interval, [took_ms; 3], &self.pacer)
                 .max(self.pause_of_shown());
-            next = started + pause;
+            next = end_on_tick(started, pause);
             self.complete(&mut samples, rhythm.pass_ms.unwrap_or(took_ms), rhythm.all);
             for mut sample in samples {
                 if name.as_ref() == Some(&sample.queue) {

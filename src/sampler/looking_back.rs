@@ -10,7 +10,7 @@ use super::opened::Opened;
 use super::readings::Surveys;
 use crate::estimate::last_hour;
 use crate::model::{Event, FEW_QUEUES, LastHour, Reading, Rebuilt, Sink, Trouble};
-use crate::postgres::{Error, Session};
+use crate::postgres::{Error, Session, end_on_tick};
 use crate::queue::{self, AuditTrail, Queue, Span};
 
 /// Rows that are read from each source. The second limit is used only if the first doesn't cover the hour.
@@ -60,7 +60,8 @@ impl LookingBack {
         if is_first {
             self.trail = AuditTrail::find(session).await.ok().filter(|trail| !trail.is_empty());
         }
-        self.audit_at = Instant::now() + if self.trail.is_some() { AUDIT_EVERY } else { AGAIN_AFTER };
+        self.audit_at =
+            end_on_tick(Instant::now(), if self.trail.is_some() { AUDIT_EVERY } else { AGAIN_AFTER });
         let Some(trail) = &mut self.trail else { return };
         let entries = trail.read_new(session).await;
         if is_first || !entries.is_empty() {

@@ -29,7 +29,7 @@ use crate::model::{
     Backlog, ErrorDetails, Event, FEW_QUEUES, Intent, JobDetail, JobMatch, JobQuery, JobRow, JobState,
     Reading, Sink, Trouble, VacuumBlocker,
 };
-use crate::postgres::{Error, Session, Slots, sqlstate};
+use crate::postgres::{Error, Session, Slots, end_on_tick, sqlstate};
 use crate::queue::{BATCH, Fact, Queue, QueueError, SearchLimits};
 
 const DEADLINE: Duration = Duration::from_secs(5);
@@ -147,14 +147,14 @@ impl SlowSampler {
                 () = sleep_until(next) => {
                     let is_full = full_at <= Instant::now();
                     let read = if is_full || self.readings.is_some() { self.read(is_full).await } else { Ok(Vec::new()) };
-                    let now = Instant::now();
+                    let after = |pause| Instant::from_std(end_on_tick(Instant::now().into_std(), pause));
                     if is_full {
                         let first = read.as_ref().ok().and_then(|all| all.first());
                         // The error is ignored here, because the fast pass reports lost connections.
                         let failed = RETRY_AFTER.min(self.setup.sampling.slow_interval);
-                        full_at = now + first.map_or(failed, |b| Duration::from_millis(b.interval_ms));
+                        full_at = after(first.map_or(failed, |b| Duration::from_millis(b.interval_ms)));
                     }
-                    next = full_at.min(now + count_every.max(self.pause_of_readings()));
+                    next = full_at.min(after(count_every.max(self.pause_of_readings())));
                     for backlog in read.unwrap_or_default() {
                         sink.emit(Event::Backlog(Box::new(backlog)));
                     }

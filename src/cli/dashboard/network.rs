@@ -2,7 +2,7 @@
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use chrono::Utc;
 use futures_util::FutureExt;
@@ -22,6 +22,7 @@ use crate::config;
 use crate::demo::Demo;
 use crate::model::{Audited, Event, Intent, Sink};
 use crate::operations::{LocalAudit, Operator, audit_path};
+use crate::postgres::end_on_tick;
 use crate::queue::Draft;
 use crate::queue::profile::Profile;
 use crate::sampler::{self, Controls, EventBuffer, Runner};
@@ -215,7 +216,7 @@ async fn follow_local_audit(server: String, sink: Arc<dyn Sink>, reads: mpsc::Se
         if !entries.is_empty() {
             sink.emit(Event::Audited(entries));
         }
-        tokio::time::sleep(EVERY).await;
+        tokio::time::sleep_until(end_on_tick(Instant::now(), EVERY).into()).await;
     }
 }
 

@@ -15,6 +15,7 @@ pub(super) use table::Read;
 use table::{Account, PACED};
 
 use crate::config::Sampling;
+use crate::postgres::end_on_tick;
 
 /// Spent time fades to about a third in this many seconds.
 const FADES_S: f64 = 30.0;
@@ -76,7 +77,7 @@ impl Pacer {
     /// Spends the time of a read, and says when the next one is due.
     pub(super) fn next_after(&self, read: Read, took: Duration, now: Instant) -> Instant {
         self.spend(read, took, now);
-        now + self.pause(read, took, now)
+        end_on_tick(now, self.pause(read, took, now))
     }
 
     /// The part of the budget that an account may use now.
