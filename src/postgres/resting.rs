@@ -1,6 +1,6 @@
-//! A socket that rests after a wake-up, so that the next ones are read together.
+//! A socket that rests, so that many wake-ups, or the answers to many statements, are read together.
 //!
-//! Waking a thread for each wake-up costs a dashboard more than its samples do. It isn't enough to put off the read, because a
+//! Waking a thread for each of them costs a dashboard more than its samples do. It isn't enough to put off the read, because a
 //! socket that's registered with the runtime wakes the thread anyway.
 
 use std::io;
@@ -8,14 +8,19 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::task::{Context, Poll, ready};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+use futures_util::task::AtomicWaker;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::time::{Sleep, sleep_until};
 
 use super::tick::next_tick;
 
+/// The server answers most passes within this time.
+const FOR_ANSWERS: Duration = Duration::from_millis(5);
+/// After more than this at once, the server might have to wait for room in the socket, within its time limit.
+const MOST_BYTES: usize = 16 << 10;
 /// After this many at once, the socket doesn't rest. If it filled up, the server would have to keep them.
 const MOST_AT_ONCE: u32 = 200;
 
@@ -25,13 +30,55 @@ pub(super) struct Rests {
     pub are_allowed: AtomicBool,
     /// Since the socket last had nothing to read.
     pub wake_ups: AtomicU32,
+    /// The number of [`Gathering`]s.
+    gatherings: AtomicU32,
+    reader: AtomicWaker,
 }
 
 impl Rests {
-    fn is_one_due(&self) -> bool {
-        let wake_ups = self.wake_ups.swap(0, Ordering::Relaxed);
-        (1..MOST_AT_ONCE).contains(&wake_ups) && self.are_allowed.load(Ordering::Relaxed)
+    pub(super) fn gather_answers(&self) -> Gathering<'_> {
+        self.gatherings.fetch_add(1, Ordering::Relaxed);
+        Gathering(self)
     }
+
+    fn is_gathering(&self) -> bool {
+        self.gatherings.load(Ordering::Relaxed) > 0
+    }
+
+    fn reason(&self, traffic: Traffic) -> Option<Reason> {
+        let wake_ups = self.wake_ups.swap(0, Ordering::Relaxed);
+        if (1..MOST_AT_ONCE).contains(&wake_ups) && self.are_allowed.load(Ordering::Relaxed) {
+            Some(Reason::WakeUps)
+        } else if self.is_gathering() && traffic.is_new && traffic.bytes_read < MOST_BYTES {
+            Some(Reason::Answers)
+        } else {
+            None
+        }
+    }
+}
+
+/// While it lives, answers may wait in the socket for a moment.
+pub(crate) struct Gathering<'a>(&'a Rests);
+
+impl Drop for Gathering<'_> {
+    fn drop(&mut self) {
+        self.0.gatherings.fetch_sub(1, Ordering::Relaxed);
+        self.0.reader.wake();
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reason {
+    WakeUps,
+    Answers,
+}
+
+#[derive(Clone, Copy, Default)]
+struct Traffic {
+    /// Whether there was any since the socket last had nothing to read. A silent server is waited for in the usual way.
+    is_new: bool,
+    /// Since the last write.
+    bytes_read: usize,
 }
 
 /// A socket that can leave the runtime for a while.
@@ -71,16 +118,18 @@ pub(super) struct Resting<S: Socket> {
     awake: Option<S>,
     asleep: Option<Asleep<S>>,
     rests: Arc<Rests>,
+    traffic: Traffic,
 }
 
 struct Asleep<S: Socket> {
     socket: S::Unregistered,
+    reason: Reason,
     until: Pin<Box<Sleep>>,
 }
 
 impl<S: Socket> Resting<S> {
     pub(super) fn new(socket: S, rests: Arc<Rests>) -> Self {
-        Self { awake: Some(socket), asleep: None, rests }
+        Self { awake: Some(socket), asleep: None, rests, traffic: Traffic::default() }
     }
 
     fn wake(&mut self) -> io::Result<Pin<&mut S>> {
@@ -98,17 +147,33 @@ impl<S: Socket> AsyncRead for Resting<S> {
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         loop {
-            if let Some(asleep) = &mut self.asleep {
+            self.rests.reader.register(cx.waker());
+            let is_gathering = self.rests.is_gathering();
+            if let Some(asleep) = &mut self.asleep
+                && (asleep.reason == Reason::WakeUps || is_gathering)
+            {
                 ready!(asleep.until.as_mut().poll(cx));
             }
+            let before = buf.filled().len();
             let read = self.wake()?.poll_read(cx, buf);
-            if read.is_ready() || !self.rests.is_one_due() {
+            if read.is_ready() {
+                self.traffic.is_new = true;
+                self.traffic.bytes_read =
+                    self.traffic.bytes_read.saturating_add(buf.filled().len() - before);
                 return read;
             }
+            let reason = self.rests.reason(self.traffic);
+            self.traffic.is_new = false;
+            let Some(reason) = reason else { return read };
+            let until = match reason {
+                Reason::WakeUps => next_tick(Instant::now()),
+                Reason::Answers => Instant::now() + FOR_ANSWERS,
+            };
             if let Some(socket) = self.awake.take() {
                 self.asleep = Some(Asleep {
                     socket: socket.unregister()?,
-                    until: Box::pin(sleep_until(next_tick(Instant::now()).into())),
+                    reason,
+                    until: Box::pin(sleep_until(until.into())),
                 });
             }
         }
@@ -121,7 +186,13 @@ impl<S: Socket> AsyncWrite for Resting<S> {
             // The same task reads, and has waited for the end of the rest.
             cx.waker().wake_by_ref();
         }
-        self.wake()?.poll_write(cx, buf)
+        let written = self.wake()?.poll_write(cx, buf);
+        self.traffic = Traffic { is_new: written.is_ready(), bytes_read: 0 };
+        if written.is_ready() && self.rests.is_gathering() {
+            // The next read begins the rest.
+            cx.waker().wake_by_ref();
+        }
+        written
     }
 
     /// A socket has no buffer of its own.
@@ -144,7 +215,8 @@ mod tests {
     /// Whether the socket rests once it has read this many wake-ups. It must read on either way.
     async fn rests_after(wake_ups: u32, are_allowed: bool) -> bool {
         let (ours, mut server) = UnixStream::pair().unwrap();
-        let rests = Rests { are_allowed: are_allowed.into(), wake_ups: wake_ups.into() };
+        let rests =
+            Rests { are_allowed: are_allowed.into(), wake_ups: wake_ups.into(), ..Rests::default() };
         let mut socket = Resting::new(ours, Arc::new(rests));
         assert!(socket.read_u8().now_or_never().is_none());
         let is_asleep = socket.asleep.is_some();
@@ -162,10 +234,35 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn answers_wait_only_while_they_are_gathered_and_few() {
+        let (ours, mut server) = UnixStream::pair().unwrap();
+        let rests = Arc::<Rests>::default();
+        let mut socket = Resting::new(ours, rests.clone());
+        tokio::time::pause();
+        let is_resting = |socket: &mut Resting<UnixStream>| {
+            assert!(socket.read_u8().now_or_never().is_none());
+            socket.asleep.is_some()
+        };
+        let gathering = rests.gather_answers();
+        socket.write_u8(1).await.unwrap();
+        assert!(is_resting(&mut socket));
+        drop(gathering);
+        assert!(!is_resting(&mut socket));
+
+        let _gathering = rests.gather_answers();
+        let mut answer = vec![0; MOST_BYTES];
+        let sent = answer.clone();
+        tokio::try_join!(server.write_all(&sent), socket.read_exact(&mut answer)).unwrap();
+        assert!(!is_resting(&mut socket));
+    }
+
+    #[tokio::test]
     async fn a_statement_ends_the_rest() {
         let (ours, mut server) = UnixStream::pair().unwrap();
-        let mut socket =
-            Resting::new(ours, Arc::new(Rests { are_allowed: true.into(), wake_ups: 1.into() }));
+        let mut socket = Resting::new(
+            ours,
+            Arc::new(Rests { are_allowed: true.into(), wake_ups: 1.into(), ..Rests::default() }),
+        );
         assert!(socket.read_u8().now_or_never().is_none());
         socket.write_u8(3).await.unwrap();
         assert!(socket.asleep.is_none());

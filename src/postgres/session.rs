@@ -21,6 +21,7 @@ use super::error::{Error, Fields, connect_hint, sqlstate};
 use super::index_paths::IndexPaths;
 use super::owner_check::{self, OwnerCheck, guard_failure};
 use super::prepared::Prepared;
+use super::resting::Gathering;
 use super::session_settings::{
     BACKEND_INFO, DISABLE_IDLE_TIMEOUT, GUEST_SETTINGS, SETTINGS, SessionSettings, WAS_WRITABLE,
 };
@@ -123,6 +124,11 @@ impl Session {
     /// Whether wake-ups may wait in the socket for a moment, to be read together.
     pub(super) fn allow_rests(&self, are_allowed: bool) {
         self.connection.rests.are_allowed.store(are_allowed, Ordering::Relaxed);
+    }
+
+    /// For many statements that go out together. The server sends each answer by itself.
+    pub(crate) fn gather_answers(&self) -> Gathering<'_> {
+        self.connection.rests.gather_answers()
     }
 
     /// Ends all sessions on this connection.

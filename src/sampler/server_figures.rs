@@ -92,7 +92,11 @@ pub(super) async fn measure<T>(
 ) -> (T, f64) {
     // Statements that run before the first clock or after the second are neither timed nor subtracted.
     let clock = async || (queue::server_now(session).await, session.lock_timeouts());
-    let ((began, timeouts_before), done, (ended, timeouts)) = join!(biased; clock(), run, clock());
+    let last_clock = async {
+        let _gathering = session.gather_answers();
+        clock().await
+    };
+    let ((began, timeouts_before), done, (ended, timeouts)) = join!(biased; clock(), run, last_clock);
     let waited = lock_limit(probe) * timeouts.wrapping_sub(timeouts_before);
     // Zero is a safe default: if the clock can't be read, the pass fails anyway.
     let worked = began.and_then(|began| Ok(ended? - began)).unwrap_or_default();
