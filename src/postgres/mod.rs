@@ -55,6 +55,7 @@ pub use prepared::{Arg, TextRow};
 pub(crate) use privacy::{Privacy, on_plain_text};
 #[doc(hidden)]
 pub use probe::{WakeUpTest, test_wake_up};
+pub(crate) use resting::read_waiting_wake_ups;
 pub(crate) use session::{DEADLINE, Param};
 #[doc(hidden)]
 pub use session::{Purpose, Session};

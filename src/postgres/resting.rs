@@ -8,21 +8,31 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::task::{Context, Poll, ready};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use futures_util::task::AtomicWaker;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, UnixStream};
-use tokio::time::{Sleep, sleep_until};
+use tokio::sync::Notify;
+use tokio::time::{sleep, timeout};
 
-use super::tick::next_tick;
-
+/// The next pass usually ends this rest.
+const FOR_WAKE_UPS: Duration = Duration::from_millis(1_200);
 /// The server answers most passes within this time.
 const FOR_ANSWERS: Duration = Duration::from_millis(5);
 /// After more than this at once, the server might have to wait for room in the socket, within its time limit.
 const MOST_BYTES: usize = 16 << 10;
 /// After this many at once, the socket doesn't rest. If it filled up, the server would have to keep them.
 const MOST_AT_ONCE: u32 = 200;
+
+static PASS_BEGINS: Notify = Notify::const_new();
+
+/// Has the wake-ups read that wait in sockets. A pass calls it first, so that its sample gets them all.
+pub(crate) fn read_waiting_wake_ups() {
+    PASS_BEGINS.notify_waiters();
+}
 
 /// Tells a socket when to rest.
 #[derive(Default)]
@@ -124,7 +134,7 @@ pub(super) struct Resting<S: Socket> {
 struct Asleep<S: Socket> {
     socket: S::Unregistered,
     reason: Reason,
-    until: Pin<Box<Sleep>>,
+    until: BoxFuture<'static, ()>,
 }
 
 impl<S: Socket> Resting<S> {
@@ -166,15 +176,11 @@ impl<S: Socket> AsyncRead for Resting<S> {
             self.traffic.is_new = false;
             let Some(reason) = reason else { return read };
             let until = match reason {
-                Reason::WakeUps => next_tick(Instant::now()),
-                Reason::Answers => Instant::now() + FOR_ANSWERS,
+                Reason::WakeUps => timeout(FOR_WAKE_UPS, PASS_BEGINS.notified()).map(drop).boxed(),
+                Reason::Answers => sleep(FOR_ANSWERS).boxed(),
             };
             if let Some(socket) = self.awake.take() {
-                self.asleep = Some(Asleep {
-                    socket: socket.unregister()?,
-                    reason,
-                    until: Box::pin(sleep_until(until.into())),
-                });
+                self.asleep = Some(Asleep { socket: socket.unregister()?, reason, until });
             }
         }
     }
@@ -207,7 +213,6 @@ impl<S: Socket> AsyncWrite for Resting<S> {
 
 #[cfg(test)]
 mod tests {
-    use futures_util::FutureExt;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
     use super::*;

@@ -21,10 +21,6 @@ pub(crate) fn end_on_tick(began: Instant, pause: Duration) -> Instant {
     }
 }
 
-pub(super) fn next_tick(now: Instant) -> Instant {
-    now + TICK - since_tick(now)
-}
-
 fn since_tick(at: Instant) -> Duration {
     Duration::from_nanos((at.saturating_duration_since(*FIRST).as_nanos() % TICK.as_nanos()) as u64)
 }
@@ -43,7 +39,7 @@ mod tests {
                     due = end_on_tick(began, pause);
                     assert!((pause.mul_f64(0.75)..pause.mul_f64(1.01)).contains(&(due - began)));
                 }
-                assert_eq!(next_tick(due), due + TICK, "{offset_ms} {pause:?}");
+                assert_eq!(since_tick(due), Duration::ZERO, "{offset_ms} {pause:?}");
             }
         }
     }

@@ -25,7 +25,7 @@ use crate::model::{
     Audited, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink, Trouble,
     WorkerRow,
 };
-use crate::postgres::{Backoff, Error, Slots, end_on_tick, sqlstate};
+use crate::postgres::{Backoff, Error, Slots, end_on_tick, read_waiting_wake_ups, sqlstate};
 use crate::queue::{self, AuditTrail, BATCH, Queue, QueueError};
 
 /// Maximum number of statements that a pass runs per queue, and for the server-wide figures.
@@ -241,6 +241,7 @@ impl Sampler {
     }
 
     async fn read_batch(&mut self, queues: &[Queue], round: Round) -> Result<Vec<Sample>, Error> {
+        read_waiting_wake_ups();
         let shown = self.shown();
         let has_few = self.open.known.queues.len() <= FEW_QUEUES;
         let on_screen = shown.as_ref().and_then(|shown| shown.queue.clone());
