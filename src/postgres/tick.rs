@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 /// It's a little over a second, so that what's due after whole seconds doesn't just miss its tick.
 const TICK: Duration = Duration::from_millis(1_003);
-/// A pause gets at most this much shorter, so it can take a few of them to fall into step.
-const EARLIEST: Duration = Duration::from_millis(250);
+/// A pause gets shorter by at most this part, so it can take a dozen seconds to fall into step.
+const EARLIEST: f64 = 0.08;
 
 static FIRST: LazyLock<Instant> = LazyLock::new(Instant::now);
 
@@ -15,7 +15,7 @@ pub(crate) fn end_on_tick(began: Instant, pause: Duration) -> Instant {
     match u32::try_from(pause.as_secs()) {
         Ok(ticks @ 1..) if pause.subsec_nanos() == 0 => {
             let end = began + TICK * ticks;
-            end - since_tick(end).min(EARLIEST)
+            end - since_tick(end).min(pause.mul_f64(EARLIEST))
         }
         _ => began + pause,
     }
@@ -34,10 +34,10 @@ mod tests {
         for offset_ms in [0, 130, 620, 999] {
             for pause in [1, 4, 10].map(Duration::from_secs) {
                 let mut due = *FIRST + Duration::from_millis(offset_ms);
-                for _ in 0..5 {
+                for _ in 0..20 {
                     let began = due + Duration::from_millis(20);
                     due = end_on_tick(began, pause);
-                    assert!((pause.mul_f64(0.75)..pause.mul_f64(1.01)).contains(&(due - began)));
+                    assert!((pause.mul_f64(0.9)..pause.mul_f64(1.01)).contains(&(due - began)));
                 }
                 assert_eq!(since_tick(due), Duration::ZERO, "{offset_ms} {pause:?}");
             }

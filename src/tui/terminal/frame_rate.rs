@@ -7,7 +7,7 @@ const FRAME: Duration = Duration::from_millis(50);
 
 /// Ages on the screen must keep counting up even if nothing else changes. It's a little over a second, so that a sample that
 /// comes a moment late doesn't cost a second frame.
-const TICK: Duration = Duration::from_millis(1_030);
+const TICK: Duration = Duration::from_millis(1_080);
 
 const MOVING: Duration = Duration::from_millis(100);
 
