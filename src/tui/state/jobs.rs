@@ -224,17 +224,12 @@ pub(super) fn refresh_job(app: &mut App) -> Option<Intent> {
     (!std::mem::replace(&mut view.is_asked, true)).then_some(Intent::Job { queue, id, payload: false })
 }
 
-/// Arranges the lists of types and causes anew. Returns the request for the open list of jobs, if that's `stale_after` old.
+/// Notes the types and causes that are new. Returns the request for the open list of jobs, if that's `stale_after` old.
 pub(super) fn follow_counts(app: &mut App, name: &str, stale_after: Duration, now: Now) -> Option<Intent> {
     let queue = app.world.queue_or_insert(name);
     let (backlog, _) = queue.backlog.clone()?;
     queue.seen_causes.note(&backlog);
     queue.seen_types.note(type_lines(&backlog), now.mono);
-    if app.queue().is_none_or(|shown| shown.name == name) {
-        arrange(app, List::Types);
-        arrange(app, List::Recurring);
-        arrange(app, List::Causes);
-    }
     let open = app.jobs.as_mut().filter(|view| view.queue == name && app.frozen.is_none())?;
     open.read_again(stale_after, now)
 }
@@ -245,8 +240,14 @@ pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent>
             let name = backlog.queue.clone();
             app.past.keep_backlog(&backlog, now);
             app.world.add_backlog(*backlog, now.mono);
+            let ask = follow_counts(app, &name, Duration::ZERO, now);
             arrange(app, List::Sessions);
-            return follow_counts(app, &name, Duration::ZERO, now);
+            if app.queue().is_none_or(|shown| shown.name == name) {
+                for list in [List::Types, List::Recurring, List::Causes] {
+                    arrange(app, list);
+                }
+            }
+            return ask;
         }
         Event::Jobs(list) if list.query.is_brief => {
             app.latest_jobs.as_mut()?.take(*list, now);
