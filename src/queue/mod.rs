@@ -130,6 +130,7 @@ struct Inner {
     library: Library,
     records: observe::Records,
     sql: sql::Statements,
+    last_count: observe::LastCount,
     scratch: bool,
     pauses: Option<profile::PausesSql>,
     may_write: bool,

@@ -379,6 +379,7 @@ impl Queue {
         let may_change = !is_view && !profile.is_guessed();
         let records = Records::of(&builder);
         let inner = Inner {
+            last_count: Default::default(),
             records,
             profile,
             library,

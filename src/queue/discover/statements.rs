@@ -50,6 +50,7 @@ impl Queue {
         let old = &*self.inner;
         let builder = LibraryBuilder::new(&old.profile, &old.library, &types);
         Self::of(Inner {
+            last_count: Default::default(),
             sql: Statements::build(&builder, &missing, &old.completed.work),
             missing,
             profile: old.profile.clone(),

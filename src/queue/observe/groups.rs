@@ -133,12 +133,12 @@ impl Queue {
             // A fleet keeps its queues open while their sessions come and go.
             session.set_index_schema(&self.profile().relation(), Some(schema));
         }
-        let GroupsSql { sql, branches } = self.builder().groups(question, self.groups_of());
+        let GroupsSql { sql, branches } = &*self.groups_sql(question);
         if branches.is_empty() {
             return Ok(Groups::default());
         }
-        let rows = self.run_groups(session, &sql, question).await?;
-        let mut found = self.read_groups(&rows, question, branches)?;
+        let rows = self.run_groups(session, sql, question).await?;
+        let mut found = self.read_groups(&rows, question, branches.clone())?;
         if question.wanted.iter().any(|wanted| wanted.detail == Detail::Errors) {
             found.groups = Box::pin(self.merge_by_cause(session, found.groups)).await?;
         }

@@ -21,6 +21,7 @@ mod id_forms;
 mod id_gaps;
 mod inspect;
 mod job_log;
+mod last_count;
 mod library_workers;
 mod lookups;
 mod old_jobs;
@@ -60,6 +61,7 @@ pub(crate) use history::{HistoryPoint, HistoryWatch};
 #[cfg(test)]
 pub(crate) use id_gaps::IdGap;
 pub(crate) use id_gaps::IdGaps;
+pub(super) use last_count::LastCount;
 pub(crate) use library_workers::Connected;
 pub(in crate::queue) use lookups::look_up;
 pub use own_workers::{server_now, workers};

@@ -44,7 +44,7 @@ impl Wanted {
     }
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Ranges {
     /// The first page of each.
     pub starts: Vec<u64>,
@@ -54,20 +54,20 @@ pub(crate) struct Ranges {
 }
 
 /// One job in so many is read.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Thinning {
     pub given_up: u64,
     pub others: u64,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct LeaseLimits {
     pub most: i64,
     /// The number that a screen needs, if there are thousands. `None`: all.
     pub first: Option<i64>,
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Question {
     pub wanted: Vec<Wanted>,
     pub ranges: Ranges,

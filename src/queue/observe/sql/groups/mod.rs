@@ -37,6 +37,7 @@ const MOST_RANGES: u32 = 100_000;
 const LONGEST_WAITS: u32 = 5;
 
 /// A statement, and the states that each of its branches reads.
+#[derive(Debug)]
 pub(in crate::queue) struct GroupsSql {
     pub sql: String,
     pub branches: Vec<Vec<JobState>>,

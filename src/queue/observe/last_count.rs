@@ -1,0 +1,46 @@
+//! Keeps the text of the statement that counts jobs, because most passes ask the same as the one before.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use super::question::{Question, Rows};
+use super::sql::GroupsSql;
+use crate::queue::Queue;
+
+#[derive(Debug, Default)]
+pub(in crate::queue) struct LastCount(Mutex<Option<Built>>);
+
+#[derive(Debug)]
+struct Built {
+    question: Question,
+    has_marks: bool,
+    statement: Arc<GroupsSql>,
+}
+
+impl Queue {
+    pub(super) fn groups_sql(&self, question: &Question) -> Arc<GroupsSql> {
+        let of = self.groups_of();
+        // Surveys and reads of errors come between the passes, and list no leases.
+        if question.leases.is_none() {
+            return Arc::new(self.builder().groups(question, of));
+        }
+        let mut question = question.clone();
+        for wanted in &mut question.wanted {
+            // The limit is a parameter.
+            if let Rows::UpTo(limit) = &mut wanted.rows {
+                *limit = 0;
+            }
+        }
+        let mut last = self.inner.last_count.0.lock();
+        if let Some(built) = &*last
+            && built.question == question
+            && built.has_marks == of.has_marks
+        {
+            return built.statement.clone();
+        }
+        let statement = Arc::new(self.builder().groups(&question, of));
+        *last = Some(Built { question, has_marks: of.has_marks, statement: statement.clone() });
+        statement
+    }
+}
