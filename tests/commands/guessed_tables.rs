@@ -182,3 +182,22 @@ async fn a_table_without_any_marker_raises_no_alert_until_it_is_confirmed() {
     wait_until("the statistics to show the deleted row", DEADLINE, async || alerts(&[]).then_some(()))
         .await;
 }
+
+#[tokio::test]
+async fn a_flag_for_errors_the_last_change_and_a_default_in_seconds_are_used() {
+    let sql = "
+create table mail_outbox (id serial primary key, payload jsonb, delivered bool not null default false,
+                     has_error bool not null, created_at timestamptz default now() - interval '10 min');
+insert into mail_outbox (has_error) values (true), (true), (false);
+create table sync_jobs (id serial primary key, payload jsonb, state text, retries int, mtime timestamptz not null);
+insert into sync_jobs (state, mtime) values ('queued', now() - interval '10 min'), ('done', now() - interval '1 day');
+create table pdf_jobs (key text primary key, status text, scheduled int not null default extract(epoch from now()));
+insert into pdf_jobs values ('a', 'active', 0), ('b', 'queued', extract(epoch from now()) - 600);";
+    let queues = Own::new(sql).await.queues(&[]);
+    for (name, failed) in [("mail_outbox", 2), ("sync_jobs", 0), ("pdf_jobs", 0)] {
+        let queue = queues.iter().find(|queue| queue["queue"] == name).expect(name);
+        assert_eq!(queue["ready"]["value"], 1, "{name}");
+        assert_eq!(queue["failed"]["value"], failed, "{name}");
+        assert!(waits_ten_minutes(queue), "{name}");
+    }
+}

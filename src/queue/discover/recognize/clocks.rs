@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::names::{fits, is_aside, may_hold_times};
+use super::names::{fits, has_epoch_default, is_aside, may_hold_times};
 use super::sample::{Group, Sample, ServerTime, latest_of};
 use crate::model::JobState;
 use crate::queue::profile::{Clock, Clocks, Column, Kind, Layout, Role, Shape, UNITS};
@@ -124,6 +124,9 @@ fn unit(column: &Column, shape: &Shape, layout: &Layout, sample: &Sample) -> Opt
         || column.default.as_deref().is_some_and(|sql| sql.contains("(1000)"))
     {
         return Some(settled("milliseconds", "its name or default"));
+    }
+    if has_epoch_default(column) && column.default.as_deref().is_some_and(|sql| !sql.contains(['*', '/'])) {
+        return Some(settled("seconds", "its default"));
     }
     let is_number = |name: &&str| shape.column(name).is_some_and(|other| other.kind.is_number());
     let others = layout.roles().filter(|(role, _)| role.is_time()).map(|(_, name)| name);

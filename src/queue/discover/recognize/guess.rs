@@ -57,6 +57,7 @@ fn read_as(shape: &Shape, sample: &Sample, with_status: bool) -> Reading {
     let mut guess = Guesser { shape, sample, found: Reading { layout, ..Reading::default() } };
     guess.drop_other_numbers();
     guess.read_words();
+    guess.read_error_flag();
     guess.find_due_by_values();
     guess.read_lease();
     guess.read_retried_failures();
@@ -148,6 +149,18 @@ impl<'a> Guesser<'a> {
             known.push(word);
         }
         self.found.words = known;
+    }
+
+    /// A flag such as `error` doesn't end a job if rows that have it are due again later.
+    fn read_error_flag(&mut self) {
+        let Some(flag) = self.column(Role::FailedAt) else { return };
+        let is_retried = |group: &Group| group.marks.contains(&flag.name) && self.is_put_off(group);
+        if !flag.kind.is_time()
+            && fits(&flag.name, names::ERROR_FLAG)
+            && self.sample.groups.iter().any(is_retried)
+        {
+            self.found.layout.columns.remove(&Role::FailedAt);
+        }
     }
 
     fn is_waiting(&self, group: &Group) -> bool {
@@ -466,6 +479,22 @@ impl<'a> Guesser<'a> {
         }
     }
 
+    /// Stands in for the time of creation: a job has waited at least since its last change.
+    fn time_of_every_row(&self) -> Option<&'a Column> {
+        let is_always_past = |column: &&Column| {
+            let mut waiting = self.sample.groups.iter().filter(|group| self.is_waiting(group));
+            !starts_unset(column)
+                && !is_expiry(&column.name)
+                && !waiting.any(|group| self.is_in_future(group, column))
+        };
+        if let Some(updated) = self.column(Role::UpdatedAt).filter(is_always_past) {
+            return Some(updated);
+        }
+        // Any other name may be about the job's subject, such as the start of a report's period.
+        let is_of_row = |column: &&Column| column.kind.is_time() && fits(&column.name, names::OF_ROW);
+        self.unused_times().filter(is_of_row).find(is_always_past)
+    }
+
     fn fill_in_due(&mut self) {
         if let Some(due) = self.column(Role::RunAt) {
             let mut waiting = self.sample.groups.iter().filter(|group| self.is_waiting(group));
@@ -478,6 +507,9 @@ impl<'a> Guesser<'a> {
             }
         }
         let may_be_unset = self.column(Role::RunAt).is_some_and(|due| !due.not_null);
+        let needs_stand_in =
+            self.column(Role::RunAt).is_none_or(|due| !due.not_null && due.default.is_none());
+        let stand_in = self.time_of_every_row();
         let layout = &mut self.found.layout;
         match (layout.column(Role::CreatedAt).map(str::to_owned), layout.has(Role::RunAt)) {
             (Some(created), false) => layout.add(Role::RunAt, &created),
@@ -486,6 +518,11 @@ impl<'a> Guesser<'a> {
             (None, true) if may_be_unset && do_only_retries_wait(layout) => {
                 let due = layout.all(Role::RunAt)[0].clone();
                 layout.add(Role::RunAtUnset, &due);
+            }
+            (None, _) if needs_stand_in => {
+                if let Some(column) = stand_in {
+                    layout.add(Role::RunAtUnset, &column.name);
+                }
             }
             _ => {}
         }

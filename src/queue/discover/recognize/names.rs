@@ -27,7 +27,8 @@ const END: &str = "until expir timeout deadline till$ end$ endsat$ endat$";
 const ASIDE: &str =
     "updat modif chang heartbeat prev ^first ^latest+!attempt ^last+!lock+!attempt+!tried+!start+!claim";
 const HEARTBEAT: &str = "heartbeat ^lastbeat ^beatat keepalive aliveat lastalive ^lastping ^pingedat";
-const UPDATED: &str = "^stat+chang ^stat+updat ^updat ^modif ^lastupdat ^lastmodif ^changed ^date+updat ^date+modif ^time+updat";
+const UPDATED: &str = "^stat+chang ^stat+updat ^updat ^modif ^lastupdat ^lastmodif ^changed ^date+updat ^date+modif ^time+updat \
+                       ^mtime$";
 const EXPIRY: &str = "expir deadline ttl valid keep retain purge timeout";
 const DUE: &str = "^next runat runafter runon schedul availab notbefore execute+!executed executiontime processat \
                    processafter retry+!last ^due+!date visible ^vt$ ^eta$ delay readyat eligib backoff waituntil \
@@ -49,10 +50,18 @@ const OUT: &str =
 const FINISHED: &str = "finish endedat ^endtime$ finalized";
 const FAILED: &str = "fail dead+!deadline discard errored abandon gaveup poison";
 const CREATED: &str = "creat insert enqueu queued added occurred submitted received requested publication \
-                       ^timestamp$ ^ts$";
+                       ^timestamp$ ^ts$ ^ctime$";
+/// Times of the row itself, whose names don't say whether it was added or changed then.
+pub(super) const OF_ROW: &str =
+    "^time$ ^date$ ^datetime$ ^dt$ ^at$ ^when$ ^stamp ^tstamp$ ^touched ^saved ^written ^since$";
 /// Names of numbers that may count from 1970.
 const EPOCH: &str = "at$ atms$ on$ time$ timems$ until$ untilms$ after$ epoch unix millis ts$ timestamp ^vt$ \
                      ^created$ expires$ expiry$ ^time+ed$";
+/// The same for numbers that are too wide to be meant as flags.
+const WIDE_EPOCH: &str = "^scheduled$ ^eta$ ^due$ ^enqueued$ ^inserted$ ^nextrun$ ^notbefore$";
+/// Flags for a failure, which may not be the last one.
+pub(super) const ERROR_FLAG: &str =
+    "^error$ ^iserror$ ^haserror ^haderror ^inerror$ ^errorflag$ errored ^failure$";
 
 const CANCELLED: &str = "cancel aborted revoked abort+request stop+request kill+request";
 /// Such a name is a setting for cancelling, or is about something else that's cancelled.
@@ -140,7 +149,17 @@ pub(in crate::queue) fn is_lease_end(name: &str) -> bool {
 
 /// Whether a column may hold times. For a number, its values decide later.
 pub(in crate::queue) fn may_hold_times(column: &Column) -> bool {
-    column.kind.is_time() || column.kind.is_number() && fits(&column.name, EPOCH)
+    if !column.kind.is_number() {
+        return column.kind.is_time();
+    }
+    let is_wide = column.kind == Kind::Number || column.type_name == "bigint";
+    fits(&column.name, EPOCH) || has_epoch_default(column) || is_wide && fits(&column.name, WIDE_EPOCH)
+}
+
+/// Whether a number starts out as the present. An id that's made from the time doesn't count.
+pub(super) fn has_epoch_default(column: &Column) -> bool {
+    !fits(&column.name, "id$ version")
+        && column.default.as_deref().is_some_and(|sql| fits(sql, "epoch+now epoch+timestamp"))
 }
 
 /// The column that counts the attempts that a job has left.
@@ -300,6 +319,10 @@ impl<'a> Roles<'a> {
             is_flag,
         );
         self.take(Role::FailedAt, "failed dead+!deadline poison", is_flag);
+        if !self.layout.has(Role::Status) {
+            self.take(Role::FailedAt, "discarded abandoned gaveup givenup", is_flag);
+            self.take(Role::FailedAt, ERROR_FLAG, is_flag);
+        }
         self.take(Role::DeletedAt, "deleted", is_flag);
     }
 
@@ -318,6 +341,7 @@ impl<'a> Roles<'a> {
         self.take(Role::LockedBy, HOLDER, |c| is_name(c) && starts_unset(c));
         self.take(Role::LastError, ERROR, is_content);
         self.take(Role::Payload, PAYLOAD, is_content);
+        self.take(Role::Payload, "^job$ ^task$", |c| c.kind == Kind::Data);
         self.take(Role::JobType, JOB_TYPE, |c| matches!(c.kind, Kind::Text | Kind::Enum));
         self.take(Role::Key, "^key$ ^messagekey$ ^dedupekey$", |c| c.kind == Kind::Text);
         self.take(Role::IdempotencyKey, "^idempotencykey$", is_token);

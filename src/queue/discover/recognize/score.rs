@@ -39,10 +39,8 @@ pub(super) fn weigh(shape: &Shape, layout: &Layout, words: &[String], is_claimed
     let singular = shape.table.to_lowercase().trim_end_matches('s').to_owned();
     let is_named = |role, patterns| layout.all(role).iter().any(|name| fits(name, patterns));
     let has_word = |state| !layout.words(state).is_empty();
-    // Such a table shows few of its words.
-    let is_idle = fits(&singular, "queue outbox job$")
-        && layout.usual_words.contains(&JobState::Failed)
-        && !has_word(JobState::Running);
+    // No job needs to have failed yet.
+    let may_fail = fits(&singular, "queue outbox job$") && layout.usual_words.contains(&JobState::Failed);
     let is_sent_later = fits(&singular, "message$ mail$ sm$")
         && is_named(Role::RunAt, "schedul send deliver next retry")
         && has_word(JobState::Ready);
@@ -63,7 +61,7 @@ pub(super) fn weigh(shape: &Shape, layout: &Layout, words: &[String], is_claimed
         (1, layout.has(Role::Payload)),
         (1, is_named(Role::Payload, "payload args serialized")),
         (1, is_named(Role::JobType, "job task topic event messagetype handler queue")),
-        (1, has_word(JobState::Ready) && (has_word(JobState::Failed) || is_idle)),
+        (1, has_word(JobState::Ready) && (has_word(JobState::Failed) || may_fail)),
         (
             1,
             is_named(Role::DoneAt, "process handled consumed")
