@@ -9,7 +9,7 @@ use super::guess::{self, Reading};
 use super::sample::{Group, Sample, ServerTime};
 use super::score::{self, CLOSE, SURE};
 use super::states::known_words;
-use super::{assumptions, clocks, names};
+use super::{assumptions, clocks, names, records};
 use crate::model::{JobState, ReadingLine};
 use crate::postgres::{Error, Session};
 use crate::queue::discover::writes::fit;
@@ -90,6 +90,17 @@ impl Draft {
             points: SURE,
             doubt: None,
         })
+    }
+
+    /// Keeps pgwake from opening the table by itself, if it has the finished jobs of one of the `others`.
+    pub(super) fn rule_out_archive(&mut self, others: &[Shape]) {
+        if others
+            .iter()
+            .any(|queue| records::is_archive_of(&self.shape, self.layout(), &self.groups, queue))
+        {
+            self.points = self.points.min(CLOSE);
+            self.doubt = Some("it looks like the archive of another table");
+        }
     }
 
     /// Settles whether the table may raise alerts when pgwake opens it by itself. `best` are the most points of any table.

@@ -72,9 +72,9 @@ impl Candidates {
             let is_claimed = statements.claim_from(&shape.table);
             (score::weigh(&shape, &names::assign(&shape, true), &[], is_claimed).points, shape)
         };
-        let listed = listed.into_iter().filter(|shape| !is_known(&shape.schema, &shape.table));
+        let unknown = listed.iter().filter(|shape| !is_known(&shape.schema, &shape.table)).cloned();
         let mut likely: Vec<_> =
-            listed.map(by_names).filter(|(points, _)| *points >= score::CLOSE).collect();
+            unknown.map(by_names).filter(|(points, _)| *points >= score::CLOSE).collect();
         likely.sort_by_key(|(points, _)| std::cmp::Reverse(*points));
         let is_cut = likely.get(MAX_SAMPLED).is_some_and(|(points, _)| *points >= score::SURE);
         likely.truncate(MAX_SAMPLED);
@@ -95,6 +95,11 @@ impl Candidates {
                 Err((points, table, error)) => {
                     found.unread.extend((points >= score::SURE - 1).then_some((table, error)))
                 }
+            }
+        }
+        for draft in &mut found.drafts {
+            if !statements.claim_from(&draft.shape.table) {
+                draft.rule_out_archive(&listed);
             }
         }
         found.drafts.sort_by_key(|draft| (draft.doubt().is_some(), std::cmp::Reverse(draft.points())));
