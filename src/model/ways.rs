@@ -45,6 +45,9 @@ pub struct Ways {
     /// A sentence for the user, if times are read in a zone that nobody has named and no row has shown.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub zone_assumption: Option<String>,
+    /// A remark for the user, if a guess only assumes which rows wait.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ready_assumption: Option<String>,
     /// Whether it doesn't say when a job became due.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_due_times: bool,

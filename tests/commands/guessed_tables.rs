@@ -201,3 +201,15 @@ insert into pdf_jobs values ('a', 'active', 0), ('b', 'queued', extract(epoch fr
         assert!(waits_ten_minutes(queue), "{name}");
     }
 }
+
+#[tokio::test]
+async fn an_open_question_pages_only_if_no_column_could_answer_it() {
+    let sql = "create table letters (id serial primary key, created_at timestamptz, fresh bool);
+               insert into letters (created_at, fresh) select now() - interval '1 hour', false from generate_series(1, 30)";
+    let own = Own::new(sql).await;
+    let ran = own.run(&["check", "--table", "letters"]);
+    assert!(ran.code == 3 && ran.out.contains("the column fresh"), "{}", ran.out);
+    own.execute("alter table letters drop fresh").await;
+    let ran = own.run(&["check", "--table", "letters"]);
+    assert!(ran.code == 2 && ran.out.contains("assuming that every row waits"), "{}", ran.out);
+}

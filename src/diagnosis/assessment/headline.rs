@@ -72,7 +72,7 @@ pub(super) fn diagnose(
             found = otherwise;
         }
     }
-    if let Some(assumption) = &health.zone_assumption {
+    if let Some(assumption) = &health.assumptions {
         found.detail += &format!(" · {assumption}");
     }
     let survey =

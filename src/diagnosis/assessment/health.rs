@@ -37,8 +37,8 @@ pub(crate) struct Health {
     pub awaits_a_start: bool,
     /// What a healthy line adds: the deaths of the last hour, and recurring jobs that are absent.
     pub remarks: Vec<String>,
-    /// Says so if the times of the open jobs are read in an assumed zone. That holds for any verdict.
-    pub zone_assumption: Option<String>,
+    /// What's only assumed: which rows wait, and the zone of their times. That holds for any verdict.
+    pub assumptions: Option<String>,
     /// Whether it isn't known how many jobs wait, or for how long.
     pub is_waiting_unknown: bool,
 }
@@ -74,7 +74,7 @@ impl Health {
                 && !seems_to_move
                 && matches!(starts, Answer::TooEarly(_)),
             remarks: remarks(facts),
-            zone_assumption: zone_assumption(facts.sample),
+            assumptions: assumptions(facts.sample),
             is_waiting_unknown: facts.blind_spot().is_some(),
             starts,
             succeeds: succeeds(facts, verdicts),
@@ -136,10 +136,14 @@ impl Facts<'_> {
     }
 }
 
-fn zone_assumption(sample: &Sample) -> Option<String> {
+fn assumptions(sample: &Sample) -> Option<String> {
     let open = [&sample.counts.ready, &sample.counts.scheduled, &sample.counts.running];
     let has_jobs = open.iter().any(|count| count.current().is_some_and(|jobs| *jobs > 0));
-    if has_jobs { sample.ways.zone_assumption.clone() } else { None }
+    let mut all = Vec::from_iter(sample.ways.ready_assumption.as_deref());
+    if has_jobs {
+        all.extend(sample.ways.zone_assumption.as_deref());
+    }
+    (!all.is_empty()).then(|| all.join("; "))
 }
 
 fn remarks(facts: Facts<'_>) -> Vec<String> {

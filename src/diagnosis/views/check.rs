@@ -146,7 +146,7 @@ pub(in crate::diagnosis) fn find_problems(
             }
         }
         check_health(sample, tracker, &mut problems);
-        if let Some(assumption) = &tracker.assessment(sample).health.zone_assumption
+        if let Some(assumption) = &tracker.assessment(sample).health.assumptions
             && let Some((_, text)) = problems.all.get_mut(first)
         {
             *text += &format!(" ({assumption})");
@@ -426,7 +426,7 @@ fn describe_healthy(s: &Sample, tracker: &Watch) -> String {
         }
     }
     let assessment = tracker.assessment(s);
-    for remark in assessment.health.remarks.iter().chain(&assessment.health.zone_assumption) {
+    for remark in assessment.health.remarks.iter().chain(&assessment.health.assumptions) {
         text += &format!(", {remark}");
     }
     if let Some(doubt) = tracker.assessment(s).health.too_early() {

@@ -1,7 +1,7 @@
 //! Completes the profile of an application's table from the table itself, when its queue is opened.
 
 use super::recognize::{
-    ChannelFinder, ServerTime, clocks_of, name_state_column, read_words, settle_clocks,
+    ChannelFinder, ServerTime, Waiting, clocks_of, name_state_column, read_words, settle_clocks,
 };
 use super::work_plan::WorkPlan;
 use super::zone::{AssumedZone, Choice, WatchedColumn, ZoneWatch, zone_setting};
@@ -20,6 +20,7 @@ pub(in crate::queue) struct Completed {
     pub is_channel_assumed: bool,
     pub channels_cut_at: Option<usize>,
     pub doubt: Option<Doubt>,
+    pub ready_assumption: Option<String>,
     /// The table is for any application, and its state column doesn't take the profile's word for ready.
     pub has_other_words: bool,
     /// `None` if no figure depends on a time without a zone, or no column can show the zone.
@@ -127,6 +128,13 @@ async fn complete_layout(
     }
     if layout.doubt != Some(Doubt::MayKeepRows) || !shape.has_deletes {
         completed.doubt = layout.doubt;
+    }
+    match Waiting::of(shape, &layout) {
+        Waiting::Known => {}
+        Waiting::Assumed(assumption) => completed.ready_assumption = Some(assumption),
+        Waiting::Open(why) => {
+            layout.unknown.extend([JobState::Ready, JobState::Scheduled].map(|state| (state, why.clone())))
+        }
     }
     let seeks_zone = watches || !profile.is_plain() && session.purpose() == Purpose::Work;
     let stated = layout.clone();

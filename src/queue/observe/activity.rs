@@ -51,6 +51,7 @@ impl Queue {
             lacks_lease_ends: library.lease.until == NO_TIME,
             lease_assumption: self.profile().lease_assumption(),
             zone_assumption: self.inner.completed.assumed_zone.unconfirmed_remark(),
+            ready_assumption: self.inner.completed.ready_assumption.clone(),
             lacks_due_times: self.lacks_due_times(),
             may_disconnect: is_foreign && !library.keeps_connection,
             unrecorded: Unrecorded {

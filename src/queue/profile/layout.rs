@@ -137,6 +137,9 @@ pub struct Layout {
     /// Whether no person has confirmed it, so that it's for watching only.
     #[serde(skip)]
     pub(in crate::queue) is_guessed: bool,
+    /// Once a person has answered a question: the words that the table had then.
+    #[serde(skip)]
+    pub(in crate::queue) reviewed_words: Option<Vec<String>>,
     /// States for which the table has a usual word that was left unclear.
     #[serde(skip)]
     pub(in crate::queue) has_unclear: Vec<JobState>,

@@ -127,6 +127,9 @@ impl<'a> LayoutSql<'a> {
         if layout.conditions.unclear.is_some() {
             states.extend([JobState::Ready, JobState::Failed]);
         }
+        if layout.is_guessed && layout.assumed_word(JobState::Ready).is_some() {
+            states.push(JobState::Ready);
+        }
         // Such jobs may be waiting for a retry.
         if layout.has_unclear.contains(&JobState::Failed) || layout.has_unclear.contains(&JobState::Ready) {
             states.push(JobState::Ready);

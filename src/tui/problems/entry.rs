@@ -76,6 +76,11 @@ impl Entry {
                 rest.push(assumption);
             }
         }
+        if place == 0
+            && let Some(assumption) = ui.app.sample().and_then(|s| s.ways.ready_assumption.clone())
+        {
+            rest.insert(0, assumption);
+        }
         let effects: Vec<&str> = row.consequences.iter().map(|it| it.summary.title.as_str()).collect();
         let link = if row.is_proven_cause() { "as a result," } else { "also:" };
         Self {

@@ -54,6 +54,8 @@ pub(super) enum Topic {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Meaning {
+    /// A condition for the rows that are done.
+    DoneIf(String),
     State(JobState),
     /// The rows wait, and have failed once this condition holds.
     RetriedUntil(String),
@@ -186,6 +188,12 @@ impl Draft {
                     all.push(choice(&format!("{name} is set"), Meaning::Name(name.clone())));
                 }
                 all.push(choice("it's deleted, so every row waits", Meaning::Nothing));
+                for flag in
+                    self.possible_markers().take(MAX_LISTED).filter(|column| column.kind == Kind::Bool)
+                {
+                    let is_false = format!("{} is false", flag.sql());
+                    all.push(choice(&format!("{} becomes false", flag.name), Meaning::DoneIf(is_false)));
+                }
             }
             Topic::Clock(name) if self.is_number(name) => all.extend(UNITS.map(|(unit, _)| named(unit))),
             Topic::AttemptLimit => {
@@ -457,6 +465,10 @@ impl Draft {
                 layout.finish = None;
                 layout.add(Role::DoneAt, &column);
                 layout.every_row_waits = false;
+            }),
+            (Topic::Marker, Meaning::DoneIf(condition)) => self.amend(|layout| {
+                add_rows(&mut layout.conditions.done, condition);
+                layout.every_row_waits = true;
             }),
             (Topic::Marker, Meaning::Nothing) => self.amend(|layout| layout.every_row_waits = true),
             (Topic::Clock(name), Meaning::Name(clock)) => self.set_clock(name, &clock),

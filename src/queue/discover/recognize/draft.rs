@@ -9,11 +9,11 @@ use super::guess::{self, Reading};
 use super::sample::{Group, Sample, ServerTime};
 use super::score::{self, CLOSE, SURE};
 use super::states::known_words;
-use super::{assumptions, clocks, names, records};
+use super::{assumptions, clocks, names, records, waiting};
 use crate::model::{JobState, ReadingLine};
 use crate::postgres::{Error, Session};
 use crate::queue::discover::writes::fit;
-use crate::queue::profile::{Clock, Clocks, Column, Doubt, Kind, Layout, Profile, Role, Shape};
+use crate::queue::profile::{Clock, Clocks, Column, Doubt, Layout, Profile, Role, Shape};
 use crate::text::{clean, sql_name};
 
 #[derive(Clone, Debug)]
@@ -192,26 +192,11 @@ impl Draft {
 
     /// Whether a column says which rows wait.
     pub(super) fn has_marker(&self) -> bool {
-        let markers = [
-            Role::Status,
-            Role::DoneAt,
-            Role::FinishedAt,
-            Role::LockedAt,
-            Role::LockedUntil,
-            Role::LockedBy,
-        ];
-        markers.iter().any(|role| self.layout().has(*role)) || self.has_due_column()
+        waiting::has_marker(self.layout())
     }
 
-    /// The columns without a role that could mark finished rows.
     pub(super) fn possible_markers(&self) -> impl Iterator<Item = &Column> {
-        self.shape.columns.iter().filter(|column| {
-            let is_unused = self.layout().roles().all(|(_, name)| name != column.name);
-            let is_event = names::may_hold_times(column)
-                && names::starts_unset(column)
-                && !names::is_expiry(&column.name);
-            is_unused && !names::is_aside(&column.name) && (column.kind == Kind::Bool || is_event)
-        })
+        waiting::possible_markers(&self.shape, self.layout())
     }
 
     /// A table that's named like a queue, and has no column for a result, keeps only the rows that wait.
@@ -223,10 +208,6 @@ impl Draft {
             && !self.has_marker()
             && self.possible_markers().next().is_none()
             && !self.shape.columns.iter().any(is_result)
-    }
-
-    fn has_due_column(&self) -> bool {
-        self.layout().column(Role::RunAt) != self.layout().column(Role::CreatedAt)
     }
 
     /// The profile, for watching only unless it came from a file and wasn't changed.
@@ -247,6 +228,7 @@ impl Draft {
     pub(super) fn amend(&mut self, change: impl FnOnce(&mut Layout)) {
         let layout = &mut self.reading.layout;
         change(layout);
+        layout.reviewed_words = Some(self.reading.words.clone());
         let keeps_fencing = layout.fencing.is_some() && !layout.has(Role::LockedUntil);
         if !keeps_fencing || !layout.lacks_for_work().is_empty() {
             choose_fencing(layout, &self.shape);
@@ -291,7 +273,7 @@ impl Draft {
                 Some(reasons.collect::<Vec<_>>().join("; ")).filter(|text| !text.is_empty())
             }
             Some(("columns", key))
-                if Role::from_word(key) == Some(Role::RunAt) && !self.has_due_column() =>
+                if Role::from_word(key) == Some(Role::RunAt) && !waiting::has_due_column(layout) =>
             {
                 Some("No column for a due time was found, so the table can't hold a delay.".to_owned())
             }

@@ -22,6 +22,7 @@ mod score;
 mod state_table;
 mod states;
 mod suggest;
+mod waiting;
 
 use futures_util::future::join_all;
 use tokio::try_join;
@@ -44,6 +45,7 @@ pub(in crate::queue) use sample::ServerTime;
 pub(super) use sample::sampled_rows;
 pub(super) use states::read_words;
 pub use suggest::read_table_shape;
+pub(super) use waiting::Waiting;
 
 /// Number of tables whose columns are read.
 const MAX_LISTED: i64 = 300;

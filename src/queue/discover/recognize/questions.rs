@@ -190,7 +190,7 @@ impl Draft {
                     }
                 }
                 Basis::Column(_) => line(state.word(), &text, "", wordless.clone()),
-                Basis::Rest if self.layout().every_row_waits => {
+                Basis::Rest if self.layout().every_row_waits && self.layout().conditions.done.is_none() => {
                     line(state.word(), &text, "finished rows get deleted", Some(Topic::Marker))
                 }
                 Basis::Word(_) | Basis::Rest => line(state.word(), &text, "", None),
