@@ -5,10 +5,11 @@ use serde::{Deserialize, Serialize};
 
 use super::known_onsets::Onsets;
 use super::verdicts::Verdicts;
-use crate::diagnosis::findings::{FINDINGS, find, numbers_stale};
-use crate::diagnosis::rule::finding::{Finding, Verdict};
+use crate::diagnosis::findings::{FINDINGS, find, numbers_stale, unknown_state};
+use crate::diagnosis::rule::finding::{Finding, Needs, Scope, Verdict};
 use crate::diagnosis::state::facts::Facts;
-use crate::model::Trouble;
+use crate::model::constants::{FACT_IS_OVER_S, JUST_NOW_S};
+use crate::model::{Reading, Trouble};
 
 /// Phase of an alert. Times are sample timestamps, from the server's clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -126,8 +127,13 @@ impl QueueAlerts {
                 alert.fires_after_s(facts)
             };
             let is_harmless_again = judged.is_pending() && state.phase.is_firing();
-            let verdict = if is_harmless_again { &Verdict::Good } else { &judged.verdict };
-            if let Some(fired) = state.step(verdict, at, dt, fires, alert.ends_after_s(facts)) {
+            let mut verdict = if is_harmless_again { &Verdict::Good } else { &judged.verdict };
+            let mut ends = alert.ends_after_s(facts);
+            if state.phase != Phase::Ok && has_lost_its_subject(alert, verdict, facts) {
+                verdict = &Verdict::Good;
+                ends = ends.min(FACT_IS_OVER_S);
+            }
+            if let Some(fired) = state.step(verdict, at, dt, fires, ends) {
                 changes.push(Change {
                     alert,
                     fired,
@@ -185,9 +191,39 @@ impl QueueAlerts {
     }
 }
 
+/// Whether an alert is over, although its finding can't be judged. A read that failed never shows that.
+fn has_lost_its_subject(alert: &Finding, verdict: &Verdict, facts: Facts<'_>) -> bool {
+    let sample = facts.sample;
+    let counts = &sample.counts;
+    let is_unrecorded = |count: &Reading<u64>| matches!(count.trouble(), Some(Trouble::NotApplicable(_)));
+    let is_about_waiting = alert.needs == Needs::WaitingJobs;
+    // An answer or a new guess has withdrawn the rule by which the rows waited.
+    if is_about_waiting && is_unrecorded(&counts.ready) {
+        return matches!(verdict, Verdict::NotApplicable(_) | Verdict::Skipped(_));
+    }
+    if alert.scope != Scope::Queue || !matches!(verdict, Verdict::NotApplicable(_)) {
+        return false;
+    }
+    // Once every row has a state, nothing looks for others.
+    if *alert == unknown_state::FINDING {
+        return counts.ready.is_current();
+    }
+    let is_none_ready = counts.ready.exact_value() == Some(&0);
+    // Such a table has an age only while its first job is late.
+    if is_about_waiting && sample.ways.lacks_due_times && !sample.vitals.oldest_ready.is_current() {
+        return is_none_ready || facts.quiet_s().is_some_and(|quiet| quiet <= JUST_NOW_S);
+    }
+    let mut others = [&counts.scheduled, &counts.running].into_iter().chain(&counts.blocked);
+    is_none_ready && others.all(|count| count.exact_value() == Some(&0) || is_unrecorded(count))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::config::Thresholds;
+    use crate::diagnosis::Watch;
+    use crate::diagnosis::findings::calm;
+    use crate::model::{OtherState, OtherStates, Sample};
     use proptest::prelude::*;
 
     const BAD: Verdict = Verdict::Bad;
@@ -224,6 +260,48 @@ mod tests {
                 before = (t, fired);
             }
         }
+    }
+
+    /// Whether the alert of the first sample still fires after a minute of the second.
+    fn outlasts(name: &str, bad: &Sample, later: &Sample) -> bool {
+        let mut watch = Watch::new(Thresholds::default(), 30.0);
+        let mut turns = Vec::new();
+        for second in 0..70 {
+            let mut sample = if second < 10 { bad.clone() } else { later.clone() };
+            sample.taken_at = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+            turns.extend(
+                watch.observe(&sample, None).into_iter().filter(|change| change.alert.name == name),
+            );
+        }
+        turns.last().expect("it fires").fired
+    }
+
+    #[test]
+    fn without_due_times_an_alert_ends_when_no_job_waits() {
+        let mut late = calm("jobs");
+        late.ways.lacks_due_times = true;
+        late.activity.pace = None;
+        late.counts.ready = Reading::exact(30, late.taken_at);
+        late.vitals.oldest_ready = Reading::at_least(Some(90.0), late.taken_at);
+        let mut later = late.clone();
+        later.vitals.oldest_ready = Reading::unknown(Trouble::NotApplicable("no due time".to_owned()));
+        assert!(outlasts("oldest-ready", &late, &later));
+        later.counts.ready = Reading::unknown(Trouble::TimedOut);
+        assert!(outlasts("oldest-ready", &late, &later));
+        later.counts.ready = Reading::exact(0, late.taken_at);
+        assert!(!outlasts("oldest-ready", &late, &later));
+    }
+
+    #[test]
+    fn an_alert_for_unknown_rows_ends_with_the_answer() {
+        let mut open = calm("jobs");
+        let words = vec![OtherState { jobs: 4, ..OtherState::default() }];
+        open.activity.other_states = Reading::exact(OtherStates { words, more: false }, open.taken_at);
+        let mut later = open.clone();
+        later.activity.other_states = Reading::unknown(Trouble::TimedOut);
+        assert!(outlasts("unknown-state", &open, &later));
+        later.activity.other_states = Reading::default();
+        assert!(!outlasts("unknown-state", &open, &later));
     }
 
     #[test]

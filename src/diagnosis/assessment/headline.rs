@@ -152,7 +152,7 @@ pub(in crate::diagnosis) fn describe(finding: &Finding, judged: &Judged) -> Diag
     }
     if judged.verdict != Verdict::Bad {
         let detail = format!("\"{}\" is over, and its alert ends if that lasts", finding.title);
-        return answer("recovering", Level::Warn, "recovering", detail);
+        return answer("recovering", finding.level.min(Level::Warn), "recovering", detail);
     }
     let said = answer(finding.name, finding.level_for(judged), finding.title_for(judged), &judged.detail);
     Diagnosis { is_pending: judged.is_pending(), ..said }

@@ -74,7 +74,7 @@ impl Problem {
     pub(crate) fn level(&self) -> Level {
         match self.stage {
             Stage::Open | Stage::Unchecked => self.level,
-            Stage::Recovering => Level::Warn,
+            Stage::Recovering => self.finding.level.min(Level::Warn),
             Stage::Pending | Stage::Over | Stage::Ignored => Level::Ok,
         }
     }
