@@ -106,7 +106,7 @@ pub(super) struct Change {
     /// In a table that's too large to count.
     pub have_pages_lost_jobs: bool,
     pub have_unread_pages_changed: bool,
-    /// Whether jobs are gone, and neither a record of ends nor a give-up says why.
+    /// Whether jobs are gone, and no record of ends, give-up or unknown state says why.
     pub have_jobs_vanished: bool,
     /// The same for the third time, at a steady beat.
     pub do_jobs_keep_vanishing: bool,
@@ -130,7 +130,7 @@ impl RunMemory {
         sample: &Sample,
         left: Departures,
         new_runs: &[&Lease],
-        is_give_up: bool,
+        may_be_set_aside: bool,
     ) -> Change {
         let survey = sample.survey.as_ref();
         let has_new_run = !new_runs.is_empty();
@@ -155,7 +155,7 @@ impl RunMemory {
         let are_jobs_missing = left.vanished || change.are_fewer_undone || change.have_pages_lost_jobs;
         let are_ends_recorded =
             sample.table_rates().is_some_and(|rates| rates.is_whole || survey.is_none());
-        change.have_jobs_vanished = are_jobs_missing && !are_ends_recorded && !is_give_up;
+        change.have_jobs_vanished = are_jobs_missing && !are_ends_recorded && !may_be_set_aside;
         change.do_jobs_keep_vanishing = change.have_jobs_vanished && self.note_vanishing(now.at);
 
         let may_run_have_ended = change.has_run_ended || left.vanished || now.leases.is_none();

@@ -8,7 +8,7 @@ use super::account::{Balance, DoneSources, JobCounts, Vanished, best_rates, done
 use super::history::Sums;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::observation::{Counted, Followed};
-use super::other_states::{doubt_counts, forget_jobs};
+use super::other_states::{UnknownRows, doubt_counts, forget_jobs};
 use super::pace::{FromCounters, Progress};
 use super::past::Remembered;
 use super::rates::WorkerHistory;
@@ -32,6 +32,10 @@ pub(crate) struct Estimator {
     turnover: Option<Turnover>,
     ends: Sums,
     vanished: Vanished,
+    unknown_rows: UnknownRows,
+    /// Whether rows are missing from the counts, after a sample in which no job got done.
+    have_rows_begun_to_leave: bool,
+    was_none_done: bool,
     past: Remembered,
     runs: RunWatch,
     row_locks: RowLockWatch,
@@ -61,6 +65,11 @@ impl Estimator {
     /// Whether a type's deaths may raise a warning.
     pub(crate) fn do_deaths_count(&self) -> bool {
         self.past.do_deaths_count()
+    }
+
+    /// Whether the second round should look for rows in an unknown state now, before they're taken for finished jobs.
+    pub(crate) fn wants_other_states(&self) -> bool {
+        self.have_rows_begun_to_leave
     }
 
     pub(crate) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
@@ -117,6 +126,9 @@ impl Estimator {
         self.done = DoneSources { on_pages: read.surveyed_done, ..entry.done };
         sample.flow = Flow { arrived: entry.arrived, done: done_rate(&self.done), failed: entry.failed };
         self.turnover = entry.turnover;
+        let is_any_done = sample.flow.done.current().is_some_and(|rate| *rate > 0.0);
+        self.have_rows_begun_to_leave = take(&mut self.was_none_done) && is_any_done;
+        self.was_none_done = !is_any_done;
         sample
     }
 
@@ -124,6 +136,7 @@ impl Estimator {
     pub(crate) fn follow(&mut self, sample: &mut Sample, mut read: Followed, limits: &Thresholds) {
         sample.ways = take(&mut read.ways);
         sample.library_workers = take(&mut read.library_workers);
+        self.leave_out_unknown_rows(sample, &read);
         let mut turnover = self.turnover.take();
         if let Some(failed) = turnover.as_mut().and_then(|it| it.failed.as_mut()) {
             *failed -= self.counters.newly_given_up;
@@ -171,6 +184,22 @@ impl Estimator {
         count_blocked(sample);
         if let Some(why) = &read.elsewhere {
             forget_jobs(sample, why);
+        }
+    }
+
+    /// Withdraws what the first round has made of missing rows, if they may be in an unknown state.
+    fn leave_out_unknown_rows(&mut self, sample: &mut Sample, read: &Followed) {
+        self.unknown_rows.update(&read.activity.other_states);
+        if let Some(added) = &mut self.counters.ever_added {
+            *added -= self.unknown_rows.count();
+        }
+        if self.unknown_rows.may_grow() {
+            self.counters.may_unknown_rows_grow = true;
+            self.turnover = None;
+            self.done.balance =
+                Reading::unknown(Trouble::NotApplicable("some rows are in an unknown state".to_owned()));
+            self.done.on_pages = None;
+            sample.flow.done = done_rate(&self.done);
         }
     }
 

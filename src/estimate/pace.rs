@@ -42,6 +42,8 @@ pub(super) struct FromCounters {
     pub are_ids_gone: Option<bool>,
     /// The jobs that a person has given up since the last sample. They're neither failures nor work.
     pub newly_given_up: i64,
+    /// Whether jobs that are missing from the counts may be in an unknown state.
+    pub may_unknown_rows_grow: bool,
 }
 
 #[derive(Default)]
@@ -160,10 +162,24 @@ impl Progress {
             self.line = LineWatch::default();
         }
         let new_runs: Vec<&Lease> = before.map_or_else(Vec::new, |before| before.new_runs_in(sample));
+        let may_be_unknown = counters.may_unknown_rows_grow && !self.is_followed_job_deleted(read);
         let by_id = read.first_jobs.as_ref().map(|first_jobs| self.line.update(first_jobs, &new_runs));
         let (Some(before), Some(now)) = (before, &self.before) else { return Change::default() };
         let left = by_id.unwrap_or_else(|| before.departures_by_age(now, sample));
-        self.runs.compare(before, now, sample, left, &new_runs, is_give_up)
+        let mut change =
+            self.runs.compare(before, now, sample, left, &new_runs, is_give_up || may_be_unknown);
+        if may_be_unknown {
+            change.are_fewer_undone = false;
+            change.have_pages_lost_jobs = false;
+        }
+        change
+    }
+
+    fn is_followed_job_deleted(&self, read: &Followed) -> bool {
+        let Some(found) = read.first_jobs.as_ref().and_then(|first| first.found.as_ref()) else {
+            return false;
+        };
+        self.line.ids().iter().any(|id| !found.contains_key(id))
     }
 
     fn begin_to_watch(&mut self, now: DateTime<Utc>) {

@@ -187,6 +187,12 @@ impl Watch {
                 self.last = Activity::default();
                 self.ends = Some(Ok(None));
                 self.ends_reader.restart();
+            } else if let Some((plan, _)) = &self.plan
+                && self.last.other_states.is_current()
+                && history.is_some_and(|history| history.estimator.wants_other_states())
+            {
+                self.last.other_states =
+                    optional(queue.other_states(context.session, plan).await, sample.taken_at);
             }
         };
         let (first_jobs, (), last_give_up_s, workers, elsewhere) = join!(
