@@ -24,9 +24,9 @@ pub(crate) use act::{
     UndoColumns, UndoPlan, by_case,
 };
 pub(crate) use discover::{
-    Candidates, CatalogStamp, ChannelSigns, Draft, Found, LeaseDoubt, Reach, Rejected, SECOND_LOOK,
-    Skipped, WriteReview, find_mistakes, find_queues, find_within, open_beyond_reach, open_named,
-    release_warnings, unopened_profiles, unsupported_releases,
+    Candidates, CatalogStamp, ChannelSigns, Draft, Found, LeaseDoubt, Reach, Rejected, Revision,
+    SECOND_LOOK, Skipped, WriteReview, find_mistakes, find_queues, find_within, open_beyond_reach,
+    open_named, release_warnings, unopened_profiles, unsupported_releases,
 };
 #[doc(hidden)]
 pub use discover::{CheckedStatement, open_all, read_table_shape};

@@ -14,6 +14,7 @@ use super::channel_watch::ChannelWatch;
 use super::fast::Batch;
 use super::known::Known;
 use super::looking_back::read_last_hour;
+use super::new_guesses::NewGuesses;
 use super::opened::{Opened, open};
 use super::pacer::{Pacer, Read};
 use super::passes::{Extent, Passes, Site};
@@ -26,6 +27,7 @@ use crate::model::{
     WorkerRow,
 };
 use crate::postgres::{Backoff, Error, Slots, end_on_tick, read_waiting_wake_ups, sqlstate};
+use crate::queue::profile::Profile;
 use crate::queue::{self, AuditTrail, BATCH, Queue, QueueError};
 
 /// Maximum number of statements that a pass runs per queue, and for the server-wide figures.
@@ -56,6 +58,7 @@ pub struct Sampler {
     /// Wake-up channels of the open queues.
     channels: watch::Sender<Vec<String>>,
     channel_watch: ChannelWatch,
+    guesses: NewGuesses,
     /// `None` without a dashboard.
     attention: Option<Attention>,
     audience: Audience,
@@ -85,6 +88,7 @@ impl Sampler {
             setup,
             channels: watch::Sender::new(queue::channels(&open.known.queues)),
             channel_watch: ChannelWatch::default(),
+            guesses: NewGuesses::default(),
             attention: None,
             open,
             audience: Audience::Look,
@@ -100,6 +104,11 @@ impl Sampler {
 
     pub(crate) fn setup(&self) -> &Setup {
         &self.setup
+    }
+
+    /// From now on, it replaces the guesses among these profiles when new rows contradict them.
+    pub(crate) fn revise_guesses_in(&mut self, profiles: watch::Sender<Vec<Profile>>) {
+        self.guesses.profiles = profiles;
     }
 
     /// For the other sessions of the same watch.
@@ -446,6 +455,7 @@ impl Sampler {
                 pass_took: began.elapsed(),
                 pass_ms: samples.first().map(|s| s.cost.pass_ms),
             };
+            self.guesses.follow(&self.open, &self.setup, &samples, sink).await?;
             let shown = self.shown().and_then(|shown| shown.queue);
             for mut sample in samples {
                 if shown.as_ref() == Some(&sample.queue) {

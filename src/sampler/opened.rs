@@ -24,7 +24,7 @@ pub(super) struct Opened {
     pub(super) known: Known,
     pub(super) catalog: CatalogWatch,
     /// The profiles that the queues were opened with.
-    profiles: Vec<Profile>,
+    pub(super) profiles: Vec<Profile>,
     live_profiles: Option<watch::Receiver<Vec<Profile>>>,
     probe_timeout: Duration,
     pacer: Pacer,

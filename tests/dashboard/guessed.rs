@@ -276,3 +276,25 @@ async fn an_answer_about_one_zone_settles_all_that_were_assumed(set: Set) {
     }
 }
 in_two_sets!(an_answer_about_one_zone_settles_all_that_were_assumed, flavor = "multi_thread");
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_first_waiting_rows_correct_the_guess_of_an_idle_queue() {
+    let sql =
+        "create table mail_jobs (id serial primary key, payload jsonb, status text not null, attempts int,
+                                       created_at timestamptz not null default now() - interval '2 min');
+               insert into mail_jobs (status) values ('complete')";
+    let scene = Scene::new(support::database().await, sql).await;
+    let home = [("HOME", scene.home.to_str().unwrap())];
+    let by_name = Screen::start(&[scene.db.conninfo(), "--table", "mail_jobs"], &home, (140, 42));
+    let mut screens = [scene.screen(), by_name];
+    for screen in &mut screens {
+        screen.wait_for("assuming that 'pending' means ready");
+    }
+    let add = "insert into mail_jobs (status) select 'queued' from generate_series(1, 23)";
+    scene.db.connect().await.batch_execute(add).await.unwrap();
+    for screen in &mut screens {
+        screen.wait_for("23 ready");
+        screen.press("7");
+        screen.wait_for("guessed again from new rows: 'queued' means ready");
+    }
+}

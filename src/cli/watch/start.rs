@@ -52,7 +52,10 @@ impl Start {
         let mut last_error = None;
         loop {
             let failure = match Box::pin(open_sampler(&setup)).await {
-                Ok(sampler) => return Ok(Started { sampler, profiles, recognized }),
+                Ok(mut sampler) => {
+                    sampler.revise_guesses_in(profiles.clone());
+                    return Ok(Started { sampler, profiles, recognized });
+                }
                 Err(failure) => failure,
             };
             if self.guesses && recognized.is_none() && failure.may_guess {

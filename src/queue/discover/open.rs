@@ -13,7 +13,7 @@ use super::last_change::use_last_change;
 use super::listing::find_library_table;
 use super::partner::PartnerFinder;
 use super::pause_table::find_pauses;
-use super::recognize::{ChannelFinder, Draft};
+use super::recognize::{ChannelFinder, Draft, Memory};
 use super::skipped::Obstacle;
 use crate::postgres::{Error, Fields, Param, Purpose, Session, Used};
 use crate::queue::observe::{Records, look_up, place_states};
@@ -405,7 +405,9 @@ impl Queue {
 
 /// The profile for a table that somebody has named: a saved one, or that of its library, or else a guess.
 async fn guess_profile(session: &Session, named: Profile) -> Result<Profile, QueueError> {
-    let draft = match Draft::of_table(session, &named.table).await {
+    let earlier = named.layout.as_ref().and_then(|layout| layout.earlier.as_deref());
+    let memory = earlier.map(Memory::of).unwrap_or_default();
+    let draft = match Draft::of_table(session, &named.table, memory).await {
         Err(e) if e.sqlstate().is_some_and(|code| ["22023", "42601", "42602", "0A000"].contains(&code)) => {
             None
         }

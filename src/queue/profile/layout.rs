@@ -140,6 +140,9 @@ pub struct Layout {
     /// Once a person has answered a question: the words that the table had then.
     #[serde(skip)]
     pub(in crate::queue) reviewed_words: Option<Vec<String>>,
+    /// With `is_only_a_name`: the last guess of a watch. The rows that it went by may be gone.
+    #[serde(skip)]
+    pub(in crate::queue) earlier: Option<Box<Layout>>,
     /// States for which the table has a usual word that was left unclear.
     #[serde(skip)]
     pub(in crate::queue) has_unclear: Vec<JobState>,

@@ -15,6 +15,7 @@ use crate::postgres::{Conninfo, Error, Session, sqlstate};
 use crate::queue::profile::Profile;
 use crate::queue::{BATCH, CatalogStamp, Queue, QueueError, Skipped};
 use crate::sampler::catalog_watch::CatalogWatch;
+use crate::sampler::guess_watch::GuessWatch;
 use crate::sampler::known::{Known, limit_passes};
 use crate::sampler::pacer::Pacer;
 use crate::sampler::passes::{Extent, Passes, Site};
@@ -43,6 +44,7 @@ struct Visitor<'a> {
     known: Option<Known>,
     catalog: CatalogWatch,
     pacer: Pacer,
+    guesses: GuessWatch,
     /// The catalog at the last look.
     stamp: Option<CatalogStamp>,
     left_out: Vec<String>,
@@ -139,7 +141,7 @@ impl Reader for Visitor<'_> {
             sample.cost.effective_ms = sample.cost.interval_ms;
         }
         let is_missing = |sample: &Sample| sample.counts.ready.trouble() == Some(&Trouble::Missing);
-        if samples.iter().any(is_missing) {
+        if samples.iter().any(is_missing) || !self.guesses.suspects(&known.queues, &samples).is_empty() {
             self.catalog.search_soon();
         }
         let waits = samples.iter().any(has_waiting);
@@ -171,6 +173,7 @@ impl<'a> Visitor<'a> {
             known: None,
             catalog: CatalogWatch::new(sampling.interval, pacer.clone()),
             pacer,
+            guesses: GuessWatch::default(),
             stamp: None,
             left_out: Vec::new(),
             passes: Passes::default(),

@@ -6,6 +6,7 @@ use super::channel::Statements;
 use super::clocks::clocks_of;
 use super::fencing::choose_fencing;
 use super::guess::{self, Reading};
+use super::memory::Memory;
 use super::sample::{Group, Sample, ServerTime};
 use super::score::{self, CLOSE, SURE};
 use super::states::known_words;
@@ -36,8 +37,10 @@ impl Draft {
         session: &Session,
         shape: Shape,
         statements: &Statements,
+        memory: Memory,
     ) -> Result<Self, Error> {
-        let sample = Sample::read(session, &shape, &names::assign(&shape, true)).await?;
+        let mut sample = Sample::read(session, &shape, &names::assign(&shape, true)).await?;
+        sample.memory = memory;
         let reading = guess::read(&shape, &sample);
         let score = score::weigh(
             &shape,

@@ -187,7 +187,10 @@ impl<'a> Guesser<'a> {
             let (waiting, others): (Vec<&Group>, _) =
                 self.sample.groups.iter().partition(|g| self.is_waiting(g));
             let is_later = |group: &&Group| self.is_in_future(group, column);
-            !is_expiry(&column.name) && waiting.iter().any(is_later) && !others.iter().any(is_later)
+            let was_later = self.sample.memory.due_columns.contains(&column.name);
+            !is_expiry(&column.name)
+                && (was_later || waiting.iter().any(is_later))
+                && !others.iter().any(is_later)
         };
         // Without a zone, a time of creation may only seem to be in the future.
         let created = self
@@ -213,7 +216,9 @@ impl<'a> Guesser<'a> {
             let has = |group: &Group| group.marks.contains(&column.name);
             let mut running = self.sample.groups.iter().filter(is_running).peekable();
             let mut waiting = self.sample.groups.iter().filter(|g| self.is_waiting(g) && !is_running(g));
-            is_expiry(&column.name) && running.peek().is_some() && running.all(has) && !waiting.any(has)
+            let is_seen =
+                running.peek().is_some() || self.sample.memory.lease_end.as_ref() == Some(&column.name);
+            is_expiry(&column.name) && is_seen && running.all(has) && !waiting.any(has)
         };
         let end = self.unused_times().find(only_running_rows_have);
         let layout = &self.found.layout;

@@ -12,11 +12,13 @@ mod draft;
 mod fencing;
 mod guess;
 mod holding;
+mod memory;
 mod mistakes;
 mod names;
 mod questions;
 mod records;
 mod retries;
+mod revision;
 mod sample;
 mod score;
 mod state_table;
@@ -39,8 +41,10 @@ pub(crate) use draft::Draft;
 pub(in crate::queue) use draft::name_state_column;
 pub(super) use fencing::choose_fencing;
 pub(super) use guess::limit_in_index;
+pub(super) use memory::Memory;
 pub(crate) use mistakes::find_mistakes;
 pub(super) use names::{fits, is_cancel_mark, is_lease_end, is_step_of_work, may_name_worker};
+pub(crate) use revision::Revision;
 pub(in crate::queue) use sample::ServerTime;
 pub(super) use sample::sampled_rows;
 pub(super) use states::read_words;
@@ -84,7 +88,7 @@ impl Candidates {
             let table = clean(&format!("{}.{}", sql_name(&shape.schema), sql_name(&shape.table)));
             let draft = async {
                 shape.add_details(session).await?;
-                Draft::guess(session, shape, &statements).await
+                Draft::guess(session, shape, &statements, Memory::default()).await
             };
             draft.await.map_err(|error| (points, table, error))
         };
@@ -121,10 +125,14 @@ impl Candidates {
 
 impl Draft {
     /// Guesses how to read a table that somebody has named, as in SQL. `None`: there's no such table.
-    pub(crate) async fn of_table(session: &Session, name: &str) -> Result<Option<Self>, Error> {
+    pub(in crate::queue) async fn of_table(
+        session: &Session,
+        name: &str,
+        memory: Memory,
+    ) -> Result<Option<Self>, Error> {
         let (shape, statements) = try_join!(Shape::find(session, name), Statements::read(session))?;
         let Some(shape) = shape else { return Ok(None) };
-        let mut draft = Self::guess(session, shape, &statements).await?;
+        let mut draft = Self::guess(session, shape, &statements, memory).await?;
         draft.choose_name(&|name| crate::queue::profile::BUILTIN.iter().any(|(known, _)| *known == name));
         Ok(Some(draft))
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tokio_postgres::Row;
 
+use super::memory::Memory;
 use super::names::{may_hold_times, may_take_rows_out, records_change};
 use super::state_table::read_names;
 use crate::model::Trouble;
@@ -73,6 +74,7 @@ pub(super) struct Sample {
     pub is_read: bool,
     /// The words for the values of the state column, where another table lists them.
     pub names: BTreeMap<String, String>,
+    pub memory: Memory,
 }
 
 impl Sample {
@@ -87,7 +89,7 @@ impl Sample {
         match session.query(&wanted.statement(shape, layout), &[]).await {
             Ok(rows) => {
                 let groups = rows.iter().map(|row| wanted.group(row)).collect::<Result<_, _>>()?;
-                Ok(Self { time, groups, is_read: true, names })
+                Ok(Self { time, groups, is_read: true, names, memory: Memory::default() })
             }
             Err(e)
                 if !e.is_session_lost() && matches!(e.trouble(), Trouble::Locked | Trouble::TimedOut) =>

@@ -36,7 +36,7 @@ pub(in crate::queue) async fn read_words(
 pub(super) fn known_words(shape: &Shape, status: &Column, sample: &Sample) -> Vec<String> {
     let of_indexes = shape.predicates.iter().filter(|sql| sql.contains(&status.name));
     let of_indexes = of_indexes.flat_map(|sql| literals(sql)).filter(|word| usual_state(word).is_some());
-    let of_rows = sample.words().into_keys().map(str::to_owned);
+    let of_rows = sample.words().into_keys().map(str::to_owned).chain(sample.memory.words.keys().cloned());
     let mut all: Vec<String> = status.default_value().into_iter().chain(status.labels.clone()).collect();
     all.extend(sample.names.keys().cloned());
     let others =
@@ -97,6 +97,14 @@ impl Words<'_> {
         }
         self.add_by_rows(&mut all);
         self.add_by_due_times(&mut all);
+        for (word, meaning) in &mut all {
+            if let Some(Some(state)) = self.sample.memory.words.get(word)
+                && *meaning == (None, "")
+                && self.groups(word).next().is_none()
+            {
+                *meaning = (Some(*state), "its earlier rows");
+            }
+        }
         all
     }
 

@@ -2,6 +2,7 @@
 
 use super::channel_finder::ChannelFinder;
 use super::draft::Draft;
+use super::memory::Memory;
 use crate::postgres::{Error, Session};
 
 #[derive(Clone, Debug)]
@@ -27,7 +28,7 @@ pub struct Suggestion {
 /// Reads a table's catalog entries and a sample of its rows. The name is written as in SQL. `None`: there's no such
 /// table.
 pub async fn read_table_shape(session: &Session, name: &str) -> Result<Option<TableShape>, Error> {
-    let Some(mut draft) = Draft::of_table(session, name).await? else { return Ok(None) };
+    let Some(mut draft) = Draft::of_table(session, name, Memory::default()).await? else { return Ok(None) };
     let found = Box::pin(ChannelFinder::default().find(session, &draft.shape, None)).await?;
     draft.reading.layout.channel = found.map(|channel| channel.name);
     draft.fit_writes(session).await?;

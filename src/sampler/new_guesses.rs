@@ -1,0 +1,67 @@
+//! Replaces the unsaved guesses that new rows contradict. All sessions of the watch then open their queues again.
+
+use tokio::sync::watch;
+
+use super::guess_watch::{GuessWatch, Suspect};
+use super::known::{limit_passes, limit_search};
+use super::opened::Opened;
+use super::setup::Setup;
+use crate::model::{Event, Note, Sample, Sink};
+use crate::postgres::Error;
+use crate::queue::Revision;
+use crate::queue::profile::Profile;
+
+#[derive(Default)]
+pub(super) struct NewGuesses {
+    /// The sender for [`Setup::live_profiles`].
+    pub profiles: watch::Sender<Vec<Profile>>,
+    watch: GuessWatch,
+}
+
+impl NewGuesses {
+    pub(super) async fn follow(
+        &mut self,
+        open: &Opened,
+        setup: &Setup,
+        samples: &[Sample],
+        sink: &dyn Sink,
+    ) -> Result<(), Error> {
+        for Suspect { queue, unknown_words } in self.watch.suspects(&open.known.queues, samples) {
+            let is_its_guess = |profile: &&Profile| profile.name == queue.name() && profile.is_guessed();
+            let Some(given) = open.profiles.iter().find(is_its_guess) else { continue };
+            limit_search(&open.session, setup.sampling.probe_timeout).await?;
+            let found =
+                Box::pin(Revision::find(&open.session, given, queue.profile(), &unknown_words)).await;
+            limit_passes(&open.session, setup.sampling.probe_timeout).await?;
+            let note = match found {
+                Ok(None) => continue,
+                Ok(Some(Revision { profile, news })) => {
+                    self.watch.forget_words(queue.name());
+                    if !self.replace(given, profile) {
+                        continue;
+                    }
+                    Note {
+                        warn: false,
+                        text: format!("{}: guessed again from new rows: {news}", queue.name()),
+                    }
+                }
+                Err(error) if error.is_session_lost() => return Err(error),
+                Err(error) => Note {
+                    warn: true,
+                    text: format!("{}: can't check the guess against new rows: {error}", queue.name()),
+                },
+            };
+            sink.emit(Event::Note(note));
+        }
+        Ok(())
+    }
+
+    /// Returns false if a person has changed or saved the profile meanwhile.
+    fn replace(&self, old: &Profile, new: Profile) -> bool {
+        self.profiles.send_if_modified(|all| {
+            let Some(place) = all.iter_mut().find(|profile| **profile == *old) else { return false };
+            *place = new;
+            true
+        })
+    }
+}
