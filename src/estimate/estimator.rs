@@ -149,7 +149,7 @@ impl Estimator {
         }
         if let Some(ends) = read.ends.take() {
             if let Ok(Some(ends)) = &ends {
-                self.past.add_ends(ends);
+                self.past.add_ends(ends, sample.counts.failed.exact_value().copied());
             }
             self.ends.add(ends, sample, self.counters.last_id);
         }

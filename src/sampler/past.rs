@@ -49,6 +49,8 @@ pub(super) struct Allowance<'a> {
 #[derive(Default)]
 pub(super) struct PastReader {
     round: Option<Round>,
+    /// How the last complete round read the rows.
+    meaning: String,
     /// When the last round began.
     began: Option<Instant>,
     rests_until: Option<Instant>,
@@ -78,7 +80,11 @@ pub(super) struct Found {
 impl PastReader {
     /// The statements may be others now.
     pub(super) fn restart(&mut self) {
-        *self = Self { has_had_pass: self.has_had_pass, ..Self::default() };
+        *self = Self {
+            has_had_pass: self.has_had_pass,
+            meaning: std::mem::take(&mut self.meaning),
+            ..Self::default()
+        };
     }
 
     pub(super) fn note_record(&mut self, is_whole: bool) {
@@ -168,15 +174,19 @@ impl PastReader {
                 Err(_) => break !is_lasting,
             }
         };
+        let meaning = queue.meaning_of_ends();
         let read = PastRead {
             until: round.until,
             parts,
             reach: round.reach,
             is_over,
             has_successes: !matches!(round.source, PastSource::Deaths),
+            is_of_log: matches!(round.source, PastSource::Log { .. }),
+            is_recount: self.meaning == meaning,
         };
         if is_over {
             self.round = None;
+            self.meaning = meaning;
         }
         Ok(Some(read))
     }

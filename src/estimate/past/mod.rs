@@ -2,8 +2,8 @@
 //!
 //! A rare job that has died three times, or a nightly one that's missing, is lost among the newest thousand ends.
 //!
-//! 1. The sampler goes back through the finished jobs once. `ledger` keeps their sums, by type and time.
-//! 2. Each later read of the ends adds the new ones.
+//! 1. The sampler goes back through the finished jobs, now and then. `ledger` keeps their sums, by type and time.
+//! 2. In between, each read of the ends replaces what it covers.
 //! 3. `record` makes one record of each type's sums, and `schedules` the list of recurring jobs.
 //! 4. `last_successes` adds the successes that only watching shows, because the library deletes them.
 //!
@@ -15,6 +15,7 @@ mod record;
 mod schedules;
 #[cfg(test)]
 mod tests;
+mod timeline;
 
 use std::sync::Arc;
 
@@ -23,11 +24,12 @@ use chrono::{DateTime, Utc};
 use self::last_successes::LastSuccesses;
 use self::ledger::Ledger;
 use self::schedules::Schedules;
-use crate::model::constants::{DEATHS_IN_A_ROW, LAST_JOBS};
-use crate::model::{Deaths, Limited, Past, Reach, Reading, Sample, Trouble};
+use crate::model::constants::{DEATHS_IN_A_ROW, LAST_JOBS, LOSS_SHARE};
+use crate::model::{Limited, Past, Reach, Reading, Sample, Tally, Trouble};
 use crate::queue::{Ends, PastPart, StoredSchedule};
 
 /// What one pass has read of the finished jobs.
+#[derive(Default)]
 pub(crate) struct PastRead {
     /// The jobs that had ended by then. It's the same for all passes of a round.
     pub until: DateTime<Utc>,
@@ -36,6 +38,10 @@ pub(crate) struct PastRead {
     /// Whether the round is over.
     pub is_over: bool,
     pub has_successes: bool,
+    /// Whether they're from a log, which keeps a death when its job is retried.
+    pub is_of_log: bool,
+    /// Whether the round before read the rows in the same way, so that its successes still hold.
+    pub is_recount: bool,
 }
 
 #[derive(Default)]
@@ -57,19 +63,28 @@ impl Remembered {
             Err(_) => return,
         };
         let is_shown = self.shown.as_ref().is_none_or(|ledger| ledger.until == read.until);
-        let place = if is_shown { &mut self.shown } else { &mut self.next };
-        place.take_if(|ledger| ledger.until != read.until);
+        if self.shown.is_none() {
+            self.shown = Some(Ledger::new(read.until, None));
+        } else if !is_shown && self.next.as_ref().is_none_or(|ledger| ledger.until != read.until) {
+            let earlier = if read.is_recount { self.shown.clone() } else { None };
+            self.next = Some(Ledger::new(read.until, earlier));
+        }
         let is_over = read.is_over;
-        place.get_or_insert_with(|| Ledger::new(read.until)).add_past(read);
+        if is_over && !is_shown && !read.is_recount {
+            self.successes = LastSuccesses::default();
+        }
+        if let Some(ledger) = if is_shown { &mut self.shown } else { &mut self.next } {
+            ledger.add_past(read);
+        }
         if is_over && !is_shown {
             self.shown = self.next.take();
         }
         self.is_outdated = true;
     }
 
-    pub(super) fn add_ends(&mut self, ends: &Ends) {
+    pub(super) fn add_ends(&mut self, ends: &Ends, failed_jobs: Option<u64>) {
         for ledger in self.shown.iter_mut().chain(&mut self.next) {
-            ledger.add_ends(ends);
+            ledger.add_ends(ends, failed_jobs);
             self.is_outdated = true;
         }
     }
@@ -83,12 +98,24 @@ impl Remembered {
         self.is_outdated = true;
     }
 
+    /// Whether deaths are at least half way to a warning.
     pub(super) fn do_deaths_count(&self) -> bool {
-        let is_many = |deaths: Option<Deaths>, most: u64| {
-            deaths.is_some_and(|it| it.jobs >= most && it.jobs * 4 >= it.successes)
+        let are_many = |deaths: u64, successes: u64| {
+            deaths * 2 >= LAST_JOBS && deaths as f64 * 2.0 >= (deaths + successes) as f64 * LOSS_SHARE
         };
-        let mut types = self.past.current().into_iter().flat_map(|past| &past.types);
-        types.any(|of| is_many(of.deaths_in_a_row, DEATHS_IN_A_ROW) || is_many(of.recent_deaths, LAST_JOBS))
+        let mut all = Tally::default();
+        for of in self.past.current().into_iter().flat_map(|past| &past.types) {
+            let Some(successes) = of.last_hour.successes else { continue };
+            let deaths = of.last_hour.deaths.unwrap_or(0);
+            if are_many(deaths, successes) {
+                return true;
+            }
+            all.failed += deaths;
+            all.succeeded += successes;
+        }
+        let types = self.past.current().into_iter().flat_map(|past| &past.types);
+        are_many(all.failed, all.succeeded)
+            || types.filter_map(|of| of.deaths_in_a_row).any(|row| row.jobs >= DEATHS_IN_A_ROW)
     }
 
     /// `gone` is the number of jobs that left the table without a failure in this pass, if that's known.

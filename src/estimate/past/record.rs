@@ -7,17 +7,14 @@
 //! Example: a job ran each hour. Ten succeeded, and the last three have died. So it comes like clockwork, with a gap of
 //! 3,600 s, and has three deaths in a row. If the table's oldest success were 90 minutes old, only two would count.
 
-use std::collections::BTreeMap;
-
+use super::timeline::Buckets;
 use crate::estimate::times::from_epoch_s;
 use crate::model::constants::{LOSS_SHARE, RECORDED_RUNS};
 use crate::model::{Deaths, EndedJobs, TypeRecord};
-use crate::queue::{EndSums, MOST_BUCKETS, Times};
+use crate::queue::{EndSums, Times};
 
 const HOUR_S: f64 = 3600.0;
 const DAY_S: f64 = 86_400.0;
-/// Sums of a minute are kept apart for this long.
-const MINUTES_FOR_S: f64 = 3900.0;
 /// The usual gap is taken from this many of the newest, and known from [`FEWEST_GAPS`].
 const NEWEST_GAPS: usize = 30;
 const FEWEST_GAPS: usize = 4;
@@ -35,6 +32,7 @@ pub(super) struct Knowledge {
     pub now: f64,
     /// `None` if any time may have ends that weren't read.
     pub read_since: Option<f64>,
+    pub missed_from: Option<f64>,
     pub missed_until: f64,
     pub uncounted_until: f64,
     pub oldest_success: Option<f64>,
@@ -43,10 +41,9 @@ pub(super) struct Knowledge {
 }
 
 pub(super) struct TypeEnds {
-    job_type: String,
-    named_queue: Option<String>,
-    /// By their start.
-    sums: BTreeMap<i64, EndSums>,
+    pub job_type: String,
+    pub named_queue: Option<String>,
+    pub sums: Buckets,
     pub undated_deaths: u64,
     pub undated_successes: u64,
 }
@@ -57,35 +54,7 @@ pub(super) struct Rhythm {
 }
 
 impl TypeEnds {
-    pub(super) fn new(job_type: &str, named_queue: Option<String>) -> Self {
-        Self {
-            job_type: job_type.to_owned(),
-            named_queue,
-            sums: BTreeMap::new(),
-            undated_deaths: 0,
-            undated_successes: 0,
-        }
-    }
-
-    pub(super) fn add(&mut self, start: i64, sums: &EndSums) {
-        self.sums.entry(start).or_default().add(sums);
-    }
-
-    /// Joins old minutes into hours, and forgets the oldest hours.
-    pub(super) fn compact(&mut self, now: f64) {
-        let old = self.sums.range(..(now - MINUTES_FOR_S) as i64).map(|(start, _)| *start);
-        let minutes: Vec<i64> = old.filter(|start| start % 3600 != 0).collect();
-        for start in minutes {
-            if let Some(sums) = self.sums.remove(&start) {
-                self.add(start - start.rem_euclid(3600), &sums);
-            }
-        }
-        while self.sums.len() > MOST_BUCKETS {
-            self.sums.pop_first();
-        }
-    }
-
-    pub(super) fn last_success(&self) -> Option<f64> {
+    fn last_success(&self) -> Option<f64> {
         self.sums.values().rfind(|sums| sums.successes.jobs > 0).map(|sums| sums.successes.last)
     }
 
@@ -121,7 +90,7 @@ impl TypeEnds {
             last_added: last(self.total(|sums| sums.added)),
             deaths_in_a_row: shown_since
                 .and_then(|since| self.deaths_in_a_row(since.max(known.missed_until))),
-            recent_deaths: shown_since.and_then(|since| self.recent_deaths(since, known.now)),
+            recent_deaths: shown_since.and_then(|since| self.recent_deaths(since, known)),
             last_hour: self.ended(HOUR_S, oldest_success, known),
             last_day: self.ended(DAY_S, oldest_success, known),
             undated_deaths: self.undated_deaths,
@@ -165,10 +134,16 @@ impl TypeEnds {
         })
     }
 
-    fn recent_deaths(&self, shown_since: f64, now: f64) -> Option<Deaths> {
-        let from = shown_since.max(now - HOUR_S);
-        let jobs = self.after(from, |sums| sums.deaths);
-        if jobs == 0 || now - from < SHORTEST_SHARE_S {
+    fn recent_deaths(&self, shown_since: f64, known: &Knowledge) -> Option<Deaths> {
+        let from = shown_since.max(known.now - HOUR_S);
+        // Deaths beside successes that were missed would make too large a share.
+        let until = match known.missed_from {
+            Some(at) if known.missed_until > from => at,
+            _ => f64::INFINITY,
+        };
+        let count = |of: fn(&EndSums) -> Times| self.after(from, of).saturating_sub(self.after(until, of));
+        let jobs = count(|sums| sums.deaths);
+        if jobs == 0 || until.min(known.now) - from < SHORTEST_SHARE_S {
             return None;
         }
         // Going back, the loss began where the deaths are furthest ahead of half the share that warns.
@@ -188,7 +163,7 @@ impl TypeEnds {
         }
         Some(Deaths {
             jobs,
-            successes: self.after(from, |sums| sums.successes),
+            successes: count(|sums| sums.successes),
             since: from_epoch_s(since?)?,
             or_earlier,
         })

@@ -6,7 +6,7 @@ use super::{PastRead, Remembered};
 use crate::estimate::times::epoch_s;
 use crate::model::{Attempts, Limited, Reach, Reading, Sample, TypeRecord};
 use crate::queue::{
-    End, EndSums, Ends, EndsOfType, PastPart, Record, Span, StoredSchedule, Times, TypeSums,
+    End, EndSums, Ends, EndsOfType, Outcome, PastPart, Record, Span, StoredSchedule, Times, TypeSums,
 };
 
 fn now() -> DateTime<Utc> {
@@ -38,6 +38,7 @@ fn remembering(ends: impl IntoIterator<Item = (i64, bool)>, oldest_success_min: 
         reach: Reach::All,
         is_over: true,
         has_successes: true,
+        ..PastRead::default()
     }));
     remembered
 }
@@ -54,33 +55,78 @@ fn record(remembered: &mut Remembered) -> TypeRecord {
     sample(remembered).activity.past.current().unwrap().types[0].clone()
 }
 
+/// A whole read of `bill`, this many seconds after the round.
+fn read_after(seconds: f64, logged: Vec<End>, failed: Vec<End>) -> Ends {
+    Ends {
+        now: epoch_s(now()) + seconds,
+        span: Span::all_of(1_000),
+        record: Record { has_failed_jobs: true, ..Record::default() },
+        gap: None,
+        rows: logged.len() as i64,
+        oldest_at: logged.last().and_then(|end| end.at),
+        is_cut: false,
+        first_id: None,
+        is_dense: None,
+        ids: None,
+        types: vec![EndsOfType {
+            key: "key".to_owned(),
+            job_type: "bill".to_owned(),
+            logged,
+            failed,
+            ..EndsOfType::default()
+        }],
+    }
+}
+
+fn ended(jobs: std::ops::Range<i64>, outcome: Outcome, second: f64) -> Vec<End> {
+    jobs.map(|job| End { job, outcome, at: Some(epoch_s(now()) + second), ..End::default() }).collect()
+}
+
 #[test]
 fn the_example_of_the_ledger() {
     let mut remembered = remembering((0..60).map(|minutes| (minutes, true)), 59);
     for read_s in [6.0, 9.0] {
-        let at =
-            |second: i64| End { job: second, at: Some(epoch_s(now()) + second as f64), ..End::default() };
-        let (key, job_type) = ("key".to_owned(), "bill".to_owned());
-        remembered.add_ends(&Ends {
-            now: epoch_s(now()) + read_s,
-            span: Span::all_of(1_000),
-            record: Record::default(),
-            gap: None,
-            rows: 6,
-            oldest_at: None,
-            is_cut: false,
-            first_id: None,
-            is_dense: None,
-            ids: None,
-            types: vec![EndsOfType {
-                key,
-                job_type,
-                logged: (0..=5).rev().map(at).collect(),
-                ..EndsOfType::default()
-            }],
-        });
+        remembered.add_ends(&read_after(read_s, ended(1..6, Outcome::Succeeded, 5.0), Vec::new()), Some(0));
     }
     assert_eq!(record(&mut remembered).last_day.successes, Some(65));
+}
+
+#[test]
+fn overlapping_reads_count_each_of_many_jobs_once() {
+    let mut remembered = remembering([(30, true)], 30);
+    let batch = |n: i64| ended(n * 400..n * 400 + 400, Outcome::Succeeded, n as f64 * 0.4);
+    for n in 2..=20 {
+        remembered.add_ends(&read_after(9.0, [batch(n), batch(n - 1)].concat(), Vec::new()), Some(0));
+    }
+    assert_eq!(record(&mut remembered).last_day.successes, Some(8_001));
+}
+
+#[test]
+fn a_recount_keeps_pruned_successes_and_no_retried_death() {
+    let mut remembered = remembering([(20, false), (25, true), (30, true)], 30);
+    remembered.add_ends(&read_after(3.0, ended(1..4, Outcome::Succeeded, 1.0), Vec::new()), None);
+    assert_eq!(record(&mut remembered).last_hour.deaths, Some(1));
+    remembered.add_past(Ok(PastRead {
+        until: now() + TimeDelta::seconds(5),
+        reach: Reach::All,
+        is_over: true,
+        has_successes: true,
+        is_recount: true,
+        ..PastRead::default()
+    }));
+    let hour = record(&mut remembered).last_hour;
+    assert_eq!((hour.successes, hour.deaths), (Some(5), Some(0)));
+}
+
+#[test]
+fn deaths_beside_successes_that_were_missed_have_no_share() {
+    let mut remembered = remembering((0..60).map(|minutes| (minutes, true)), 59);
+    let read =
+        read_after(9.0, ended(100..110, Outcome::Succeeded, 8.0), ended(1..51, Outcome::Failed, 4.0));
+    remembered.add_ends(&Ends { is_cut: true, ..read }, Some(50));
+    let found = record(&mut remembered);
+    assert_eq!((found.last_hour.deaths, found.recent_deaths), (Some(50), None));
+    assert!(remembered.do_deaths_count());
 }
 
 #[test]
@@ -119,6 +165,7 @@ fn of_too_many_types_those_with_deaths_keep_their_record() {
         reach: Reach::All,
         is_over: true,
         has_successes: true,
+        ..PastRead::default()
     }));
     let sample = sample(&mut remembered);
     let past = sample.activity.past.current().unwrap();

@@ -174,6 +174,7 @@ impl Weeks {
             reach: Reach::All,
             is_over: true,
             has_successes: true,
+            ..PastRead::default()
         }));
         remembered.add_schedules(Ok(Limited::new(self.schedules(now), usize::MAX)), now);
         let mut sample = Sample::empty("jobs", now);

@@ -114,6 +114,11 @@ impl Queue {
         Ok(has_deaths.then_some(PastSource::Deaths))
     }
 
+    /// A text that changes if finished jobs get other types, results or times.
+    pub(crate) fn meaning_of_ends(&self) -> String {
+        self.builder().ends_in_table("true")
+    }
+
     pub(crate) fn has_costly_ends(&self) -> bool {
         self.builder().has_costly_ends()
     }

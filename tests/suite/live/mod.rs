@@ -3,6 +3,7 @@
 
 mod application;
 mod dashboard;
+mod sums;
 
 use chrono::{TimeDelta, Utc};
 
