@@ -17,11 +17,9 @@ fn records(sample: &Sample) -> Vec<TypeRecord> {
     let names = counted.flat_map(|by_type| &by_type.types).map(|of| &of.job_type);
     for name in names.chain(activity.successes.by_type.keys()) {
         if all.iter().all(|record| record.job_type != *name) {
-            all.push(TypeRecord { job_type: name.clone(), ..TypeRecord::default() });
+            let last_success = activity.successes.time_of(name);
+            all.push(TypeRecord { job_type: name.clone(), last_success, ..TypeRecord::default() });
         }
-    }
-    for record in &mut all {
-        record.last_success = record.last_success.or(activity.successes.time_of(&record.job_type));
     }
     all.sort_by(|a, b| a.job_type.cmp(&b.job_type));
     all

@@ -2,13 +2,15 @@
 //!
 //! 1. The records of the types and the history of ends have the successes that the table keeps.
 //! 2. Where it keeps none, a run that was seen to end counts if a job has left the table, and none of its type has failed.
+//!
+//! This is the one home of that time. The records and the attempts get it from here.
 
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::model::constants::JUST_NOW_S;
-use crate::model::{Attempts, Past, Sample, Successes};
+use crate::model::{Attempts, Past, Reading, Sample, Successes};
 
 #[derive(Default)]
 pub(super) struct LastSuccesses {
@@ -26,6 +28,11 @@ impl LastSuccesses {
     pub(super) fn add_past(&mut self, sample: &Sample, past: &Past, since: Option<DateTime<Utc>>) {
         for record in &past.types {
             self.note(sample, &record.job_type, record.last_success.or(record.succeeded_after));
+            if let Some(exact) = record.last_success
+                && let Some(known) = self.known.by_type.get_mut(&record.job_type)
+            {
+                *known = exact.max(*known);
+            }
             if record.succeeded_after.is_some()
                 && self.known.by_type.get(&record.job_type).copied() <= record.succeeded_after
             {
@@ -68,6 +75,31 @@ impl LastSuccesses {
             successes.known_since = None;
         }
         successes
+    }
+
+    pub(super) fn fill_records(&self, past: &mut Past) {
+        for record in &mut past.types {
+            let Some(at) = self.known.time_of(&record.job_type) else { continue };
+            record.last_success = Some(at);
+            record.succeeded_after = None;
+            if record.last_death.is_some_and(|death| at > death) {
+                record.deaths_in_a_row = None;
+            }
+        }
+    }
+
+    /// A rare type's last success may be older than the attempts that were read.
+    pub(super) fn fill_attempts(&self, reading: &mut Reading<Attempts>) {
+        let Some(read_at) = reading.at() else { return };
+        let Some(attempts) = reading.current_mut().filter(|attempts| attempts.has_successes) else {
+            return;
+        };
+        for of in &mut attempts.types {
+            let Some(at) = self.known.time_of(&of.job_type) else { continue };
+            let ago_s = (read_at - at).as_seconds_f64().max(0.0);
+            of.outcomes.last_success_s =
+                Some(of.outcomes.last_success_s.map_or(ago_s, |own_s| own_s.min(ago_s)));
+        }
     }
 
     /// A run that was seen has a type. Any other job that is gone may have been of any type.

@@ -5,7 +5,7 @@
 //! 1. The sampler goes back through the finished jobs, now and then. `ledger` keeps their sums, by type and time.
 //! 2. In between, each read of the ends replaces what it covers.
 //! 3. `record` makes one record of each type's sums, and `schedules` the list of recurring jobs.
-//! 4. `last_successes` adds the successes that only watching shows, because the library deletes them.
+//! 4. `last_successes` settles each type's last success, also where only watching shows it.
 //!
 //! The examples of this folder are in `tests`.
 
@@ -127,16 +127,20 @@ impl Remembered {
     ) {
         let now = sample.taken_at;
         let has_news = std::mem::take(&mut self.is_outdated);
-        if let Some(ledger) = self.shown.as_ref().filter(|_| has_news) {
-            let has_all = sample.activity.attempts.current().is_some_and(|it| it.has_all_successes);
-            self.past = Reading::exact(Arc::new(ledger.past(now, has_all)), now);
-        }
-        sample.activity.past = self.past.clone();
         let shows_successes_since = self.shown.as_ref().and_then(Ledger::shows_successes_since);
-        if let Some(past) = self.past.current().filter(|_| has_news) {
+        let mut new_past = None;
+        if has_news && let Some(ledger) = &self.shown {
+            let has_all = sample.activity.attempts.current().is_some_and(|it| it.has_all_successes);
+            let past = new_past.insert(ledger.past(now, has_all));
             self.successes.add_past(sample, past, shows_successes_since);
         }
         sample.activity.successes = self.successes.update(sample, oldest_success_s, gone);
+        self.successes.fill_attempts(&mut sample.activity.attempts);
+        if let Some(mut past) = new_past {
+            self.successes.fill_records(&mut past);
+            self.past = Reading::exact(Arc::new(past), now);
+        }
+        sample.activity.past = self.past.clone();
         if has_news {
             self.schedules.update(sample, shows_successes_since);
         }

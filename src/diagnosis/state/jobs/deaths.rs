@@ -23,9 +23,7 @@ impl<'a> Facts<'a> {
         let deaths = record.deaths_in_a_row?;
         let is_in_use = self.ago_s(record.last_death?)
             <= record.gap_s.map_or(0.0, |gap_s| gap_s * 2.0).max(FAILURES_ARE_OLD_S);
-        let last_success = self.sample.activity.successes.by_type.get(&record.job_type);
-        let has_succeeded = last_success.is_some_and(|at| Some(*at) > record.last_death);
-        (is_in_use && !has_succeeded && self.ago_s(deaths.since) > STOPPED_AFTER_S).then_some(deaths)
+        (is_in_use && self.ago_s(deaths.since) > STOPPED_AFTER_S).then_some(deaths)
     }
 
     /// The deaths of the last hour, if they came over minutes and haven't stopped. One bad batch is no steady loss.

@@ -89,7 +89,7 @@ pub(super) fn shown_types(app: &App) -> Vec<TypeLine> {
         for line in &mut lines {
             line.rates = TypeRates::of_type(sample, &line.job_type);
             let seen = sample.activity.successes.time_of(&line.job_type);
-            line.last_success = line.record.as_ref().and_then(|record| record.last_success).or(seen);
+            line.last_success = seen.or(line.record.as_ref().and_then(|record| record.last_success));
             let has_jobs =
                 line.jobs.iter().chain([&line.blocked]).any(|jobs| jobs.is_some_and(|jobs| jobs > 0));
             let done_after = line.record.as_ref().and_then(|record| record.succeeded_after);
