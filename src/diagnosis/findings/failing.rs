@@ -89,16 +89,7 @@ fn rows(facts: Facts<'_>, start_of: StartOf<'_>, plain: Summary) -> Vec<Summary>
 
 pub(super) fn began(clues: Clues<'_>) -> Option<Since> {
     let [.., Culprit::Failures { job_type, .. }] = clues.culprits else { return None };
-    let of = clues.facts.failures_of(job_type.as_deref())?;
-    let counted = Since { or_earlier: of.or_earlier, ..clues.ago(of.since_s)? };
-    let rebuilt = began_in_past(clues, job_type.as_deref());
-    Some(rebuilt.filter(|past| !past.or_earlier || past.at < counted.at).unwrap_or(counted))
-}
-
-fn began_in_past(clues: Clues<'_>, job_type: Option<&str>) -> Option<Since> {
-    let past = clues.past?;
-    let found = past.value()?.failing.iter().find(|of| of.job_type.as_deref() == job_type)?;
-    Some(Since { or_earlier: found.or_earlier, ..Since::before(past.at()?, found.since_s)? })
+    clues.failing_since(job_type.as_deref())
 }
 
 /// The finding for one type.

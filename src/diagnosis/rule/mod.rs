@@ -4,6 +4,7 @@ pub(super) mod connections;
 pub(super) mod culprit;
 pub(super) mod failed_jobs;
 mod failed_since;
+mod failing_since;
 mod figure_row;
 pub mod figures;
 pub(super) mod finding;

@@ -13,6 +13,7 @@ use std::collections::HashMap;
 use super::jobs::logged_failures;
 use super::recent::start;
 use super::{History, time};
+use crate::model::constants::{FEW_FAILED, LAST_JOBS};
 use crate::model::{FailingSince, Rebuilt, Stretch};
 use crate::queue::{End, Ends, EndsOfType, LISTED_JOBS, OpenJobs, Outcome};
 
@@ -167,10 +168,16 @@ impl History {
         let mut ends: Vec<&End> = types.iter().flat_map(|of| self.dated_ends(of)).collect();
         ends.sort_by(|a, b| time(b).total_cmp(&time(a)));
         let (mut lead, mut best, mut since_s) = (0, 0, None::<f64>);
+        let known_s = match done_reach_s {
+            Some(seconds) if seconds >= HOUR_S => self.oldest_success_s().unwrap_or(0.0).max(HOUR_S),
+            seconds => seconds.unwrap_or(reach_s),
+        };
         for end in &ends {
             let ago_s = self.ago_s(time(end));
             let is_apart = since_s.is_some_and(|since_s| ago_s - since_s > TOGETHER_S);
-            if ago_s > done_reach_s.unwrap_or(reach_s) || done_reach_s.is_none() && is_apart {
+            // Only failures that reach the edge of the hour are followed beyond it.
+            let is_over = ago_s > HOUR_S && (since_s.is_none() || best - lead >= LAST_JOBS as i64);
+            if ago_s > known_s || is_over || done_reach_s.is_none() && is_apart {
                 break;
             }
             lead += if end.has_failed() { 1 } else { -1 };
@@ -180,6 +187,9 @@ impl History {
         }
         let since_s = since_s?;
         let successes = ends.iter().filter(|end| !end.has_failed());
+        // If some jobs succeed anyway, a few successes at the end of the rows don't show that it was better before.
+        let do_some_succeed = successes.clone().any(|end| self.ago_s(time(end)) < since_s);
+        let may_be_chance = do_some_succeed && best - lead < FEW_FAILED as i64;
         let success_s = successes.map(|end| self.ago_s(time(end))).find(|ago_s| *ago_s >= since_s);
         // A row keeps only the time of its last attempt. The first one wasn't before the job was created.
         let mut retried: Vec<f64> = Vec::new();
@@ -191,7 +201,7 @@ impl History {
         Some(FailingSince {
             job_type: None,
             since_s: tried_s.min(success_s.unwrap_or(f64::INFINITY)).max(since_s),
-            or_earlier: success_s.is_none() && since_s + TOGETHER_S >= reach_s,
+            or_earlier: may_be_chance || success_s.is_none() && since_s + TOGETHER_S >= reach_s,
         })
     }
 }

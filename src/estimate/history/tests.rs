@@ -170,6 +170,16 @@ fn occasional_failures_before_the_incident_do_not_move_its_start() {
 }
 
 #[test]
+fn neither_the_edge_of_the_hour_nor_that_of_the_rows_is_the_start_of_failures() {
+    for (successes, or_earlier) in [(150, false), (110, true)] {
+        let table =
+            [ends(360, Outcome::Failed, 30.0, 30.0), ends(successes, Outcome::Succeeded, 5.0, 100.0)];
+        let failing = &hour(&table.concat(), &OpenJobs::default()).failing[0];
+        assert_eq!((failing.since_s, failing.or_earlier), (10_800.0, or_earlier));
+    }
+}
+
+#[test]
 fn retried_jobs_began_to_fail_after_their_creation_and_after_the_last_success() {
     for (created_s, expected) in [(280.0, 280.0), (3_000.0, 305.0)] {
         let mut read = read(&ends(600, Outcome::Succeeded, 305.0, 1.0), NOW, ROWS, None);

@@ -9,7 +9,7 @@
 
 use super::timeline::Buckets;
 use crate::estimate::times::from_epoch_s;
-use crate::model::constants::{LOSS_SHARE, RECORDED_RUNS};
+use crate::model::constants::{FEW_FAILED, LOSS_SHARE, RECORDED_RUNS};
 use crate::model::{Deaths, EndedJobs, TypeRecord};
 use crate::queue::{EndSums, Times};
 
@@ -147,7 +147,7 @@ impl TypeEnds {
             return None;
         }
         // Going back, the loss began where the deaths are furthest ahead of half the share that warns.
-        let (mut lead, mut best, mut since, mut or_earlier) = (0.0, 0.0, None, true);
+        let (mut lead, mut best, mut since) = (0.0, 0.0, None);
         for sums in self
             .sums
             .values()
@@ -155,8 +155,7 @@ impl TypeEnds {
             .take_while(|sums| sums.deaths.last.max(sums.successes.last) > shown_since)
         {
             lead += sums.deaths.jobs as f64 - sums.added.jobs as f64 * LOSS_SHARE / 2.0;
-            or_earlier = lead > best;
-            if or_earlier {
+            if lead > best {
                 best = lead;
                 since = Some(sums.deaths.first);
             }
@@ -165,7 +164,8 @@ impl TypeEnds {
             jobs,
             successes: count(|sums| sums.successes),
             since: from_epoch_s(since?)?,
-            or_earlier,
+            // A few successes before it may be chance.
+            or_earlier: best - lead < FEW_FAILED as f64 * LOSS_SHARE / 2.0,
         })
     }
 

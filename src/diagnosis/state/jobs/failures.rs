@@ -20,6 +20,8 @@ pub(in crate::diagnosis) struct Failures<'a> {
     pub since_s: f64,
     pub or_earlier: bool,
     pub does_none_succeed: bool,
+    /// Whether they're the deaths of a record, and not the last ends.
+    pub is_by_record: bool,
 }
 
 impl<'a> Facts<'a> {
@@ -110,12 +112,6 @@ impl<'a> Facts<'a> {
             _ => describe_share(job_type, weight, of, last),
         };
         found.since_s += self.read_ago_s();
-        // The record of the type may reach further back than the last ends.
-        let record = job_type.and_then(|name| self.record_of(name)).filter(|_| found.or_earlier);
-        let deaths = record.and_then(|it| self.deaths_in_a_row(it).or(self.steady_deaths(it)));
-        if let Some(deaths) = deaths.filter(|deaths| self.ago_s(deaths.since) > found.since_s) {
-            (found.since_s, found.or_earlier) = (self.ago_s(deaths.since), deaths.or_earlier);
-        }
         Some(found)
     }
 
@@ -145,6 +141,7 @@ impl<'a> Facts<'a> {
             since_s: self.ago_s(deaths.since),
             or_earlier: deaths.or_earlier,
             does_none_succeed: false,
+            is_by_record: true,
         }
     }
 
@@ -221,7 +218,15 @@ fn describe_share<'a>(
         false => format!("most {kind}jobs fail, {} of the last {}", count(failed), count(jobs)),
     };
     let or_earlier = !is_every || !of.has_success;
-    Failures { job_type, weight, evidence, since_s, or_earlier, does_none_succeed: is_every }
+    Failures {
+        job_type,
+        weight,
+        evidence,
+        since_s,
+        or_earlier,
+        does_none_succeed: is_every,
+        is_by_record: false,
+    }
 }
 
 fn describe_surge<'a>(
@@ -242,6 +247,7 @@ fn describe_surge<'a>(
         since_s: surge.since_s,
         or_earlier: !surge.is_unusual,
         does_none_succeed: surge.failed_share >= Some(1.0),
+        is_by_record: false,
     }
 }
 
