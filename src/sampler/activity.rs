@@ -78,32 +78,41 @@ impl Context<'_> {
 }
 
 #[derive(Default)]
-pub(super) struct ActivityWatch(HashMap<String, Watch>);
+pub(super) struct ActivityWatch {
+    queues: HashMap<String, Watch>,
+    /// Whether a person has asked for all finished jobs.
+    pub reads_whole_past: bool,
+}
 
 impl ActivityWatch {
     pub(super) fn forget(&mut self, queue: &str) {
-        self.0.remove(queue);
+        self.queues.remove(queue);
+    }
+
+    pub(super) fn past_progress(&self, queue: &str) -> Option<super::past::PastProgress> {
+        self.queues.get(queue)?.past_reader.progress()
     }
 
     /// The queues were opened again, so their statements may be others.
     pub(super) fn forget_plans(&mut self) {
-        self.0.values_mut().for_each(|watch| (watch.plan, watch.read_again_at) = (None, None));
+        self.queues.values_mut().for_each(|watch| (watch.plan, watch.read_again_at) = (None, None));
     }
 
     /// The server's time for the first jobs of these queues in the last pass. Without an index, it sorts all that wait.
     pub(super) fn first_jobs_took(&self, queues: &[Queue]) -> Duration {
-        let watches = queues.iter().filter_map(|queue| self.0.get(queue.name()));
+        let watches = queues.iter().filter_map(|queue| self.queues.get(queue.name()));
         watches.map(|watch| watch.first_jobs.took()).sum()
     }
 
     pub(super) async fn read(
         &mut self,
-        context: Context<'_>,
+        mut context: Context<'_>,
         queues: &[Queue],
         samples: &[Sample],
     ) -> Vec<Followed> {
+        context.is_one_of_many &= !self.reads_whole_past;
         let mut watches: Vec<Watch> =
-            queues.iter().map(|queue| self.0.remove(queue.name()).unwrap_or_default()).collect();
+            queues.iter().map(|queue| self.queues.remove(queue.name()).unwrap_or_default()).collect();
         let now = Instant::now();
         for (watch, (queue, sample)) in watches.iter_mut().zip(queues.iter().zip(samples.iter())) {
             let has_arrivals = sample.flow.arrived.current() != Some(&0.0);
@@ -140,10 +149,10 @@ impl ActivityWatch {
         let budget = Budget::new(context.audience, context.sampling, context.pacer);
         let each = watches.iter_mut().zip(queues).zip(samples).zip(&mut all);
         join_all(each.map(|(((watch, queue), sample), followed)| {
-            Box::pin(watch.read_past(context, &budget, queue, sample, followed))
+            Box::pin(watch.read_past(context, &budget, queue, sample, followed, self.reads_whole_past))
         }))
         .await;
-        self.0.extend(queues.iter().map(|queue| queue.name().to_owned()).zip(watches));
+        self.queues.extend(queues.iter().map(|queue| queue.name().to_owned()).zip(watches));
         all
     }
 }
@@ -318,6 +327,7 @@ impl Watch {
         queue: &Queue,
         sample: &Sample,
         followed: &mut Followed,
+        reads_all: bool,
     ) {
         let Some((plan, _)) = self.plan.as_ref().filter(|_| why_not_now(sample).is_none()) else { return };
         let history = context.histories.get(queue.name());
@@ -328,6 +338,7 @@ impl Watch {
             session: context.session,
             budget,
             is_one_of_many: context.is_one_of_many,
+            reads_all,
             is_needed: context.expects_successes(sample),
             do_deaths_count: history.is_some_and(|history| history.estimator.do_deaths_count()),
         };

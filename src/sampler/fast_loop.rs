@@ -168,6 +168,16 @@ impl Sampler {
         self.reads_errors = false;
     }
 
+    /// From now on, passes go on through the finished jobs until they have read them all.
+    pub(crate) fn read_whole_past(&mut self) {
+        self.passes.activity.reads_whole_past = true;
+    }
+
+    /// For the first queue whose finished jobs are still being read.
+    pub(crate) fn past_progress(&self) -> Option<super::past::PastProgress> {
+        self.queues().iter().find_map(|queue| self.passes.activity.past_progress(queue.name()))
+    }
+
     /// For a slow sampler, whose lists need to know where the jobs of a large table are.
     pub(crate) fn surveys(&self) -> Surveys {
         self.passes.surveys.clone()

@@ -17,6 +17,8 @@ use crate::queue::{ActivityPlan, PastPart, PastSource, Queue, StoredSchedule};
 const SLICE_ROWS: u64 = 20_000;
 /// A slice that times out is tried with a quarter of its rows, down to this many.
 const FEWEST_ROWS: u64 = 300;
+/// If all rows are asked for, a statement that can't be sliced reads as much as this many slices.
+const SLICES_AT_ONCE: u64 = 50;
 /// The rows that a look reads, a lasting watch, and one of many.
 const ROWS_OF_LOOK: u64 = 200_000;
 const ROWS_OF_WATCH: u64 = 1_000_000;
@@ -40,6 +42,8 @@ pub(super) struct Allowance<'a> {
     pub session: &'a Session,
     pub budget: &'a Budget,
     pub is_one_of_many: bool,
+    /// Whether a person has asked for all finished jobs.
+    pub reads_all: bool,
     /// Whether `expect_every` needs an answer.
     pub is_needed: bool,
     /// Whether a type's deaths raise a warning, so that it matters if they're retried or deleted.
@@ -69,7 +73,14 @@ struct Round {
     until: DateTime<Utc>,
     slice_rows: u64,
     has_read_beside: bool,
+    reads_all: bool,
     reach: Reach,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) struct PastProgress {
+    pub rows_read: u64,
+    pub rows: u64,
 }
 
 pub(super) struct Found {
@@ -91,6 +102,12 @@ impl PastReader {
         self.are_ends_whole = is_whole;
     }
 
+    /// About how much of the table has been read, while a round goes on.
+    pub(super) fn progress(&self) -> Option<PastProgress> {
+        let PastSource::Table(slicer) = &self.round.as_ref()?.source else { return None };
+        Some(PastProgress { rows_read: slicer.rows_read(), rows: slicer.rows().max(slicer.rows_read()) })
+    }
+
     pub(super) async fn read(
         &mut self,
         allowance: Allowance<'_>,
@@ -106,6 +123,7 @@ impl PastReader {
         }
         let most_rows = match is_brief {
             true => ROWS_OF_MANY,
+            false if allowance.reads_all => u64::MAX,
             false if allowance.budget.is_lasting() => ROWS_OF_WATCH,
             false => ROWS_OF_LOOK,
         };
@@ -130,7 +148,7 @@ impl PastReader {
         if let (Some(was), Some(is)) = (std::mem::replace(&mut self.failed_jobs, deaths), deaths) {
             self.have_deaths_gone |= is < was && allowance.do_deaths_count;
         }
-        if self.rests_until.is_some_and(|until| Instant::now() < until) {
+        if !allowance.reads_all && self.rests_until.is_some_and(|until| Instant::now() < until) {
             return false;
         }
         let Some(began) = self.began.filter(|_| self.round.is_none()) else { return true };
@@ -157,6 +175,7 @@ impl PastReader {
                 until: sample.taken_at,
                 slice_rows: SLICE_ROWS / part,
                 has_read_beside: false,
+                reads_all: allowance.reads_all,
                 reach: Reach::Some,
             });
         }
@@ -167,11 +186,13 @@ impl PastReader {
         let is_over = loop {
             match round.step(session, queue, most_rows / part, &mut parts).await {
                 Ok(true) => break true,
-                Ok(false) if parts.len() > 1 && Instant::now() >= deadline => break !is_lasting,
+                Ok(false) if parts.len() > 1 && Instant::now() >= deadline => {
+                    break !is_lasting && !allowance.reads_all;
+                }
                 Ok(false) => {}
                 Err(e) if parts.is_empty() || e.is_session_lost() => return Err(e),
                 // What was read still holds, and the next pass meets the error again.
-                Err(_) => break !is_lasting,
+                Err(_) => break !is_lasting && !allowance.reads_all,
             }
         };
         let meaning = queue.meaning_of_ends();
@@ -182,6 +203,7 @@ impl PastReader {
             is_over,
             has_successes: !matches!(round.source, PastSource::Deaths),
             is_of_log: matches!(round.source, PastSource::Log { .. }),
+            keeps_all_types: allowance.reads_all,
             is_recount: self.meaning == meaning,
         };
         if is_over {
@@ -242,7 +264,10 @@ impl Round {
     ) -> Result<bool, Error> {
         // A log has several entries for each job, and can't be read in slices.
         let is_log = matches!(self.source, PastSource::Log { .. });
-        let rows = if is_log { self.slice_rows * 3 } else { self.slice_rows };
+        let mut rows = if is_log { self.slice_rows * 3 } else { self.slice_rows };
+        if self.reads_all {
+            rows *= SLICES_AT_ONCE;
+        }
         let part = queue.past_beside_slices(session, &self.source, rows, self.until).await?;
         self.has_read_beside = true;
         let is_all = !matches!(self.source, PastSource::Table(_));
@@ -269,6 +294,10 @@ impl Round {
             return Ok(true);
         };
         let part = queue.past_in_slice(session, slicer, &slice, self.until).await?;
+        if part.is_cut && self.reads_all && self.slice_rows / 4 >= FEWEST_ROWS {
+            self.slice_rows /= 4;
+            return Ok(false);
+        }
         slicer.pass(slice);
         if slicer.is_done() {
             self.reach = Reach::All;

@@ -107,15 +107,16 @@ async fn a_db_scheduler_task_warns_if_three_runs_have_failed_or_one_hangs() {
 }
 
 #[tokio::test]
-async fn a_day_with_too_many_sums_has_lower_bounds() {
+async fn the_list_of_types_has_every_type_and_sum() {
     let table = Table::of("oban").await;
     add_ended(&table, "old", "completed", "generate_series(3000, 3000)").await;
     let sql = "select public.add_jobs(1, 'type' || n, 'completed', at, at, at, null)
-               from generate_series(60, 1, -1) m, generate_series(1, 180) n,
+               from generate_series(60, 1, -1) m, generate_series(1, 210) n,
                     lateral (select now() - m * interval '1 min') times(at)";
     table.sql(sql).await;
-    let day = &record(&table, "type7")["last_day"];
-    assert!(day["successes"] == 60 || day["is_lower_bound"] == true, "{day}");
+    assert_eq!(record(&table, "type7")["last_day"]["successes"], 60);
+    let all = json(&table.run(Whole, &["job", "--types", "--json"]));
+    assert_eq!((&all[0]["has_read_all"], all[0]["types"].as_array().unwrap().len()), (&true.into(), 211));
 }
 
 #[tokio::test]

@@ -113,7 +113,15 @@ pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
 }
 
 async fn list_types(connect: &Connect, json: bool) -> Outcome {
-    let look = Box::pin(Look::in_full(&Options::load(connect, None)?, Waits::Never)).await?;
+    let options = Options::load(connect, None)?;
+    let line = progress_line::ProgressLine::default();
+    let show = |read, rows| {
+        line.end();
+        line.begin(read, rows);
+    };
+    let look = Box::pin(Look::with_whole_past(&options, show)).await;
+    line.end();
+    let look = look?;
     let watch = look.state.watch();
     if json { print(&format!("{:#}\n", types::json(&watch))) } else { print(&types::text(&watch)) }
 }

@@ -1,4 +1,4 @@
-//! A line on standard error that counts the jobs of an action, if that is a terminal.
+//! A line on standard error that counts the jobs of an action or a long read, if that is a terminal.
 
 use std::io::{IsTerminal, Write, stderr};
 

@@ -21,6 +21,8 @@ const LISTEN_WITHIN: Duration = Duration::from_secs(5);
 const LONGEST_LOOK: Duration = Duration::from_millis(7_500);
 /// The last hour is read for this many queues.
 const MAX_PASTS: usize = 8;
+/// After so many passes in a row that get no further, the rest of the finished jobs stays unread.
+const MAX_FAILED_PASSES: u32 = 3;
 
 pub(in crate::cli) struct Look {
     pub runner: Runner,
@@ -38,6 +40,30 @@ impl Look {
             Start { waits, guesses: true }.connect(&options.connect, options.watch_setup()?).await?;
         let mut look = Self::new(started.sampler, State::logging(options.settings()));
         look.until_known(Depth::All, None).await?;
+        Ok(look)
+    }
+
+    /// Like [`Look::in_full`], but reads every finished job. `show` gets the rows that were read, and about how many there are.
+    pub(in crate::cli) async fn with_whole_past(
+        options: &Options,
+        show: impl Fn(u64, u64),
+    ) -> Result<Self, Failure> {
+        let mut setup = options.watch_setup()?;
+        setup.sampling.be_patient();
+        let mut started =
+            Start { waits: Waits::Never, guesses: true }.connect(&options.connect, setup).await?;
+        started.sampler.read_whole_past();
+        let mut look = Self::new(started.sampler, State::logging(options.settings()));
+        look.until_known(Depth::All, None).await?;
+        let mut failed_passes = 0;
+        while failed_passes < MAX_FAILED_PASSES
+            && let Some(progress) = look.runner.sampler.past_progress()
+        {
+            show(progress.rows_read, progress.rows);
+            Box::pin(look.runner.look(Depth::Findings, |_| true)).await?;
+            let is_stuck = look.runner.sampler.past_progress() == Some(progress);
+            failed_passes = if is_stuck { failed_passes + 1 } else { 0 };
+        }
         Ok(look)
     }
 

@@ -20,7 +20,7 @@ use crate::estimate::times::{epoch_s, from_epoch_s, latest};
 use crate::model::{Deaths, Limited, Past, Reach, TypeRecord};
 use crate::queue::{End, EndSums, Ends, EndsOfType, LISTED_JOBS, Times};
 
-/// The types that are summed up. Only [`Past::MOST_TYPES`] of them get a record.
+/// The types that are summed up. Usually only [`Past::MOST_TYPES`] of them get a record.
 const MOST_SUMMED_TYPES: usize = 2_000;
 /// This many of the newest ends are kept by job. That's more than a usual read has.
 const KEPT_BY_JOB: usize = 1_500;
@@ -48,6 +48,7 @@ pub(super) struct Ledger {
     is_reading: bool,
     has_successes: bool,
     is_of_log: bool,
+    keeps_all_types: bool,
     lacks_deaths: bool,
     oldest_success: Option<f64>,
     read_at: f64,
@@ -81,6 +82,7 @@ impl Ledger {
         self.is_reading = !read.is_over;
         self.has_successes = read.has_successes;
         self.is_of_log = read.is_of_log;
+        self.keeps_all_types = read.keeps_all_types;
         let now = self.read_at;
         let needs_deaths = self.listed_at.is_none();
         for part in read.parts {
@@ -303,7 +305,8 @@ impl Ledger {
             self.types.iter().map(|(key, of)| of.ends(self.read_at).record(key, &knowledge)).collect();
         let mut is_cut = self.is_cut;
         types.sort_by_key(|record| Reverse(urgency(record)));
-        let mut types = Limited::new(types, Past::MOST_TYPES).into_items(&mut is_cut);
+        let most = if self.keeps_all_types { MOST_SUMMED_TYPES } else { Past::MOST_TYPES };
+        let mut types = Limited::new(types, most).into_items(&mut is_cut);
         types.sort_by(|a, b| a.job_type.cmp(&b.job_type));
         Past { types, is_cut, lacks_types: self.is_cut, reach: self.reach, is_reading: self.is_reading }
     }

@@ -42,6 +42,8 @@ pub(crate) struct PastRead {
     pub is_of_log: bool,
     /// Whether the round before read the rows in the same way, so that its successes still hold.
     pub is_recount: bool,
+    /// Whether more than [`Past::MOST_TYPES`] get a record.
+    pub keeps_all_types: bool,
 }
 
 #[derive(Default)]

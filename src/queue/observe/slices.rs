@@ -159,6 +159,10 @@ impl Slicer {
         self.is_done
     }
 
+    pub(crate) fn rows(&self) -> u64 {
+        self.rows
+    }
+
     pub(crate) fn rows_read(&self) -> u64 {
         self.rows_read
     }
