@@ -35,6 +35,7 @@ mod question;
 mod read;
 mod records;
 mod scans;
+mod schedules;
 mod search;
 mod slices;
 mod slow_claims;
@@ -68,13 +69,14 @@ pub use own_workers::{server_now, workers};
 pub(crate) use page_reads::Extent;
 #[cfg(test)]
 pub(crate) use past::TypeSums;
-pub(crate) use past::{EndSums, PastPart, PastSource, StoredSchedule, Times};
+pub(crate) use past::{EndSums, PastPart, PastSource, Times};
 pub(super) use places::explain_with_places;
 pub(crate) use places::{Places, StatePlaces};
 pub(crate) use question::{Detail, LeaseLimits, Question, Ranges, Rows, Scan, Thinning, Wanted};
 pub(crate) use records::Fact;
 pub(super) use records::Records;
 pub(super) use scans::place_states;
+pub(crate) use schedules::StoredSchedule;
 pub(crate) use search::{Search, SearchLimits};
 #[cfg(test)]
 pub(crate) use sql::Record;
