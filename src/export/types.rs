@@ -172,7 +172,7 @@ pub(super) fn recurring(schedules: &[Schedule]) -> Value {
             "last_run": job.last_run,
             "result": job.result,
             "next_run": job.next_run,
-            "next_run_is_estimate": job.next_run.map(|_| !job.is_stated),
+            "next_run_is_estimate": job.next_run.map(|_| job.is_next_run_estimated()),
             "is_overdue": (of.timing != Timing::Unknown).then(|| of.is_overdue()),
         })
     };

@@ -101,6 +101,12 @@ pub struct Recurring {
     pub is_stated: bool,
     /// Whether the library has a row for it. If not, it's only known by its jobs.
     pub is_stored: bool,
+    /// If a stated `next_run` lacks its zone or time of day: by how much a change of the clocks may put it off.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub leeway_s: Option<f64>,
+    /// Whether the library records its schedulers, and none is alive.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_scheduler: bool,
 }
 
 text_enum! {
@@ -134,4 +140,8 @@ impl Past {
 impl Recurring {
     /// The recurring jobs that are read.
     pub(crate) const MOST: usize = 200;
+
+    pub(crate) fn is_next_run_estimated(&self) -> bool {
+        !self.is_stated || self.leeway_s.is_some()
+    }
 }

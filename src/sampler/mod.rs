@@ -29,6 +29,7 @@ mod queue_changes;
 mod readings;
 mod row_holders;
 mod runner;
+mod schedules;
 pub(crate) mod server_figures;
 mod setup;
 mod slow;

@@ -9,6 +9,7 @@ use chrono::{DateTime, Utc};
 
 use super::pacer::Read;
 use super::readings::{Audience, Budget};
+use super::schedules::ScheduleReader;
 use crate::estimate::PastRead;
 use crate::model::{Limited, Reach, Sample, Trouble};
 use crate::postgres::{Error, Session};
@@ -31,10 +32,6 @@ const PASS_TAKES: Duration = Duration::from_millis(80);
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 /// Where the history of ends misses old jobs that end now, everything is read again this often.
 const AGAIN_EVERY: Duration = Duration::from_secs(3600);
-const SCHEDULES_EVERY: Duration = Duration::from_secs(10);
-/// The job rows in which schedules are looked for at first, and from then on.
-const FIRST_JOBS: u64 = 30_000;
-const NEWEST_JOBS: i64 = 2_000;
 
 /// What a pass allows.
 #[derive(Clone, Copy)]
@@ -63,8 +60,7 @@ pub(super) struct PastReader {
     /// Whether the history of ends has every job that ends.
     are_ends_whole: bool,
     has_had_pass: bool,
-    schedules_due: Option<Instant>,
-    has_read_schedules: bool,
+    schedules: ScheduleReader,
 }
 
 /// One way back through the finished jobs.
@@ -127,9 +123,10 @@ impl PastReader {
             false if allowance.budget.is_lasting() => ROWS_OF_WATCH,
             false => ROWS_OF_LOOK,
         };
+        Box::pin(self.schedules.read_newest(allowance.session, queue, sample)).await;
         let began = Instant::now();
-        let schedules = self.read_schedules(allowance.session, queue, most_rows.min(FIRST_JOBS)).await;
         if !self.is_due(allowance, sample) {
+            let schedules = self.schedules.finish_pass(allowance.session, sample.taken_at).await;
             return Found { past: None, schedules };
         }
         let past = self.go_on(allowance, queue, plan, sample, most_rows, began).await;
@@ -138,6 +135,7 @@ impl PastReader {
             Ok(_) => allowance.budget.pacer.next_after(Read::Past, now - began, now),
             Err(_) => now + RETRY_AFTER,
         });
+        let schedules = self.schedules.finish_pass(allowance.session, sample.taken_at).await;
         Found { past: past.map_err(|e| e.trouble()).transpose(), schedules }
     }
 
@@ -184,7 +182,7 @@ impl PastReader {
         let deadline = began + if is_lasting && !allowance.is_needed { PASS_TAKES } else { LOOK_TAKES };
         let mut parts = Vec::new();
         let is_over = loop {
-            match round.step(session, queue, most_rows / part, &mut parts).await {
+            match round.step(session, queue, most_rows / part, &mut parts, &mut self.schedules).await {
                 Ok(true) => break true,
                 Ok(false) if parts.len() > 1 && Instant::now() >= deadline => {
                     break !is_lasting && !allowance.reads_all;
@@ -212,26 +210,6 @@ impl PastReader {
         }
         Ok(Some(read))
     }
-
-    async fn read_schedules(
-        &mut self,
-        session: &Session,
-        queue: &Queue,
-        first_rows: u64,
-    ) -> Option<Result<Limited<StoredSchedule>, Trouble>> {
-        if self.schedules_due.is_some_and(|at| Instant::now() < at) {
-            return None;
-        }
-        let is_first = !std::mem::replace(&mut self.has_read_schedules, true);
-        let mut read =
-            queue.schedules(session, if is_first { first_rows as i64 } else { NEWEST_JOBS }).await;
-        if is_first && read.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut) {
-            read = queue.schedules(session, NEWEST_JOBS).await;
-        }
-        self.schedules_due =
-            Some(Instant::now() + if read.is_ok() { SCHEDULES_EVERY } else { RETRY_AFTER });
-        read.map_err(|e| e.trouble()).transpose()
-    }
 }
 
 impl Round {
@@ -242,9 +220,10 @@ impl Round {
         queue: &Queue,
         most_rows: u64,
         parts: &mut Vec<PastPart>,
+        schedules: &mut ScheduleReader,
     ) -> Result<bool, Error> {
         let stepped = match self.has_read_beside {
-            true => self.read_slice(session, queue, most_rows, parts).await,
+            true => self.read_slice(session, queue, most_rows, parts, schedules).await,
             false => self.read_beside(session, queue, parts).await,
         };
         match stepped {
@@ -288,6 +267,7 @@ impl Round {
         queue: &Queue,
         most_rows: u64,
         parts: &mut Vec<PastPart>,
+        schedules: &mut ScheduleReader,
     ) -> Result<bool, Error> {
         let PastSource::Table(slicer) = &mut self.source else { return Ok(true) };
         let Some(slice) = queue.next_slice(session, slicer, self.slice_rows).await? else {
@@ -297,6 +277,11 @@ impl Round {
         if part.is_cut && self.reads_all && self.slice_rows / 4 >= FEWEST_ROWS {
             self.slice_rows /= 4;
             return Ok(false);
+        }
+        if let Some(id) = slicer.reached_id() {
+            // A slice may have a tenth more rows than were asked for.
+            let rows = (self.slice_rows + self.slice_rows / 9) as i64;
+            Box::pin(schedules.read_older(session, queue, id, rows)).await?;
         }
         slicer.pass(slice);
         if slicer.is_done() {

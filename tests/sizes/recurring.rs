@@ -155,3 +155,25 @@ async fn a_cut_list_of_schedules_says_so_and_keeps_the_overdue_one() {
         assert_eq!(ran[1].out.contains("list cut at 200"), is_cut);
     }
 }
+
+#[tokio::test]
+async fn a_zone_that_the_server_knows_gives_an_exact_turn_beside_one_that_it_does_not() {
+    let (table, _) = with_schedule(&LIBRARIES[0]).await;
+    let sql = "truncate pgboss.schedule;
+               insert into pgboss.schedule select zone, '', '0 3 * * *', zone, null, '2020-01-01 18:00Z', '2019-01-01', now()
+               from unnest(array['Asia/Tokyo', 'Mars/Olympus']) zone";
+    table.sql(sql).await;
+    let all = &json(&table.run(Whole, &["job", "--types", "--json"]))[0]["recurring"];
+    for (place, is_estimate) in [(0, false), (1, true)] {
+        assert_eq!(all[place]["next_run"], "2020-01-02T18:00:00Z", "{all}");
+        assert_eq!(all[place]["next_run_is_estimate"], is_estimate, "{all}");
+    }
+}
+
+#[tokio::test]
+async fn many_newer_jobs_do_not_hide_a_schedule() {
+    let (table, last) = with_schedule(&LIBRARIES[1]).await;
+    table.add("done", 35_000, "'report'").await;
+    let job = &json(&table.run(Whole, &["job", "--types", "--json"]))[0]["recurring"][0];
+    assert_eq!((time(&job["last_run"]), &job["is_overdue"]), (Some(last), &true.into()), "{job}");
+}

@@ -49,9 +49,14 @@ fn judge_schedules(facts: Facts<'_>) -> Option<Judged> {
     let job = missed.first()?;
     let late = age((facts.sample.taken_at - job.next_run?).as_seconds_f64().floor());
     let mut detail = match job.result {
-        Some(RunResult::Running) => format!("{} was due {late} ago, and that run hasn't ended", job.name),
+        Some(RunResult::Running) if !job.lacks_scheduler => {
+            format!("{} was due {late} ago, and that run hasn't ended", job.name)
+        }
         _ => format!("{} was due {late} ago, and hasn't run", job.name),
     };
+    if job.lacks_scheduler {
+        detail += " · no scheduler is alive";
+    }
     if let Some(schedule) = &job.schedule {
         detail += &format!(" · its schedule is {schedule}");
     }

@@ -72,7 +72,7 @@ impl Schedule {
     /// `in 4m`, `~in 4m` or `overdue 3d`.
     pub(crate) fn next(&self, now: DateTime<Utc>) -> String {
         let Some(due) = self.job.next_run else { return UNKNOWN.to_owned() };
-        let mark = if self.job.is_stated { "" } else { "~" };
+        let mark = if self.job.is_next_run_estimated() { "~" } else { "" };
         let left_s = (due - now).as_seconds_f64();
         match self.timing {
             Timing::Paused => "paused".to_owned(),

@@ -11,11 +11,13 @@
 
 mod last_successes;
 mod ledger;
+mod period;
 mod record;
 mod schedules;
 #[cfg(test)]
 mod tests;
 mod timeline;
+mod turns;
 
 use std::sync::Arc;
 

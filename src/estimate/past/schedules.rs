@@ -1,8 +1,8 @@
 //! When did each recurring job last run, and when is it due?
 //!
-//! 1. The last run is the library's, or else the newest job of the type.
-//! 2. The next is the library's, or the first time of a cron expression after the last run. A run from before the table's
-//!    memory can't be missed, so the search begins no earlier than that.
+//! 1. The last run and its result are those of the schedule's own job. The type stands in only if no other schedule has it.
+//! 2. The next is the library's, or the first turn after the last run has ended, because turns may be skipped during a run. A run
+//!    from before the table's memory can't be missed, so the search begins no earlier than that.
 //! 3. Without either, the usual gap stands in. A type that comes like clockwork is listed, too.
 //!
 //! Example: `0 3 * * *` in Berlin last ran on Saturday at 03:00, and summer time ends that night. The next run is on Sunday at
@@ -11,24 +11,23 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use chrono::{DateTime, FixedOffset, TimeDelta, Utc};
-use croner::Cron;
-use croner::parser::{CronParser, Year};
+use chrono::{DateTime, TimeDelta, Utc};
 
 use super::record::rhythm;
+use super::turns::{EARLY, Turn, turn_after};
 use crate::estimate::times::{latest, seconds_before, seconds_between};
 use crate::model::{
     JobState, Limited, Past, Reach, Reading, Recurring, RunResult, Sample, Trouble, TypeRecord,
 };
-use crate::queue::{StoredSchedule, ZONE_AGES};
+use crate::queue::StoredSchedule;
 
 /// The runs that are remembered of each, to learn its gap where the table keeps no jobs. Three gaps are enough.
 const SEEN_RUNS: usize = 8;
 const SEEN_GAPS: usize = 3;
 /// After a longer break, a job may have run and been pruned unseen.
 const PRUNED_WITHIN: TimeDelta = TimeDelta::seconds(70);
-/// A scheduler may add a job this much before its time.
-const EARLY: TimeDelta = TimeDelta::seconds(1);
+/// A job that's added this soon after a turn is taken for its run.
+const ADDED_WITHIN: TimeDelta = TimeDelta::minutes(2);
 /// A turn that's due after this part of the usual gap belongs to another schedule.
 const EARLY_SHARE: f64 = 0.8;
 
@@ -58,17 +57,27 @@ impl Schedules {
         // Those that are only known by their jobs add up over the reads.
         self.is_cut &= self.known.values().any(|known| !known.row.is_stored);
         let rows = rows.into_items(&mut self.is_cut);
-        if self.read_at.replace(now).is_some_and(|before| now - before > PRUNED_WITHIN) {
+        let is_after_break = self.read_at.replace(now).is_some_and(|before| now - before > PRUNED_WITHIN);
+        if is_after_break {
             self.known.retain(|_, known| known.row.is_stored);
         }
         // One that's only known by its jobs isn't gone because the newest rows lack it.
         self.known.retain(|name, known| !known.row.is_stored || rows.iter().any(|row| row.name == *name));
-        for row in rows {
+        for mut row in rows {
             if self.known.len() >= Recurring::MOST && !self.known.contains_key(&row.name) {
                 self.is_cut = true;
                 continue;
             }
             let known = self.known.entry(row.name.clone()).or_default();
+            if !row.is_stored && row.last_run < known.row.last_run {
+                continue;
+            }
+            // A run would have been seen since the read before, or nobody was there to start one.
+            let is_watched = !row.is_stored && row.last_run == known.row.last_run;
+            let is_unserved = row.lacks_scheduler && known.row.lacks_scheduler && !is_after_break;
+            if (is_watched || is_unserved) && row.schedule == known.row.schedule {
+                row.known_since = row.known_since.min(latest([known.row.known_since, known.row.last_run]));
+            }
             if let Some(run) = row.last_run.filter(|run| known.runs.front() != Some(run)) {
                 known.runs.push_front(run);
                 known.runs.truncate(SEEN_RUNS);
@@ -80,8 +89,12 @@ impl Schedules {
     pub(super) fn update(&mut self, sample: &Sample, shows_successes_since: Option<DateTime<Utc>>) {
         let past = sample.activity.past.current().map(Arc::as_ref);
         let mut list: Vec<Recurring> = Vec::new();
-        for known in self.known.values() {
-            list.push(known.describe(sample, past, shows_successes_since));
+        let types: Vec<_> = self.known.values().map(|known| full_type(&known.row, sample, past)).collect();
+        for (known, job_type) in self.known.values().zip(&types) {
+            let is_shared = types.iter().filter(|other| *other == job_type).count() > 1;
+            let own_type = if is_shared { None } else { job_type.as_deref() };
+            let job = known.describe(sample, past, own_type, shows_successes_since);
+            list.push(Recurring { job_type: job_type.clone(), ..job });
         }
         for record in past.into_iter().flat_map(|past| &past.types).filter(|record| record.is_clockwork) {
             // Libraries begin the names of their own jobs like that.
@@ -113,17 +126,21 @@ fn by_gap(record: &TypeRecord, sample: &Sample) -> Recurring {
 }
 
 impl Known {
+    /// `own_type` is its type, unless another schedule has the same.
     fn describe(
         &self,
         sample: &Sample,
         past: Option<&Past>,
+        own_type: Option<&str>,
         shows_successes_since: Option<DateTime<Utc>>,
     ) -> Recurring {
         let row = &self.row;
-        let job_type = full_type(row, sample, past);
-        let record = job_type.as_ref().and_then(|name| past?.of_type(name));
-        let open = job_type.as_ref().and_then(|name| open_result(sample, name));
-        let has_own_runs = row.is_stored && (row.last_run.is_some() || row.next_run.is_some());
+        let now = sample.taken_at;
+        let record = own_type.and_then(|name| past?.of_type(name));
+        let open = own_type.and_then(|name| open_result(sample, name));
+        let has_own_runs = row.knows_its_jobs
+            || own_type.is_none()
+            || row.is_stored && (row.last_run.is_some() || row.next_run.is_some());
         let last_run = match has_own_runs {
             true => row.last_run,
             false => latest([row.last_run, record.and_then(|record| record.last_added)]),
@@ -140,12 +157,20 @@ impl Known {
             read_since.and_then(|since| latest([Some(since), last_run, row.known_since]))
         };
         let is_under_way = open.is_some() && !has_own_runs;
-        let after = known_since.filter(|_| !is_under_way).unwrap_or(sample.taken_at);
-        let mut stated = row.next_run.or_else(|| next_by_cron(row, after, sample.taken_at));
-        if row.next_run.is_none() && has_changed(last_run, stated, record, sample.taken_at) {
-            stated = next_by_cron(row, sample.taken_at, sample.taken_at);
+        let of_last_run = record.filter(|record| !row.knows_its_jobs && ends_with_run(record, last_run));
+        let last_end = row
+            .last_end
+            .or(of_last_run.and_then(|record| latest([record.last_success, record.last_death])));
+        let after = match known_since {
+            Some(since) if !is_under_way => last_end.map_or(since, |end| since.max(end - EARLY)),
+            _ => now,
+        };
+        let mut turn =
+            row.next_run.map(|at| Turn { at, leeway_s: None }).or_else(|| turn_after(row, after, now));
+        if row.next_run.is_none() && has_changed(last_run, turn.map(|turn| turn.at), record, now) {
+            turn = turn_after(row, now, now);
         }
-        let gap_s = self.gap_s(record).filter(|_| stated.is_none());
+        let gap_s = if turn.is_none() { self.gap_s(record) } else { None };
         Recurring {
             name: row.name.clone(),
             schedule: row.schedule.clone(),
@@ -153,16 +178,19 @@ impl Known {
             gap_s,
             last_run,
             result: match row.is_running {
+                _ if row.knows_its_jobs => result_of_job(row, now),
                 Some(true) => Some(RunResult::Running),
                 // After a failure, the same row waits for its next turn.
-                Some(false) if row.next_run.is_some_and(|due| due > sample.taken_at) => own_result(row),
+                Some(false) if row.next_run.is_some_and(|due| due > now) => own_result(row),
                 Some(false) => open.filter(|it| *it == RunResult::Waiting).or(own_result(row)),
-                None => open.or(own_result(row)).or(record.and_then(last_result)),
+                None => open.or(own_result(row)).or(of_last_run.and_then(last_result)),
             },
-            next_run: stated.or(after_gap(last_run, gap_s)),
-            is_stated: stated.is_some(),
+            next_run: turn.map(|turn| turn.at).or(after_gap(last_run, gap_s)),
+            is_stated: turn.is_some(),
             is_stored: row.is_stored,
-            job_type,
+            leeway_s: turn.and_then(|turn| turn.leeway_s),
+            lacks_scheduler: row.lacks_scheduler,
+            job_type: None,
         }
     }
 
@@ -231,39 +259,19 @@ fn after_gap(last_run: Option<DateTime<Utc>>, gap_s: Option<f64>) -> Option<Date
     seconds_before(last_run?, -gap_s?)
 }
 
-/// `None` unless the schedule is a plain cron expression, and its zone is known or doesn't matter.
-fn next_by_cron(
-    row: &StoredSchedule,
-    mut after: DateTime<Utc>,
-    now: DateTime<Utc>,
-) -> Option<DateTime<Utc>> {
-    let expression = row.schedule.as_deref()?;
-    let is_same_each_hour = expression.split_whitespace().rev().take(4).all(|field| field == "*");
-    let parser =
-        CronParser::builder().year(Year::Disallowed).sloppy_ranges(true).dom_and_dow(row.needs_both_days);
-    let cron = parser.build().parse(expression).ok()?;
-    let offset_s = match row.offsets.first() {
-        Some(offset_s) => *offset_s,
-        None if is_same_each_hour => offset_within_hour(&cron, row.last_run),
-        None => return None,
-    };
-    // Under today's offset, a run from before a change of the clocks would seem to be too early.
-    let place = ZONE_AGES.iter().position(|days| now - TimeDelta::days(*days) <= after);
-    if let Some(earlier_s) = place.and_then(|place| row.offsets.get(place)) {
-        after += TimeDelta::seconds(i64::from(earlier_s - offset_s).max(0));
-    }
-    let local = (after + EARLY).with_timezone(&FixedOffset::east_opt(offset_s)?);
-    Some(cron.find_next_occurrence(&local, false).ok()?.to_utc())
+/// Whether the type's newest finished job is that of the last run, and neither an older one nor one that somebody else added.
+fn ends_with_run(record: &TypeRecord, last_run: Option<DateTime<Utc>>) -> bool {
+    let (Some(added), Some(run)) = (record.last_added, last_run) else { return false };
+    (-EARLY..=ADDED_WITHIN).contains(&(added - run))
 }
 
-/// Some zones are off by half an hour, or by 45 minutes. The last run shows that.
-fn offset_within_hour(cron: &Cron, last_run: Option<DateTime<Utc>>) -> i32 {
-    let Some(last_run) = last_run else { return 0 };
-    for offset_s in [0, 30 * 60, 45 * 60] {
-        let local = last_run + TimeDelta::seconds(offset_s.into());
-        if cron.is_time_matching(&local).unwrap_or(false) {
-            return offset_s;
-        }
+/// A failed job outlives the successes that came after it. If one of those may be pruned, the result is unknown.
+fn result_of_job(row: &StoredSchedule, now: DateTime<Utc>) -> Option<RunResult> {
+    if row.result == Some(RunResult::Failed)
+        && let (Some(run), Some(since)) = (row.last_run, row.known_since)
+        && turn_after(row, run, now).is_some_and(|turn| turn.at < since)
+    {
+        return None;
     }
-    0
+    row.result
 }

@@ -239,9 +239,33 @@ fn the_example_of_schedules() {
 }
 
 #[test]
-fn a_schedule_that_cannot_be_read_or_lacks_its_zone_has_no_stated_run() {
-    let last = "2026-10-25T01:20:00Z";
-    assert_eq!(next_run("*/10 * * * *", &[], last), "2026-10-25T01:30:00Z".parse().ok());
-    assert_eq!(next_run("0 3 * * *", &[], last), None);
-    assert_eq!(next_run("every day at noon", &[0; 6], last), None);
+fn without_a_zone_the_last_run_or_the_words_give_the_next_turn() {
+    let last = "2026-10-24T08:00:00Z";
+    assert_eq!(next_run("*/10 * * * *", &[], last), "2026-10-24T08:10:00Z".parse().ok());
+    assert_eq!(next_run("0 3 * * *", &[], "2026-10-24T08:00:02.5Z"), "2026-10-25T08:00:00Z".parse().ok());
+    assert_eq!(next_run("every day at noon", &[], last), "2026-10-25T08:00:00Z".parse().ok());
+    assert_eq!(next_run("now and then", &[0; 6], last), None);
+}
+
+#[test]
+fn a_turn_during_a_long_run_is_not_missed() {
+    let mut row = stored("*/10 * * * *", &[0; 6], "2026-10-25T01:00:00Z");
+    row.last_end = "2026-10-25T01:25:00Z".parse().ok();
+    assert_eq!(next_run_in(Remembered::default(), row), Some(now()));
+}
+
+#[test]
+fn a_schedule_takes_no_result_from_another_job_of_its_type() {
+    let result = |names: &[&str], last_run| {
+        let mut remembered = remembering([(30, true)], 30);
+        let row = |name: &&str| StoredSchedule {
+            name: (*name).to_owned(),
+            ..stored("0 * * * *", &[0; 6], last_run)
+        };
+        remembered.add_schedules(Ok(Limited::new(names.iter().map(row).collect(), 9)), now());
+        sample(&mut remembered).activity.recurring.current().unwrap()[0].result
+    };
+    assert_eq!(result(&["a"], "2026-10-25T01:00:00Z"), Some(crate::model::RunResult::Succeeded));
+    assert_eq!(result(&["a"], "2026-10-25T00:00:00Z"), None);
+    assert_eq!(result(&["a", "b"], "2026-10-25T01:00:00Z"), None);
 }

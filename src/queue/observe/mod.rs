@@ -76,7 +76,7 @@ pub(crate) use question::{Detail, LeaseLimits, Question, Ranges, Rows, Scan, Thi
 pub(crate) use records::Fact;
 pub(super) use records::Records;
 pub(super) use scans::place_states;
-pub(crate) use schedules::StoredSchedule;
+pub(crate) use schedules::{JobRange, StoredSchedule, zone_offsets};
 pub(crate) use search::{Search, SearchLimits};
 #[cfg(test)]
 pub(crate) use sql::Record;

@@ -1,10 +1,13 @@
 //! Reads what a library stores about its recurring jobs.
 
+use std::collections::BTreeMap;
+
 use chrono::{DateTime, Utc};
 use tokio_postgres::types::Type;
 
-use crate::model::{Limited, Recurring};
-use crate::postgres::{Error, Session, column, text_column};
+use super::sql::ZONE_AGES;
+use crate::model::{Limited, Recurring, RunResult};
+use crate::postgres::{Error, Param, Session, column, text_column};
 use crate::queue::Queue;
 use crate::text::clean;
 
@@ -16,7 +19,7 @@ pub(crate) struct StoredSchedule {
     pub job_type: Option<String>,
     pub schedule: Option<String>,
     pub zone: Option<String>,
-    /// Seconds east of UTC, at each of [`super::sql::ZONE_AGES`].
+    /// Seconds east of UTC, at each of [`ZONE_AGES`]. Empty if the zone is unknown.
     pub offsets: Vec<i32>,
     pub last_run: Option<DateTime<Utc>>,
     pub has_failed: Option<bool>,
@@ -26,20 +29,59 @@ pub(crate) struct StoredSchedule {
     pub known_since: Option<DateTime<Utc>>,
     pub is_stored: bool,
     pub needs_both_days: bool,
+    /// Whether the profile looks up the job of the last run. The next three are of that job.
+    pub knows_its_jobs: bool,
+    pub result: Option<RunResult>,
+    pub last_end: Option<DateTime<Utc>>,
+    pub job: Option<i64>,
+    /// Whether the library records its schedulers, and none is alive.
+    pub lacks_scheduler: bool,
+}
+
+/// Where to look for the schedules that only their jobs tell of.
+#[derive(Clone, Copy)]
+pub(crate) struct JobRange<'a> {
+    /// So many jobs, from this id down.
+    pub rows: i64,
+    pub below_id: i64,
+    pub further_ids: &'a [i64],
+}
+
+/// Leaves out the zones that the server doesn't know. The server reads all its zone files for that.
+pub(crate) async fn zone_offsets(
+    session: &Session,
+    zones: &[String],
+) -> Result<BTreeMap<String, Vec<i32>>, Error> {
+    let ages = ZONE_AGES.to_vec();
+    let params: [Param<'_>; 2] = [(&zones, Type::TEXT_ARRAY), (&ages, Type::INT8_ARRAY)];
+    let rows = session.query(include_str!("sql/zone_offsets.sql"), &params).await?;
+    rows.iter().map(|row| Ok((column(row, "zone")?, column(row, "offsets")?))).collect()
+}
+
+fn run_result(word: &str) -> Option<RunResult> {
+    let all = [RunResult::Waiting, RunResult::Running, RunResult::Succeeded, RunResult::Failed];
+    all.into_iter().find(|result| result.word() == word)
 }
 
 impl Queue {
-    /// `None` if the library stores nothing about recurring jobs. It reads at most `job_rows` of the job table.
+    /// Whether [`JobRange::below_id`] finds further schedules.
+    pub(crate) fn has_schedules_in_old_jobs(&self) -> bool {
+        self.inner.library.recurring.first().is_some_and(|it| !it.is_stored && it.select.contains("$2"))
+    }
+
+    /// `None` if the library stores nothing about recurring jobs. The rows lack their offsets.
     pub(crate) async fn schedules(
         &self,
         session: &Session,
-        job_rows: i64,
+        jobs: JobRange<'_>,
     ) -> Result<Option<Limited<StoredSchedule>>, Error> {
         let Some(recurring) = self.inner.library.recurring.first() else { return Ok(None) };
         let sql = &self.inner.sql.activity.recurring;
         session.doubt(sql);
         let mut all = Limited::new(Vec::new(), Recurring::MOST);
-        for row in session.query(sql, &[(&job_rows, Type::INT8)]).await? {
+        let params: [Param<'_>; 3] =
+            [(&jobs.rows, Type::INT8), (&jobs.below_id, Type::INT8), (&jobs.further_ids, Type::INT8_ARRAY)];
+        for row in session.query(sql, &params).await? {
             let text = |name: &str| Ok::<_, Error>(text_column(&row, name)?.as_deref().map(clean));
             all.push(StoredSchedule {
                 name: text("name")?.unwrap_or_default(),
@@ -47,7 +89,7 @@ impl Queue {
                 job_type: text("type")?,
                 schedule: text("schedule")?,
                 zone: text("zone")?,
-                offsets: column::<Option<Vec<i32>>>(&row, "offsets")?.unwrap_or_default(),
+                offsets: Vec::new(),
                 last_run: column(&row, "last_run")?,
                 has_failed: column(&row, "has_failed")?,
                 next_run: column(&row, "next_run")?,
@@ -55,6 +97,11 @@ impl Queue {
                 known_since: column(&row, "known_since")?,
                 is_stored: recurring.is_stored,
                 needs_both_days: recurring.needs_both_days,
+                knows_its_jobs: column(&row, "knows_its_jobs")?,
+                result: column::<Option<&str>>(&row, "result")?.and_then(run_result),
+                last_end: column(&row, "last_end")?,
+                job: column(&row, "job")?,
+                lacks_scheduler: column(&row, "lacks_scheduler")?,
             });
         }
         Ok(Some(all))

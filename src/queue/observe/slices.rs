@@ -182,6 +182,12 @@ impl Slicer {
         matches!(self.order, Order::Ids(_) | Order::None)
     }
 
+    /// The rows that are left have lower ids than this, if the slices follow the ids.
+    pub(crate) fn reached_id(&self) -> Option<i64> {
+        self.id()?;
+        self.reached.as_ref().map_or(Some(i64::MAX), |id| id.parse().ok())
+    }
+
     /// The id, if the slices follow it.
     pub(super) fn id(&self) -> Option<&str> {
         if let Order::Ids(id) = &self.order { Some(id) } else { None }

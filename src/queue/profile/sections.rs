@@ -36,6 +36,7 @@ pub(in crate::queue) struct RecurringSql {
     #[serde(default)]
     pub needs_both_days: bool,
     /// Selects the columns name, queue, type, schedule, zone, last_run, has_failed, next_run, is_running and known_since.
+    /// It may add last_result, last_end, last_job and has_scheduler.
     pub select: String,
 }
 

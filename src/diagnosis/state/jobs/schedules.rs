@@ -42,7 +42,10 @@ impl Facts<'_> {
         let is_current = self.sample.activity.recurring.is_current() || !job.is_stated;
         let Some(due) = job.next_run.filter(|_| is_current) else { return Timing::Unknown };
         let read_at = self.sample.activity.recurring.at().unwrap_or(self.sample.taken_at);
-        let late_s = (read_at - due).as_seconds_f64();
+        let late_s = (read_at - due).as_seconds_f64() - job.leeway_s.unwrap_or(0.0);
+        if job.lacks_scheduler && late_s > SCHEDULER_LATE_S && !self.has_own_expectation(job) {
+            return Timing::Missed;
+        }
         // Other findings are about a job that waits.
         if late_s <= self.fair_time_s(job) || job.result == Some(RunResult::Waiting) {
             return Timing::OnTime;
@@ -128,6 +131,21 @@ mod tests {
         assert_eq!(
             timing(Recurring { is_stored: false, ..due_for(3 * DAY) }, due_for(3 * DAY)),
             Timing::Absent
+        );
+    }
+
+    #[test]
+    fn without_a_scheduler_any_overdue_turn_warns() {
+        let unserved = |minutes| Recurring {
+            lacks_scheduler: true,
+            result: Some(RunResult::Waiting),
+            ..due_for(minutes)
+        };
+        assert_eq!(timing(unserved(-5), due_for(-5)), Timing::OnTime);
+        assert_eq!(timing(unserved(3 * DAY), due_for(-5)), Timing::Missed);
+        assert_eq!(
+            timing(Recurring { leeway_s: Some(3_600.0), ..unserved(HOUR) }, due_for(-5)),
+            Timing::OnTime
         );
     }
 

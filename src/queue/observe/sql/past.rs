@@ -122,7 +122,7 @@ impl LibraryBuilder<'_> {
         )
     }
 
-    /// $1 limit of job rows, for a library whose schedules are only in its jobs.
+    /// For a library whose schedules are only in its jobs: $1 limit of job rows, $2 the id that they're below, $3 further ids.
     pub(super) fn recurring(&self) -> String {
         let Some(RecurringSql { select, .. }) = self.l.recurring.first() else { return String::new() };
         let text =
@@ -134,14 +134,17 @@ impl LibraryBuilder<'_> {
             let column = if self.l.job.queue.is_some() { "queue" } else { "type" };
             format!(" and coalesce(r.{column}::text, {queue}) = {queue}")
         });
+        // A name that the profile's rows lack is found in the outer query.
+        let optional = "select null::timestamptz as last_end, null::int8 as last_job, null::bool as has_scheduler, \
+                        'absent'::text as last_result";
         format!(
-            "select {texts},\n       {times},\n       r.has_failed::bool as has_failed, r.is_running::bool as is_running,\n       \
-             case when r.zone::text ~ '^[A-Za-z_]+(/[A-Za-z0-9_+-]+)*$' then array(\n         \
-               select date_part('epoch', (z.at at time zone r.zone::text) - (z.at at time zone 'UTC'))::int4\n         \
-               from unnest(array{ZONE_AGES:?}) d(days), lateral (select now() - d.days * interval '24 hours') z(at)\n         \
-               order by d.days) end as offsets\n\
-             from ({select}) r\nwhere $1::int8 > 0{is_own}\n\
-             order by (r.next_run::timestamptz < now()) is not true, r.name limit {most}",
+            "select s.* from ({optional}) defaults, lateral (\n\
+             select {texts},\n       {times},\n       r.has_failed::bool as has_failed, r.is_running::bool as is_running,\n       \
+             last_result::text is distinct from 'absent' as knows_its_jobs, last_result::text as result,\n       \
+             case when isfinite(last_end::timestamptz) then last_end::timestamptz end as last_end,\n       \
+             last_job::int8 as job, has_scheduler::bool is false as lacks_scheduler\n\
+             from ({select}) r\nwhere $1::int8 > 0 and $2::int8 is not null and $3::int8[] is not null{is_own}\n\
+             order by (r.next_run::timestamptz < now()) is not true, r.name limit {most}) s",
             texts = ["name", "queue", "type", "schedule", "zone"].map(text).join(", "),
             times = ["last_run", "next_run", "known_since"].map(time).join(",\n       "),
             most = rows_to_read(Recurring::MOST),
