@@ -177,3 +177,18 @@ async fn many_newer_jobs_do_not_hide_a_schedule() {
     let job = &json(&table.run(Whole, &["job", "--types", "--json"]))[0]["recurring"][0];
     assert_eq!((time(&job["last_run"]), &job["is_overdue"]), (Some(last), &true.into()), "{job}");
 }
+
+#[tokio::test]
+async fn a_failed_run_is_a_remark_and_words_without_a_scheduler_warn() {
+    let (table, _) = with_schedule(&LIBRARIES[4]).await;
+    let fail = "update solid_queue_recurring_tasks set schedule = 'every day at 3am';
+                update solid_queue_jobs set finished_at = null;
+                insert into solid_queue_failed_executions (job_id, error, created_at) select id, 'no', created_at from solid_queue_jobs";
+    table.sql(fail).await;
+    table.add("done", 1, "'report'").await;
+    let ran = table.run(Whole, &["status"]);
+    assert!(ran.out.contains("HEALTHY") && ran.out.contains("the last run of report failed"), "{ran:?}");
+    table.sql("update solid_queue_recurring_tasks set schedule = 'every 5 minutes'").await;
+    let ran = table.run(Whole, &["check"]);
+    assert!(ran.code == 1 && ran.out.contains("no scheduler is alive"), "{ran:?}");
+}

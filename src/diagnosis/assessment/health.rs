@@ -35,7 +35,7 @@ pub(crate) struct Health {
     pub(in crate::diagnosis) ends: Answer,
     /// Whether jobs wait, and nothing shows that any will start. That's neither healthy nor an alarm yet.
     pub awaits_a_start: bool,
-    /// What a healthy line adds: the deaths of the last hour, and recurring jobs that are absent.
+    /// What a healthy line adds: the deaths of the last hour, and recurring jobs that have failed or are absent.
     pub remarks: Vec<String>,
     /// What's only assumed: which rows wait, and the zone of their times. That holds for any verdict.
     pub assumptions: Option<String>,
@@ -149,6 +149,13 @@ fn assumptions(sample: &Sample) -> Option<String> {
 fn remarks(facts: Facts<'_>) -> Vec<String> {
     let mut remarks = Vec::from_iter(facts.about_deaths());
     let schedules = facts.schedules();
+    let mut failed = schedules.iter().filter(|of| of.has_failed());
+    if let Some(first) = failed.next() {
+        remarks.push(match failed.count() {
+            0 => format!("the last run of {} failed", first.name()),
+            others => format!("the last runs of {} and {} more failed", first.name(), count(others as u64)),
+        });
+    }
     let mut absent = schedules.iter().filter(|of| of.timing == Timing::Absent);
     if let Some(first) = absent.next() {
         let others = match absent.count() {

@@ -86,9 +86,17 @@ impl Schedule {
         matches!(self.timing, Timing::Missed | Timing::Absent)
     }
 
+    pub(crate) fn has_failed(&self) -> bool {
+        self.job.result == Some(RunResult::Failed)
+    }
+
+    pub(crate) fn name(&self) -> &str {
+        if self.job.name.is_empty() { "a recurring job" } else { &self.job.name }
+    }
+
     /// `App.Expire last ran 3d ago`.
     pub(crate) fn remark(&self, now: DateTime<Utc>) -> String {
-        let name = if self.job.name.is_empty() { "a recurring job" } else { &self.job.name };
+        let name = self.name();
         match self.job.last_run {
             Some(_) => format!("{name} last ran {}", time_ago(self.job.last_run, now)),
             None => format!("{name} has no run on record"),

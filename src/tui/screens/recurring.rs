@@ -5,7 +5,6 @@ use ratatui::layout::Rect;
 
 use crate::diagnosis::views::remembered::{cut_of_schedules, time_ago};
 use crate::diagnosis::{Level, Schedule, Timing};
-use crate::model::RunResult;
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::List;
 use crate::tui::state::table::Row;
@@ -29,14 +28,14 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         rows: ui.app.schedules(),
         empty: (String::new(), Role::Dim),
     };
-    let mark = |of: &Schedule| (of.timing == Timing::Missed).then_some(Level::Warn);
+    let mark = |of: &Schedule| (of.is_overdue() || of.has_failed()).then_some(Level::Warn);
     grid.draw_marked(ui, buf, inner, mark, |of, widths| row(ui, of, widths));
 }
 
 fn row(ui: Ui<'_>, of: &Schedule, widths: &[usize]) -> Vec<Vec<Piece>> {
     let now = ui.app.server_now(ui.now);
     let name = if of.job.name.is_empty() { "(no type)" } else { &of.job.name };
-    let result = if of.job.result == Some(RunResult::Failed) { Role::Warn } else { Role::Dim };
+    let result = if of.has_failed() { Role::Warn } else { Role::Dim };
     let next = match of.timing {
         Timing::Missed => Role::Warn,
         Timing::Absent | Timing::Paused => Role::Accent,

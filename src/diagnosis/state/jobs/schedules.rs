@@ -31,7 +31,7 @@ impl Facts<'_> {
         let all = self.sample.activity.recurring.value().map_or(&[][..], |all| all);
         let mut found: Vec<Schedule> =
             all.iter().map(|job| Schedule { job: job.clone(), timing: self.timing_of(job, all) }).collect();
-        found.sort_by_key(|schedule| schedule.timing.min(Timing::OnTime));
+        found.sort_by_key(|of| (of.timing.min(Timing::OnTime), of.job.result != Some(RunResult::Failed)));
         found
     }
 
