@@ -331,9 +331,6 @@ impl Watch {
     ) {
         let Some((plan, _)) = self.plan.as_ref().filter(|_| why_not_now(sample).is_none()) else { return };
         let history = context.histories.get(queue.name());
-        if let Some(Ok(Some(ends))) = &followed.ends {
-            self.past_reader.note_record(ends.record.is_whole);
-        }
         let allowance = Allowance {
             session: context.session,
             budget,

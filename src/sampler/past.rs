@@ -1,4 +1,4 @@
-//! Decides when the finished jobs are read, and how far back. The history of ends then keeps them up to date.
+//! Decides when the finished jobs are read, and how far back. In between, the history of ends keeps them up to date.
 //!
 //! A command that looks once reads them in its first pass. A lasting watch begins after its first sample, and reads a few slices
 //! at a time, with the pauses of its budget. A fleet, or a database with hundreds of queues, reads them only for `expect_every`.
@@ -30,8 +30,6 @@ const COSTLY_PART: u64 = 10;
 const LOOK_TAKES: Duration = Duration::from_millis(700);
 const PASS_TAKES: Duration = Duration::from_millis(80);
 const RETRY_AFTER: Duration = Duration::from_secs(60);
-/// Where the history of ends misses old jobs that end now, everything is read again this often.
-const AGAIN_EVERY: Duration = Duration::from_secs(3600);
 
 /// What a pass allows.
 #[derive(Clone, Copy)]
@@ -43,7 +41,7 @@ pub(super) struct Allowance<'a> {
     pub reads_all: bool,
     /// Whether `expect_every` needs an answer.
     pub is_needed: bool,
-    /// Whether a type's deaths raise a warning, so that it matters if they're retried or deleted.
+    /// Whether a type's deaths are near a warning, so that the sums must be right soon.
     pub do_deaths_count: bool,
 }
 
@@ -52,15 +50,17 @@ pub(super) struct PastReader {
     round: Option<Round>,
     /// How the last complete round read the rows.
     meaning: String,
-    /// When the last round began.
-    began: Option<Instant>,
+    last_round: Option<LastRound>,
     rests_until: Option<Instant>,
-    failed_jobs: Option<u64>,
-    have_deaths_gone: bool,
-    /// Whether the history of ends has every job that ends.
-    are_ends_whole: bool,
     has_had_pass: bool,
     schedules: ScheduleReader,
+}
+
+struct LastRound {
+    began: Instant,
+    took: Duration,
+    /// When it began.
+    failed_jobs: Option<u64>,
 }
 
 /// One way back through the finished jobs.
@@ -92,10 +92,6 @@ impl PastReader {
             meaning: std::mem::take(&mut self.meaning),
             ..Self::default()
         };
-    }
-
-    pub(super) fn note_record(&mut self, is_whole: bool) {
-        self.are_ends_whole = is_whole;
     }
 
     /// About how much of the table has been read, while a round goes on.
@@ -131,6 +127,9 @@ impl PastReader {
         }
         let past = self.go_on(allowance, queue, plan, sample, most_rows, began).await;
         let now = Instant::now();
+        if let Some(last) = &mut self.last_round {
+            last.took += now - began;
+        }
         self.rests_until = Some(match past {
             Ok(_) => allowance.budget.pacer.next_after(Read::Past, now - began, now),
             Err(_) => now + RETRY_AFTER,
@@ -139,18 +138,19 @@ impl PastReader {
         Found { past: past.map_err(|e| e.trouble()).transpose(), schedules }
     }
 
-    fn is_due(&mut self, allowance: Allowance<'_>, sample: &Sample) -> bool {
-        let failed = sample.counts.failed.exact_value().copied();
-        let given_up = sample.counts.given_up.as_ref().and_then(|jobs| jobs.exact_value()).unwrap_or(&0);
-        let deaths = failed.map(|jobs| jobs.saturating_sub(*given_up));
-        if let (Some(was), Some(is)) = (std::mem::replace(&mut self.failed_jobs, deaths), deaths) {
-            self.have_deaths_gone |= is < was && allowance.do_deaths_count;
+    /// A read of the ends has only the newest rows. It misses an old job that ends, and a retry among many failed jobs.
+    fn is_due(&self, allowance: Allowance<'_>, sample: &Sample) -> bool {
+        if allowance.reads_all {
+            return self.round.is_some() || self.last_round.is_none();
         }
-        if !allowance.reads_all && self.rests_until.is_some_and(|until| Instant::now() < until) {
+        let now = Instant::now();
+        if self.rests_until.is_some_and(|until| now < until) {
             return false;
         }
-        let Some(began) = self.began.filter(|_| self.round.is_none()) else { return true };
-        self.have_deaths_gone || (!self.are_ends_whole && began.elapsed() >= AGAIN_EVERY)
+        let (None, Some(last)) = (&self.round, &self.last_round) else { return true };
+        let is_urgent = allowance.do_deaths_count && failed_jobs(sample) != last.failed_jobs;
+        let read = if is_urgent { Read::RecountNearWarning } else { Read::Recount };
+        now - last.began >= allowance.budget.pacer.pause(read, last.took, now)
     }
 
     /// `None` if the table keeps no finished jobs.
@@ -167,7 +167,8 @@ impl PastReader {
         let part = if queue.has_costly_ends() { COSTLY_PART } else { 1 };
         if self.round.is_none() {
             let source = Box::pin(queue.past_source(session, plan)).await?;
-            (self.began, self.have_deaths_gone) = (Some(began), false);
+            self.last_round =
+                Some(LastRound { began, took: Duration::ZERO, failed_jobs: failed_jobs(sample) });
             self.round = source.map(|source| Round {
                 source,
                 until: sample.taken_at,
@@ -292,6 +293,12 @@ impl Round {
         parts.push(part);
         Ok(slicer.is_done() || slicer.rows_read() >= most_rows)
     }
+}
+
+/// Without those that were given up.
+fn failed_jobs(sample: &Sample) -> Option<u64> {
+    let given_up = sample.counts.given_up.as_ref().and_then(|jobs| jobs.value()).unwrap_or(&0);
+    Some(sample.counts.failed.value()?.saturating_sub(*given_up))
 }
 
 fn since(seconds: f64) -> Reach {
