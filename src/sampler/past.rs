@@ -11,6 +11,7 @@ use super::pacer::Read;
 use super::readings::{Audience, Budget};
 use super::schedules::ScheduleReader;
 use crate::estimate::PastRead;
+use crate::model::constants::LAST_JOBS;
 use crate::model::{Limited, Reach, Sample, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, PastPart, PastSource, Queue, StoredSchedule};
@@ -148,8 +149,10 @@ impl PastReader {
             return false;
         }
         let (None, Some(last)) = (&self.round, &self.last_round) else { return true };
-        let is_urgent = allowance.do_deaths_count && failed_jobs(sample) != last.failed_jobs;
-        let read = if is_urgent { Read::RecountNearWarning } else { Read::Recount };
+        let failed = failed_jobs(sample);
+        let have_many_gone = last.failed_jobs.zip(failed).is_some_and(|(was, is)| was >= is + LAST_JOBS);
+        let is_urgent = have_many_gone || allowance.do_deaths_count && failed != last.failed_jobs;
+        let read = if is_urgent { Read::UrgentRecount } else { Read::Recount };
         now - last.began >= allowance.budget.pacer.pause(read, last.took, now)
     }
 

@@ -52,7 +52,8 @@ pub(in crate::sampler) enum Read {
     Past,
     /// A whole further round through the finished jobs.
     Recount,
-    RecountNearWarning,
+    /// Deaths are near a warning, or many were retried or deleted.
+    UrgentRecount,
     SlowPass,
     SlowPassBesideSurvey,
     CatalogStamp,
@@ -99,7 +100,7 @@ impl Read {
             Self::DetailsAfterError    => row(Account::Details,    0.20, 5.0,     600,  600),
             Self::Past                 => row(Account::Past,       0.30, 0.0,     600,  600),
             Self::Recount              => row(Account::Past,       0.01, 60.0,    3600, 3600),
-            Self::RecountNearWarning   => row(Account::Past,       0.10, 10.0,    600,  600),
+            Self::UrgentRecount        => row(Account::Past,       0.10, 10.0,    600,  600),
             Self::SlowPass             => row(Account::SlowPasses, 0.80, 0.0,     300,  300),
             Self::SlowPassBesideSurvey => row(Account::SlowPasses, 0.05, 0.0,     300,  300),
             Self::CatalogStamp         => row(Account::Catalog,    0.20, 5.0,     30,   30),
