@@ -119,6 +119,7 @@ pub(super) fn diagnosis(found: &Diagnosis) -> Value {
     json!({
         "name": found.name,
         "level": found.level.word(),
+        "level_reason": found.level_reason,
         "pending": found.is_pending,
         "headline": found.headline,
         "detail": found.detail,

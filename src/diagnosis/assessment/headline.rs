@@ -6,6 +6,7 @@ use super::grounds::Grounds;
 use super::health::{Answer, Health};
 use crate::diagnosis::findings::FINDINGS;
 use crate::diagnosis::rule::finding::{Finding, Judged, Level, Scope, Verdict};
+use crate::diagnosis::rule::policy::{Policy, Reason};
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::{Facts, quantity};
 use crate::model::constants::{LARGE_BACKLOG, WAITS_S};
@@ -24,21 +25,24 @@ pub struct Diagnosis {
     pub since: Option<Since>,
     /// Whether it's a suspicion that is too young for an alarm. Its level is ok.
     pub is_pending: bool,
+    /// Why it has this level. `None` for a row of a fleet that stands for no queue.
+    pub level_reason: Option<&'static str>,
 }
 
 fn answer(
     name: &'static str,
-    level: Level,
+    reason: Reason,
     headline: impl Into<String>,
     detail: impl Into<String>,
 ) -> Diagnosis {
     Diagnosis {
         name,
-        level,
+        level: reason.level(),
         headline: headline.into(),
         detail: detail.into(),
         since: None,
-        is_pending: false,
+        is_pending: reason == Reason::TooYoung,
+        level_reason: Some(reason.word()),
     }
 }
 
@@ -53,7 +57,7 @@ pub(in crate::diagnosis) fn unless_disconnected(
     }
     headline.unwrap_or_else(|| {
         let text = if *link == LinkState::Up { "waiting for the first sample" } else { "connecting" };
-        answer("connecting", Level::Unknown, text, "nothing is known yet")
+        answer("connecting", Reason::LacksEvidence, text, "nothing is known yet")
     })
 }
 
@@ -128,7 +132,12 @@ fn disconnected(
     let lasted = lasted.strip_suffix(".0s").map_or(lasted.clone(), |s| format!("{s}s"));
     // The reason comes last, because it may be long, and a narrow screen cuts the end.
     let old = if has_sample { "numbers are stale · " } else { "" };
-    answer("disconnected", Level::Critical, format!("disconnected {lasted}"), format!("{next}{old}{loss}"))
+    answer(
+        "disconnected",
+        Reason::Disconnected,
+        format!("disconnected {lasted}"),
+        format!("{next}{old}{loss}"),
+    )
 }
 
 pub(super) fn worst_problem(
@@ -148,14 +157,15 @@ pub(in crate::diagnosis) fn describe(finding: &Finding, judged: &Judged) -> Diag
     // An alert that can't be checked stays up, unless the reason is that the server is now a standby.
     if let Some(why) = judged.verdict.why_unjudged().filter(|why| *why != Trouble::ONLY_PRIMARY) {
         let detail = format!("this may still be true, but can't be checked: {why}");
-        return answer(finding.name, finding.level, finding.title, detail);
+        return answer(finding.name, finding.reason_for(judged), finding.title, detail);
     }
     if judged.verdict != Verdict::Bad {
         let detail = format!("\"{}\" is over, and its alert ends if that lasts", finding.title);
-        return answer("recovering", finding.level.min(Level::Warn), "recovering", detail);
+        let reason =
+            if finding.policy == Policy::Doubt { Reason::LacksEvidence } else { Reason::Recovering };
+        return answer("recovering", reason, "recovering", detail);
     }
-    let said = answer(finding.name, finding.level_for(judged), finding.title_for(judged), &judged.detail);
-    Diagnosis { is_pending: judged.is_pending(), ..said }
+    answer(finding.name, finding.reason_for(judged), finding.title_for(judged), &judged.detail)
 }
 
 /// The first finding that would hold, if the table were known to be a queue.
@@ -166,7 +176,7 @@ fn withheld(facts: Facts<'_>) -> Option<Diagnosis> {
         if judged.verdict == Verdict::Bad {
             let title = finding.title_for(&judged);
             let detail = format!("{title} · no alert until e confirms it: {why} · {}", facts.waiting());
-            return Some(answer("unknown", Level::Unknown, "maybe a queue", detail));
+            return Some(answer("unknown", Reason::LacksEvidence, "maybe a queue", detail));
         }
     }
     None
@@ -175,7 +185,7 @@ fn withheld(facts: Facts<'_>) -> Option<Diagnosis> {
 fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     let s = facts.sample;
     let ready = &s.counts.ready;
-    let unknown = |detail: String| answer("unknown", Level::Unknown, "unknown", detail);
+    let unknown = |detail: String| answer("unknown", Reason::LacksEvidence, "unknown", detail);
     let (Some(waiting), Some(text)) = (ready.current(), quantity(ready)) else {
         let why = ready.trouble().map_or_else(|| "not read yet".to_owned(), ToString::to_string);
         return unknown(format!("ready jobs could not be counted: {why}"));
@@ -214,12 +224,12 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
         return unknown(detail);
     }
     if health.awaits_a_start {
-        return Diagnosis { is_pending: true, ..answer("waiting", Level::Ok, "waiting", detail) };
+        return answer("waiting", Reason::TooYoung, "waiting", detail);
     }
     if end.is_some() && facts.oldest() > facts.shortest_patience(None) {
-        return answer("catching-up", Level::Ok, "catching up", detail);
+        return answer("catching-up", Reason::NothingFound, "catching up", detail);
     }
-    answer("healthy", Level::Ok, "healthy", detail)
+    answer("healthy", Reason::NothingFound, "healthy", detail)
 }
 
 fn next_scheduled(facts: Facts<'_>) -> String {

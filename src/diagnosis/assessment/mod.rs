@@ -1,8 +1,8 @@
 //! Makes the one [`Assessment`] of a sample. The dashboard, `status`, `check`, the metrics and the report only print it.
 //!
-//! 1. `verdicts`: each finding is judged. Three of them are the harms, which alone can page.
+//! 1. `verdicts`: each finding is judged. Its level follows from `rule::policy`.
 //! 2. `alerts`: a finding that lasts fires its alert.
-//! 3. `ranking`: a harm passes its level to its best cause, and the worst comes first.
+//! 3. `ranking`: each harm is linked to its best cause, and the worst comes first.
 //! 4. `headline`: the first of them, or else the evidence of `health`.
 //! 5. `problem`: one row for each cause, with its consequences below it.
 
@@ -16,6 +16,8 @@ pub(super) mod onset;
 pub(super) mod problem;
 pub(super) mod problem_log;
 pub(super) mod ranking;
+#[cfg(test)]
+mod reason_tests;
 pub(super) mod verdicts;
 
 use std::sync::Arc;

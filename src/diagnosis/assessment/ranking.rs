@@ -1,10 +1,12 @@
-//! Gives each finding that holds its level, and puts the worst first. Harm sets the level, and the best cause explains it.
+//! Finds out which findings explain which others, and puts the worst first.
 
 use std::cmp::Reverse;
 
 use super::alerts::QueueAlerts;
 use super::verdicts::Verdicts;
-use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, StopsClaims, Verdict};
+use crate::diagnosis::harm::Harm;
+use crate::diagnosis::rule::finding::{Finding, Judged, Level, StopsClaims, Verdict};
+use crate::diagnosis::rule::policy::Policy;
 
 /// The findings that `counts` accepts, and that hold or whose alerts still fire.
 pub(in crate::diagnosis) fn rank(
@@ -14,63 +16,76 @@ pub(in crate::diagnosis) fn rank(
 ) -> Vec<(&'static Finding, Judged)> {
     let mut found = Vec::new();
     for ((finding, judged), (_, state)) in verdicts.all().zip(alerts.all()) {
-        if !counts(finding) {
-            continue;
-        }
-        if state.phase.is_firing() {
-            found.push((finding, Judged { level: None, ..judged.clone() }));
-        } else if judged.verdict == Verdict::Bad {
-            found.push((finding, judged.clone()));
+        if counts(finding) && (judged.verdict == Verdict::Bad || state.phase.is_firing()) {
+            let mut judged = judged.clone();
+            judged.case.alert_fires = state.phase.is_firing();
+            found.push((finding, judged));
         }
     }
-    lift_pending_causes(&mut found);
-    sort(&mut found);
-    let mut harms = Vec::new();
-    for (finding, judged) in &found {
-        if finding.is_harm()
-            && (matches!(judged.verdict, Verdict::Bad | Verdict::Near) || judged.is_unchecked())
-        {
-            harms.push(*finding);
+    let symptoms = warning_symptoms(&found);
+    for (finding, judged) in &mut found {
+        judged.case.has_warning_symptom = finding.stops_claims == StopsClaims::Cause
+            && symptoms.iter().any(|symptom| symptom.folds_under(finding));
+    }
+    sort(&mut found, &[]);
+    let causes = best_causes(&found);
+    for (finding, judged) in &mut found {
+        if let Some(cause) = causes.iter().find(|cause| cause.finding == *finding) {
+            judged.case.explains = Some(cause.harm);
         }
     }
-    for harm in harms {
-        let Folds::Under(is_cause) = harm.folds else { continue };
-        let mut open =
-            found.iter_mut().filter(|(_, judged)| judged.verdict == Verdict::Bad && !judged.is_pending());
-        if let Some((_, judged)) =
-            open.find(|(finding, judged)| is_cause(finding) || judged.acts_as.is_some_and(is_cause))
-        {
-            judged.level = Some(Level::Critical);
-        }
-        sort(&mut found);
+    if !causes.is_empty() {
+        sort(&mut found, &causes);
     }
     found
 }
 
-/// A cause isn't pending once its symptom warns, so that it leads.
-fn lift_pending_causes(found: &mut [(&'static Finding, Judged)]) {
+fn warning_symptoms(found: &[(&'static Finding, Judged)]) -> Vec<&'static Finding> {
     let mut symptoms = Vec::new();
-    for (finding, judged) in found.iter() {
-        if let Folds::Under(is_cause) = finding.folds
-            && judged.verdict == Verdict::Bad
-            && finding.level_for(judged) == Level::Warn
-        {
-            symptoms.push(is_cause);
-        }
-    }
     for (finding, judged) in found {
-        if judged.is_pending()
-            && finding.stops_claims == StopsClaims::Cause
-            && symptoms.iter().any(|is_cause| is_cause(finding))
-        {
-            judged.level = Some(Level::Warn);
+        if judged.verdict == Verdict::Bad && finding.level_for(judged) == Level::Warn {
+            symptoms.push(*finding);
         }
     }
+    symptoms
+}
+
+struct CauseOfHarm {
+    finding: &'static Finding,
+    harm: Harm,
+}
+
+/// The first open finding that explains each harm, unless a critical one does already.
+fn best_causes(sorted: &[(&'static Finding, Judged)]) -> Vec<CauseOfHarm> {
+    let mut causes: Vec<CauseOfHarm> = Vec::new();
+    for (symptom, judged) in sorted {
+        let Policy::Harm(harm) = symptom.policy else { continue };
+        if !matches!(judged.verdict, Verdict::Bad | Verdict::Near) && !judged.is_unchecked() {
+            continue;
+        }
+        let mut best = None;
+        for (finding, judged) in sorted {
+            let is_cause =
+                symptom.folds_under(finding) || judged.acts_as.is_some_and(|it| symptom.folds_under(it));
+            if !is_cause || judged.verdict != Verdict::Bad || judged.is_pending() {
+                continue;
+            }
+            if finding.level_for(judged) == Level::Critical
+                || causes.iter().any(|it| it.finding == *finding)
+            {
+                best = None;
+                break;
+            }
+            best = best.or(Some(CauseOfHarm { finding, harm }));
+        }
+        causes.extend(best);
+    }
+    causes
 }
 
 /// Higher levels come first, and within a level what holds now. Then comes what can't be checked, and last what's pending.
 /// A finding that acts as a cause comes before its symptoms of the same level.
-fn sort(found: &mut [(&'static Finding, Judged)]) {
+fn sort(found: &mut [(&'static Finding, Judged)], causes: &[CauseOfHarm]) {
     found.sort_by_key(|(finding, judged)| {
         let is_harm = finding.is_harm();
         let holds = judged.verdict == Verdict::Bad;
@@ -86,16 +101,16 @@ fn sort(found: &mut [(&'static Finding, Judged)]) {
             Reverse(level),
             !holds,
             is_harm,
+            causes.iter().position(|cause| cause.finding == *finding),
         )
     });
     for at in 0..found.len() {
         let (finding, judged) = &found[at];
         let Some(cause) = judged.acts_as else { continue };
         let level = finding.level_for(judged);
-        let first_symptom = found[..at].iter().position(|(other, judged)| {
-            other.level_for(judged) == level
-                && matches!(other.folds, Folds::Under(is_cause) if is_cause(cause))
-        });
+        let first_symptom = found[..at]
+            .iter()
+            .position(|(other, judged)| other.level_for(judged) == level && other.folds_under(cause));
         if let Some(symptom) = first_symptom {
             found[symptom..=at].rotate_right(1);
         }
@@ -139,14 +154,17 @@ mod tests {
     fn a_pending_cause_warns_with_its_symptom_and_not_with_another_problem() {
         for (other, level) in [(&oldest_ready::FINDING, Level::Warn), (&claim_slow::FINDING, Level::Ok)] {
             let pending = || Judged::bad("1").pending_until(false);
-            let mut found = [
+            let verdicts = Verdicts::only(&[
                 (&no_worker::FINDING, pending()),
                 (&job_runs_long::FINDING, pending()),
                 (other, Judged::bad("1")),
-            ];
-            lift_pending_causes(&mut found);
-            assert_eq!(found[0].1.level, Some(level), "beside {}", other.name);
-            assert!(found[1].1.is_pending(), "a long job doesn't stop claims");
+            ]);
+            let found = rank(&verdicts, &QueueAlerts::default(), |_| true);
+            let level_of = |finding: &Finding| {
+                finding.level_for(&found.iter().find(|(it, _)| *it == finding).unwrap().1)
+            };
+            assert_eq!(level_of(&no_worker::FINDING), level, "beside {}", other.name);
+            assert_eq!(level_of(&job_runs_long::FINDING), Level::Ok, "a long job doesn't stop claims");
         }
     }
 }

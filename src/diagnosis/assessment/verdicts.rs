@@ -32,3 +32,17 @@ impl Verdicts {
         self.all().filter_map(|(finding, judged)| Some((finding, judged.ignored.as_deref()?)))
     }
 }
+
+#[cfg(test)]
+impl Verdicts {
+    /// All other findings are good.
+    pub(super) fn only(found: &[(&Finding, Judged)]) -> Self {
+        let judge = |finding| {
+            found
+                .iter()
+                .find(|(it, _)| *it == finding)
+                .map_or(Judged::good(""), |(_, judged)| judged.clone())
+        };
+        Self(FINDINGS.iter().map(judge).collect())
+    }
+}

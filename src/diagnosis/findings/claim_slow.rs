@@ -8,7 +8,7 @@ finding! {
     title: "claims are slow",
     fires_when: "1 in 100 claims takes more than 100 ms, or one has run for 20 s while jobs are late",
     gauge: Gauge::Compares(figures::CLAIM_P99),
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Value,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

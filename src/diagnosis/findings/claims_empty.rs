@@ -10,7 +10,7 @@ finding! {
     title: "claims return no jobs",
     fires_when: "less than 90 % of [claims get jobs](claims-and-reconnects.md#claim-success)",
     gauge: Gauge::Explains(figures::CLAIM_SUCCESS),
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

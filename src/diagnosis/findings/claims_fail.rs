@@ -8,7 +8,7 @@ finding! {
     title: "claims fail",
     fires_when: "less than 90 % of claims get jobs, mostly because the server refuses them",
     gauge: Gauge::Explains(figures::CLAIM_SUCCESS),
-    level: Level::Critical,
+    policy: Policy::CriticalByItself,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

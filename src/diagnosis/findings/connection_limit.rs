@@ -11,7 +11,7 @@ finding! {
     fires_when: "work has stalled, and the server, the database or a role that may work on the queue has \
         no connection left",
     gauge: Gauge::None,
-    level: Level::Critical,
+    policy: Policy::CriticalByItself,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -9,7 +9,7 @@ finding! {
     title: "no connection is left",
     fires_when: "`max_connections` less the reserved slots is in use",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Server,

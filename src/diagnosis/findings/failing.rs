@@ -15,7 +15,7 @@ finding! {
     fires_when: "60 % of the last jobs of a type or of the queue failed, far more fail than before, \
         a type's last three jobs died, or a fifth of the last hour's jobs of a type or of the queue",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(began),
     scope: Scope::Queue,

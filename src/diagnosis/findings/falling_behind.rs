@@ -10,7 +10,7 @@ finding! {
     title: "falling behind",
     fires_when: "jobs wait longer than usual, and more become due than get done",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Fact,
     began: Began::By(|clues| clues.backlog_start()),
     scope: Scope::Queue,

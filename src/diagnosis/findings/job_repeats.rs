@@ -11,7 +11,7 @@ finding! {
     fires_when: "a job has had 10 attempts, two of its runs ended without a result, or it was handed out \
         again while an earlier run may still go on. A job that backs off while its type succeeds doesn't count",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::ConfirmedFact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -13,7 +13,7 @@ finding! {
     fires_when: "a job runs far longer than its type usually does, or beyond its limit. Without either, \
         after 15 minutes or an hour",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(began),
     scope: Scope::Queue,

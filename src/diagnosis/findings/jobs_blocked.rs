@@ -11,7 +11,7 @@ finding! {
     fires_when: "jobs wait for a lock, a key or a serial queue whose holder is dead or takes far too long, or they have \
         waited there for ten times `oldest_ready`",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -11,7 +11,7 @@ finding! {
     fires_when: "leases have expired, and nobody has freed their jobs. Where workers take them over, they \
         have the fallback interval (30 s) for that",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Fact,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -14,7 +14,7 @@ finding! {
     title: "jobs were left behind",
     fires_when: "later work has overtaken up to ten late jobs, or any number after a week; or a lease is older than a week",
     gauge: Gauge::Explains(figures::OLDEST),
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Value,
     began: Began::By(began),
     scope: Scope::Queue,

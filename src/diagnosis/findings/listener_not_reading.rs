@@ -9,7 +9,7 @@ finding! {
     title: "listener doesn't read",
     fires_when: "a listening session doesn't read what the server sends",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Server,

@@ -11,7 +11,7 @@ finding! {
     fires_when: "a session that ran `LISTEN` has had a transaction open for more than 5 s, or \
         notifications pile up during a long transaction that isn't a backup",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Value,
     began: Began::By(began),
     scope: Scope::Server,

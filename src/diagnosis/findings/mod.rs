@@ -43,7 +43,8 @@ pub(super) mod workers_throttled;
 
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures;
-use crate::diagnosis::rule::finding::{Finding, Judged, Level, Scope, Verdict, finding};
+use crate::diagnosis::rule::finding::{Finding, Judged, Scope, Verdict, finding};
+use crate::diagnosis::rule::policy::{Case, Policy};
 use crate::diagnosis::rule::since::{Clues, Since};
 use crate::diagnosis::state::facts::Facts;
 pub use notify_lock::describe_notify_lock;
@@ -100,18 +101,25 @@ impl Finding {
     }
 }
 
-/// The level of a cause that keeps all jobs waiting: pending until one is late, then a warning, and critical with a harm.
-/// It's critical, too, once work has been owed for the user's own `broken_for`.
-fn level_of_cause(facts: Facts<'_>) -> Level {
-    let harms = [&stopped::FINDING, &very_late::FINDING];
+/// The case of a finding that keeps all jobs waiting. It's young until one is late.
+fn case_of_all_waiting(facts: Facts<'_>) -> Case {
     let work = &facts.work().queue;
     let limits = facts.limits;
-    let is_beyond_own_limit =
-        limits.has_own_broken_for() && work.owed_for_s.is_none_or(|seconds| seconds >= limits.broken_for_s);
-    if is_beyond_own_limit || harms.iter().any(|harm| harm.judge(facts).verdict == Verdict::Bad) {
-        return Level::Critical;
+    let mut case = Case {
+        is_young: work.owed_for_s.is_some_and(|seconds| seconds <= work.wait_limit_s),
+        is_beyond_broken_for: limits.has_own_broken_for()
+            && work.owed_for_s.is_none_or(|seconds| seconds >= limits.broken_for_s),
+        ..Case::default()
+    };
+    for finding in [&stopped::FINDING, &very_late::FINDING] {
+        if let Policy::Harm(harm) = finding.policy
+            && finding.judge(facts).verdict == Verdict::Bad
+        {
+            case.explains = Some(harm);
+            break;
+        }
     }
-    if work.owed_for_s.is_none_or(|seconds| seconds > work.wait_limit_s) { Level::Warn } else { Level::Ok }
+    case
 }
 
 /// Lets a finding lead, with the level of the harm, if it's the reason why work is owed.

@@ -8,7 +8,7 @@ finding! {
     title: "no worker can claim a job",
     fires_when: "a job is ready, but the library's claim leaves it out",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -12,7 +12,7 @@ finding! {
     fires_when: "no job of a queue or type has succeeded within its `expect_every`, or a schedule that the library states \
         has missed its time",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Value,
     began: Began::By(began),
     scope: Scope::Queue,

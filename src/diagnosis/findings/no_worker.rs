@@ -1,8 +1,7 @@
 //! Jobs are due, and nobody works on them.
 
 use super::{
-    Clues, Culprit, Facts, Judged, Level, Since, Verdict, figures, finding, level_of_cause,
-    scheduled_overdue,
+    Clues, Culprit, Facts, Judged, Since, Verdict, case_of_all_waiting, figures, finding, scheduled_overdue,
 };
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::rule::summary::{Step, Summary};
@@ -15,7 +14,7 @@ finding! {
     title: "no worker alive",
     fires_when: "jobs are due, no worker is alive or probably none is, and work has stopped. At once if the queue never had one",
     gauge: Gauge::YieldsTo(figures::UNATTENDED.name),
-    level: Level::Critical,
+    policy: Policy::Cause,
     lasts: Lasts::Fact,
     began: Began::By(began),
     scope: Scope::Queue,
@@ -32,13 +31,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     if judged.verdict != Verdict::Bad {
         return behind_overdue_jobs(facts).unwrap_or(judged);
     }
-    // No deploy explains a queue that never had a worker.
-    if !facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.had_worker) {
-        return judged;
-    }
+    let mut case = case_of_all_waiting(facts);
+    case.never_had_worker = !facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.had_worker);
     let has_crashed = abandoned_jobs(facts).is_some() || facts.has_fresh_crash();
-    let least = if has_crashed { Level::Warn } else { Level::Ok };
-    judged.at_level(level_of_cause(facts).max(least))
+    case.is_young &= !has_crashed;
+    Judged { case, ..judged }
 }
 
 /// Where the workers make scheduled jobs ready, none is ready after they have all gone.
@@ -51,9 +48,10 @@ fn behind_overdue_jobs(facts: Facts<'_>) -> Option<Judged> {
         return None;
     }
     let Presence::Gone { last, why } = facts.presence() else { return None };
-    let level = level_of_cause(facts).max(scheduled_overdue::FINDING.level_for(&overdue));
-    let judged =
-        Judged::bad(overdue.figure.clone()).at_level(level).about(scheduled_overdue::overdue_jobs(facts));
+    let mut case = case_of_all_waiting(facts);
+    case.is_young &= overdue.is_pending();
+    let judged = Judged { case, ..Judged::bad(overdue.figure.clone()) }
+        .about(scheduled_overdue::overdue_jobs(facts));
     let culprit = last.map(|name| Culprit::Worker(name.to_owned()));
     Some(judged.blaming(culprit).because(format!("{why} · overdue: {}", overdue.figure)))
 }

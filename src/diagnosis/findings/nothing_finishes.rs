@@ -13,7 +13,7 @@ finding! {
     fires_when: "some jobs are running and others are ready, but none has started or finished for \
         unusually long; or ten have started since the last one finished",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Fact,
     began: Began::By(began),
     scope: Scope::Queue,

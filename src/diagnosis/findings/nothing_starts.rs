@@ -9,7 +9,7 @@ finding! {
     title: "no job starts",
     fires_when: "jobs are due, none has started for unusually long, and pgwake sees no cause",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(|clues| clues.standstill_start()),
     scope: Scope::Queue,

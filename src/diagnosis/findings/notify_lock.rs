@@ -9,7 +9,7 @@ finding! {
     title: "producers wait to commit",
     fires_when: "producers wait for each other to commit",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Fact,
     began: Began::By(|clues| clues.ago(clues.facts.sample.notify_lock.current()?.longest?)),
     scope: Scope::Server,

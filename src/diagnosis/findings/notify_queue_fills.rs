@@ -10,7 +10,7 @@ finding! {
     title: "notification queue fills",
     fires_when: "30 % of the notification queue is in use",
     gauge: Gauge::Compares(figures::QUEUE_USAGE),
-    level: Level::Critical,
+    policy: Policy::CriticalByItself,
     lasts: Lasts::Value,
     began: Began::WhenFirstSeen,
     scope: Scope::Server,

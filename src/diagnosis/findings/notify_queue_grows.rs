@@ -10,7 +10,7 @@ finding! {
     title: "notification queue grows",
     fires_when: "10 % of the notification queue has been in use for 10 min",
     gauge: Gauge::Compares(figures::QUEUE_USAGE),
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::ValueFor(|facts| facts.limits.queue_usage_for_s),
     began: Began::WhenFirstSeen,
     scope: Scope::Server,

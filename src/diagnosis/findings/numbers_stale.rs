@@ -8,7 +8,7 @@ finding! {
     title: "numbers are stale",
     fires_when: "pgwake gets no new numbers from the database",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Value,
     began: Began::By(|clues| clues.ago(clues.facts.lag_s().unwrap_or(0.0))),
     scope: Scope::Samples,

@@ -10,7 +10,7 @@ finding! {
     fires_when: "an old transaction keeps dead rows, so the server passes 1,000 pages of them, and needs more than 20 ms, \
         to find the first job",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -8,7 +8,7 @@ finding! {
     title: "oldest ready job is late",
     fires_when: "a job has been due for more than 60 s",
     gauge: Gauge::Compares(figures::OLDEST),
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Value,
     began: Began::By(|clues| clues.backlog_start()),
     scope: Scope::Queue,

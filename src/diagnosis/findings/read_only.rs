@@ -7,7 +7,7 @@ finding! {
     title: "the server accepts no writes",
     fires_when: "the server accepts no writes",
     gauge: Gauge::None,
-    level: Level::Critical,
+    policy: Policy::CriticalByItself,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Database,

@@ -10,7 +10,7 @@ finding! {
     fires_when: "after losing its LISTEN connection, a worker takes more than 60 s (p95) to reconnect and \
         look for jobs",
     gauge: Gauge::Compares(figures::RECOVERY),
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Value,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

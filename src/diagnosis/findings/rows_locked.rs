@@ -1,6 +1,6 @@
 //! Another transaction has locked the rows that workers would claim next.
 
-use super::{Clues, Culprit, Facts, Judged, Since, finding, level_of_cause};
+use super::{Clues, Culprit, Facts, Judged, Since, case_of_all_waiting, finding};
 use crate::diagnosis::rule::summary::offer_to_end;
 use crate::model::constants::FEW_LOCKED_ROWS;
 use crate::model::{LockedRows, RowLocker, Trouble, locker_name};
@@ -11,7 +11,7 @@ finding! {
     title: "ready rows are locked",
     fires_when: "another transaction has locked the due jobs, and work has stopped or jobs are very late",
     gauge: Gauge::None,
-    level: Level::Critical,
+    policy: Policy::Cause,
     lasts: Lasts::Fact,
     began: Began::By(began),
     scope: Scope::Queue,
@@ -47,7 +47,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let since = locker.seconds.map_or_else(String::new, |s| format!(" {}", ago(s)));
     let text = format!("{name} locked {rows}{since} · {}", facts.waiting());
     let culprit = Culprit::of_locker(locker.pid, locker.prepared.as_ref());
-    Judged::bad(name).at_level(level_of_cause(facts)).blaming(culprit).because(text)
+    Judged { case: case_of_all_waiting(facts), ..Judged::bad(name) }.blaming(culprit).because(text)
 }
 
 fn main_locker<'a>(facts: Facts<'_>, rows: &'a LockedRows) -> Option<&'a RowLocker> {

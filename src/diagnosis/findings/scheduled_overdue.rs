@@ -10,7 +10,7 @@ finding! {
     title: "scheduled jobs are overdue",
     fires_when: "scheduled jobs are past their time, because the process that makes them ready hasn't",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -10,7 +10,7 @@ finding! {
     title: "table locked",
     fires_when: "another session has locked the queue's table",
     gauge: Gauge::None,
-    level: Level::Critical,
+    policy: Policy::CriticalByItself,
     lasts: Lasts::Fact,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -8,7 +8,7 @@ finding! {
     title: "table missing",
     fires_when: "the queue's table, or one of its columns, no longer exists",
     gauge: Gauge::None,
-    level: Level::Critical,
+    policy: Policy::CriticalByItself,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -12,7 +12,7 @@ finding! {
     fires_when: "jobs of one type wait while workers keep finishing other types, or no live worker serves \
         this type or queue",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(began),
     scope: Scope::Queue,

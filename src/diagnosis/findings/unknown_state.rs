@@ -7,7 +7,7 @@ finding! {
     title: "rows in an unknown state",
     fires_when: "rows have a state that the profile doesn't list",
     gauge: Gauge::None,
-    level: Level::Unknown,
+    policy: Policy::Doubt,
     lasts: Lasts::Value,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -12,7 +12,7 @@ finding! {
     fires_when: "a job has waited ten times `oldest_ready`, and the backlog won't be gone within an hour; \
         or over ten scheduled jobs are that overdue",
     gauge: Gauge::Harm(figures::OLDEST),
-    level: Level::Critical,
+    policy: Policy::Harm(Harm::VeryLate),
     lasts: Lasts::ValueFor(|facts| facts.limits.broken_for_s),
     began: Began::By(began),
     scope: Scope::Queue,

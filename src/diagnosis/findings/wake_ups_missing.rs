@@ -11,7 +11,7 @@ finding! {
     title: "wake-ups don't arrive",
     fires_when: "new jobs wait, because no wake-up is sent or nobody answers it",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -14,7 +14,7 @@ finding! {
     title: "a dead worker holds jobs",
     fires_when: "a worker that's dead or was restarted still holds leases",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -11,7 +11,7 @@ finding! {
         pgwake assumes your `[worker] fallback` interval for every worker, so one that scans less \
         often can raise a false alert",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Fact,
     began: Began::By(|clues| clues.quiet_for(clues.waited_s())),
     scope: Scope::Queue,

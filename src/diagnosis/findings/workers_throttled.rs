@@ -8,7 +8,7 @@ finding! {
     title: "throttled by budget",
     fires_when: "jobs wait, because all workers have used up their budget and the database is under load",
     gauge: Gauge::None,
-    level: Level::Warn,
+    policy: Policy::Warning,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -1,37 +1,15 @@
 //! A finding: one reason why work isn't getting done.
 
 use super::culprit::Culprit;
+pub use super::policy::Level;
+use super::policy::{Case, Policy, Reason};
 use super::since::{Clues, Since};
 use super::summary::{Spell, Summary};
 use crate::config::keys::Action;
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{CONFIRMED_FOR_S, FACT_IS_OVER_S, MARGIN};
-use crate::model::{JobMatch, Reading, Screen, Trouble, text_enum};
+use crate::model::{JobMatch, Reading, Screen, Trouble};
 use crate::text::counted;
-
-text_enum! {
-    word:
-    /// How serious something is. Unknown is never ok.
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-    pub enum Level {
-        Ok = "ok",
-        Unknown = "unknown",
-        Warn = "warning",
-        Critical = "critical",
-    }
-}
-
-impl Level {
-    /// Exit code of `pgwake check`.
-    pub fn exit_code(self) -> u8 {
-        match self {
-            Self::Ok => 0,
-            Self::Warn => 1,
-            Self::Critical => 2,
-            Self::Unknown => 3,
-        }
-    }
-}
 
 /// One row of [`FINDINGS`](crate::diagnosis::FINDINGS). The headline, the alerts, `status`, `check`, the metrics and the runbooks come
 /// from it.
@@ -41,7 +19,9 @@ pub struct Finding {
     pub name: &'static str,
     /// Short title, shown in the headline.
     pub title: &'static str,
+    /// The level of its alert.
     pub level: Level,
+    pub(in crate::diagnosis) policy: Policy,
     /// The figure that this finding compares with a limit, if any. `check` applies that figure's ranges instead.
     pub figure: Option<&'static str>,
     /// Completes "it fires when" in the manual's table of alerts.
@@ -73,10 +53,12 @@ macro_rules! finding {
         title: $title:literal,
         fires_when: $fires_when:literal,
         gauge: $gauge:expr,
+        policy: $policy:expr,
         $($field:ident: $value:expr,)*
     ) => {
         pub(in crate::diagnosis) const FINDING: $crate::diagnosis::rule::finding::Finding = {
-            use $crate::diagnosis::rule::finding::{Began, Finding, Folds, Gauge, Lasts, LeadsTo, Level, Needs, Rows, Scope, StopsClaims};
+            use $crate::diagnosis::rule::finding::{Began, Finding, Folds, Gauge, Lasts, LeadsTo, Needs, Rows, Scope, StopsClaims};
+            use $crate::diagnosis::rule::policy::Policy;
             Finding {
                 name: $name,
                 old_name: [$(Some($old_name),)? None][0],
@@ -84,6 +66,8 @@ macro_rules! finding {
                 fires_when: $fires_when,
                 gauge: $gauge,
                 figure: $gauge.compared(),
+                policy: $policy,
+                level: $policy.level_of_alert(),
                 judge,
                 runbook: include_str!(concat!($name, ".md")),
                 $($field: $value,)*
@@ -171,10 +155,8 @@ pub(in crate::diagnosis) enum Gauge {
     Explains(&'static str),
     /// `check` leaves the finding out if the user has set a range for the figure.
     YieldsTo(&'static str),
-    /// A harm, whose level passes to the finding that it folds under. In `check`, the user's critical range replaces it.
+    /// A harm that gives the figure its level on the screen. In `check`, the user's critical range replaces it.
     Harm(&'static str),
-    /// The same for a harm that no range replaces.
-    HarmWithoutFigure,
 }
 
 impl Gauge {
@@ -288,12 +270,26 @@ impl Finding {
     }
 
     pub(in crate::diagnosis) fn is_harm(&self) -> bool {
-        matches!(self.gauge, Gauge::Harm(_) | Gauge::HarmWithoutFigure)
+        matches!(self.policy, Policy::Harm(_))
     }
 
     /// Ok while it's pending, and critical if it explains a harm. Its alert always has the finding's own level.
     pub fn level_for(&self, judged: &Judged) -> Level {
-        judged.level.unwrap_or(self.level)
+        self.reason_for(judged).level()
+    }
+
+    /// A finding that doesn't hold counts only while its alert fires.
+    pub(in crate::diagnosis) fn reason_for(&self, judged: &Judged) -> Reason {
+        let case = if judged.verdict == Verdict::Bad {
+            judged.case
+        } else {
+            Case { alert_fires: true, ..Case::default() }
+        };
+        self.policy.reason(case)
+    }
+
+    pub(in crate::diagnosis) fn folds_under(&self, cause: &Self) -> bool {
+        matches!(self.folds, Folds::Under(is_cause) if is_cause(cause))
     }
 
     /// Whether it explains why jobs wait.
@@ -367,8 +363,7 @@ pub struct Judged {
     /// The jobs that the problem is about.
     pub(in crate::diagnosis) set: Option<JobMatch>,
     pub(in crate::diagnosis) gap: Option<Gap>,
-    /// Replaces the finding's level.
-    pub(in crate::diagnosis) level: Option<Level>,
+    pub(in crate::diagnosis) case: Case,
     /// A finding whose consequences it explains, too, in this case.
     pub(in crate::diagnosis) acts_as: Option<&'static Finding>,
     /// What it would say without the user's `ignore`.
@@ -407,7 +402,7 @@ impl Judged {
             culprits: Vec::new(),
             set: None,
             gap: None,
-            level: None,
+            case: Case::default(),
             acts_as: None,
             ignored: None,
         }
@@ -415,21 +410,14 @@ impl Judged {
 
     /// Whether it holds, but is too young for an alarm.
     pub fn is_pending(&self) -> bool {
-        self.level == Some(Level::Ok)
+        // Of the policies that can be pending, a cause's heeds every fact.
+        Policy::Cause.reason(self.case) == Reason::TooYoung
     }
 
     #[must_use]
     pub(in crate::diagnosis) fn pending_until(mut self, is_ripe: bool) -> Self {
         if self.verdict == Verdict::Bad && !is_ripe {
-            self.level = Some(Level::Ok);
-        }
-        self
-    }
-
-    #[must_use]
-    pub(in crate::diagnosis) fn at_level(mut self, level: Level) -> Self {
-        if self.verdict == Verdict::Bad {
-            self.level = Some(level);
+            self.case.is_young = true;
         }
         self
     }

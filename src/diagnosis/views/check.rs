@@ -193,7 +193,7 @@ fn is_replaced(finding: &Finding, facts: Facts<'_>, ranges: &Ranges) -> bool {
             (has(&ranges.warning, figure) || has(&ranges.critical, figure))
                 && Figure::find(figure).is_some_and(|figure| (figure.read)(sample).is_current())
         }
-        Gauge::Explains(_) | Gauge::HarmWithoutFigure | Gauge::None => false,
+        Gauge::Explains(_) | Gauge::None => false,
     }
 }
 

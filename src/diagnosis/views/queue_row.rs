@@ -145,6 +145,7 @@ impl RowFigures {
 
 pub(crate) fn verdict(name: &'static str, level: Level, headline: &str, detail: &str) -> Diagnosis {
     Diagnosis {
+        level_reason: None,
         name,
         level,
         headline: headline.to_owned(),
