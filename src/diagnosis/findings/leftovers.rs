@@ -6,7 +6,7 @@ use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures;
 use crate::diagnosis::rule::since::{Clues, Since};
 use crate::model::constants::FORGOTTEN_AFTER;
-use crate::model::{JobMatch, JobState, Quality};
+use crate::model::{JobMatch, JobState, Quality, TypeCount};
 use crate::text::{age, counted};
 
 finding! {
@@ -37,7 +37,14 @@ fn judge(facts: Facts<'_>) -> Judged {
     let quality = if has_more { Quality::AtLeast } else { Quality::Exact };
     let mut parts = Vec::new();
     let mut culprits = Vec::new();
+    let mut title = None;
     if let Some(first) = jobs.first() {
+        if let Some(why) = why_unserved(facts) {
+            title = Some("no worker serves these jobs");
+            parts.push(why);
+        } else {
+            parts.extend(why_probably_unserved(facts));
+        }
         let culprit = facts.worst_type(|of| of.edge.unwrap_or(0.0));
         let kind = match &culprit {
             Some(Culprit::Type(name)) if !name.is_empty() => format!(" ({name})"),
@@ -62,9 +69,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     if parts.is_empty() {
         return Judged::good("none");
     }
-    let judged = Judged::bad(quality.counted((jobs.len() + leases.len()) as u64, "job"))
+    let mut judged = Judged::bad(quality.counted((jobs.len() + leases.len()) as u64, "job"))
         .blaming(culprits)
         .because(parts.join(" · "));
+    judged.title = title;
     if jobs.is_empty() {
         return judged;
     }
@@ -76,6 +84,33 @@ fn judge(facts: Facts<'_>) -> Judged {
         set.ids = Some(jobs.iter().map(|job| job.id.clone()).collect());
     }
     judged.about(set)
+}
+
+/// The types whose oldest job is a leftover, and that should have a worker all the time.
+fn types_left_behind(facts: Facts<'_>) -> Vec<&TypeCount> {
+    let is_left =
+        |of: &&TypeCount| facts.wait_of(of) > facts.oldest().max(facts.wait_limit(Some(&of.job_type)));
+    facts.ready_types().filter(is_left).filter(|of| !facts.starts_on_demand(Some(&of.job_type))).collect()
+}
+
+/// For workers that say what they serve.
+fn why_unserved(facts: Facts<'_>) -> Option<String> {
+    types_left_behind(facts)
+        .into_iter()
+        .find_map(|of| Some(format!("{}: {}", of.job_type, facts.why_unserved(&of.job_type)?)))
+}
+
+/// For workers that don't say what they serve.
+fn why_probably_unserved(facts: Facts<'_>) -> Option<String> {
+    for of in types_left_behind(facts) {
+        let Some(queue) = facts.standing_queue(&of.job_type, facts.wait_of(of)) else { continue };
+        let is_served = facts.sample.live_workers().any(|worker| worker.serves(&of.job_type) == Some(true))
+            || facts.leases().iter().any(|lease| lease.named_queue.as_deref() == Some(queue));
+        if !is_served {
+            return Some(format!("probably no worker serves the queue {queue}"));
+        }
+    }
+    None
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
