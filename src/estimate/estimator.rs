@@ -166,11 +166,8 @@ impl Estimator {
         if let Some(connected) = &read.connected {
             self.sessions.add(connected, sample.taken_at);
         }
-        let ended =
-            self.sessions.ended_with(sample.activity.pace.as_ref().and_then(|pace| pace.last_progress));
-        if let Some(sessions) = sample.activity.sessions.current_mut() {
-            sessions.ended = ended;
-        }
+        let last_job = sample.activity.pace.as_ref().and_then(|pace| pace.last_progress);
+        self.sessions.complete(sample.activity.sessions.current_mut(), last_job);
         self.runs.update(sample);
         sample.activity.seen_ends = self.vanished.update(turnover, sample);
         let gone = self.vanished.just_succeeded().or(gone);

@@ -18,6 +18,7 @@ mod change;
 mod dropped;
 mod estimator;
 mod history;
+mod holder_starts;
 mod leases;
 mod line;
 mod observation;

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 
+use super::holder_starts::HolderStarts;
 use crate::model::constants::{BESIDE_OTHERS_S, FAR_LONGER, MISSING_IDS, SEEN_RUNS, WAITS_S};
 use crate::model::{Lease, OnFailure, Rescuer, Sample, SeenRuns};
 
@@ -130,6 +131,7 @@ pub(super) struct RunWatch {
     /// Runs that began after the last sample, by the job's id.
     glimpsed: HashMap<String, Run>,
     types: BTreeMap<String, TypeRuns>,
+    starts: HolderStarts,
 }
 
 impl RunWatch {
@@ -144,6 +146,7 @@ impl RunWatch {
             sample.leases = sample.leases.map(|leases| self.follow(leases, sample, is_whole));
             self.arrived_at.get_or_insert(now);
         }
+        self.starts.update(sample, is_whole);
         self.was_whole = is_whole;
         self.glimpsed.clear();
         self.lapsed.retain(|_, run| now - run.seen_at < RESCUED_WITHIN);
@@ -185,6 +188,7 @@ impl RunWatch {
             }
             lease.run.first_seen = Some(at);
             lease.run.is_start_seen = true;
+            self.starts.add(&lease);
             let entry = self.glimpsed.entry(lease.id.clone());
             entry.or_insert(Run { lease, is_orphaned: false, seen_at: at }).seen_at = at;
         }

@@ -322,6 +322,12 @@ pub struct Repeater {
     pub lost_runs: u64,
     /// Whether it fails with an error, and waits a good while between its attempts.
     pub backs_off: bool,
+    /// Seconds since it was created.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub age_s: Option<f64>,
+    /// The process that had the run before the current one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub previous_holder: Option<String>,
     pub error: Option<String>,
 }
 
@@ -356,6 +362,18 @@ pub struct WorkerSessions {
     pub last_active: Option<DateTime<Utc>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ended: Option<EndedSessions>,
+    /// When one of them last began a statement that looks like a claim.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_claim: Option<DateTime<Utc>>,
+    /// The start of the oldest session that may be a worker's. `None` if no worker has one, or if a start is hidden.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub first_started: Option<DateTime<Utc>>,
+    /// The start of the youngest listener.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_listener_started: Option<DateTime<Utc>>,
+    /// When pgwake saw that the last of the workers' lasting sessions had ended.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub all_left_at: Option<DateTime<Utc>>,
 }
 
 /// Statements that claim this queue's jobs, and have been running for long.

@@ -24,6 +24,18 @@ pub struct Reconnected {
     pub uncertain: bool,
 }
 
+/// A session that listened or claimed has ended, and no other has taken its place at once.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Departure {
+    /// Its application and address.
+    pub worker: String,
+    pub at: DateTime<Utc>,
+    /// The session showed only its transactions, so it may be another program's.
+    pub uncertain: bool,
+}
+
 /// Sessions of the whole database that didn't end in order, since its statistics were reset.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -97,6 +109,12 @@ pub struct Clients {
     /// Sessions that were seen to listen or to claim, and whose replacement would be noticed.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub followed: Reading<u64>,
+    /// Those of the last ten minutes.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub departures: Vec<Departure>,
+    /// Whether pgwake sees all sessions, and none was seen to listen for this queue.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_listener: bool,
 }
 
 impl Clients {

@@ -130,6 +130,9 @@ pub struct RunClues {
     /// Whether that previous run had replaced another in the same way.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_taken_over_again: bool,
+    /// Whether only other holders were seen to start jobs since the workers' oldest session began, which was after this run did.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_holder_replaced: bool,
 }
 
 impl RunClues {

@@ -133,6 +133,9 @@ impl Queue {
                 attempts: whole(row, 2)?,
                 lost_runs: whole(row, 3)?,
                 backs_off: crate::postgres::column(row, "backs_off")?,
+                age_s: crate::postgres::column::<Option<f64>>(row, "age_s")?
+                    .filter(|seconds| seconds.is_finite()),
+                previous_holder: row.clean_text(8)?,
                 error: row.text(4)?.as_deref().map(headline).filter(|error| !error.is_empty()),
             })
         };

@@ -19,6 +19,10 @@ pub(crate) struct Connected {
     pub pids: Option<Vec<i32>>,
     /// Those that are a worker's, or may be.
     pub candidates: Vec<i32>,
+    /// Those that listen, or whose last statement is a worker's.
+    pub workers: Vec<i32>,
+    /// The one that began such a statement last.
+    pub active: Option<i32>,
 }
 
 impl Queue {
@@ -53,11 +57,13 @@ impl Queue {
             names.push(profile.schema.clone());
         }
         let channels: Vec<&str> = self.channels().collect();
-        let params: [Param<'_>; 4] = [
+        let claims = Vec::from_iter(&self.claim_patterns().rough_likes);
+        let params: [Param<'_>; 5] = [
             (&pattern, Type::TEXT),
             (&names, Type::TEXT_ARRAY),
             (&channels, Type::TEXT_ARRAY),
             (&MAX_PIDS, Type::INT4),
+            (&claims, Type::TEXT_ARRAY),
         ];
         let sql = include_str!("sql/worker_sessions.sql").replace("{query}", &raw_text("query", 2048));
         let row = session.query_one(&sql, &params).await?;
@@ -66,10 +72,21 @@ impl Queue {
             listeners: column::<i64>(&row, "listeners")?.unsigned_abs(),
             unclear: column::<i64>(&row, "unclear")?.unsigned_abs(),
             last_active: column(&row, "last_active")?,
+            last_claim: column(&row, "last_claim")?,
+            first_started: column(&row, "first_started")?,
+            last_listener_started: column(&row, "last_listener_started")?,
             ended: None,
+            all_left_at: None,
         };
         let candidates: Option<Vec<i32>> = column(&row, "candidates")?;
-        Ok(Connected { counts, pids: column(&row, "pids")?, candidates: candidates.unwrap_or_default() })
+        let workers: Option<Vec<i32>> = column(&row, "worker_pids")?;
+        Ok(Connected {
+            counts,
+            pids: column(&row, "pids")?,
+            candidates: candidates.unwrap_or_default(),
+            workers: workers.unwrap_or_default(),
+            active: column(&row, "active_pid")?,
+        })
     }
 }
 

@@ -245,6 +245,8 @@ pub struct JobSql {
     pub failed_at: Option<String>,
     /// Earlier runs of a running job that ended without a result. By default `expiries`.
     pub lost_runs: Option<String>,
+    /// The holder of the run before a running job's current one, if a worker gets a new name with each start.
+    pub previous_holder: Option<String>,
     /// Why no worker can ever claim a ready job; null if one can.
     pub unclaimable: Option<String>,
 }

@@ -13,7 +13,7 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use super::claiming::{Claiming, Sign};
-use crate::model::Reconnected;
+use crate::model::{Departure, Reconnected};
 use crate::postgres::{Error, Fields, Param, Session, column, raw_text};
 use crate::queue::Queue;
 use crate::text::{StatementWords, channel_after, without_line_comments};
@@ -37,6 +37,13 @@ struct Client {
     application: String,
     /// Whether it's connected to the queues' database.
     is_here: bool,
+}
+
+impl Client {
+    fn name(&self) -> String {
+        let name = if self.application.is_empty() { &self.user } else { &self.application };
+        format!("{name} on {}", self.address)
+    }
 }
 
 /// A row of `pg_stat_activity`.
@@ -238,13 +245,11 @@ impl Listeners {
         };
         let Some(at) = self.ended.iter().rposition(is_predecessor) else { return };
         let Ended { session: old, missed_at, may_be_spare } = self.ended.remove(at);
-        let Client { address, user, application, .. } = &backend.client;
-        let name = if application.is_empty() { user } else { application };
         let back_at = listened_late.filter(|_| backend.started <= old.seen_at).unwrap_or(backend.started);
         let signs = [old.claiming.signs.as_slice(), &backend.signs].concat();
         let may_be_script = !old.listens() && signs.is_empty() && back_at - missed_at > RETURNS_WITHIN;
         let event = Reconnected {
-            worker: format!("{name} on {address}"),
+            worker: backend.client.name(),
             at: back_at,
             away_seconds: Some((back_at - old.seen_at).as_seconds_f64()),
             away_at_most: true,
@@ -293,9 +298,45 @@ impl Listeners {
             as u64
     }
 
-    /// Whether a session that showed only its transactions may have worked on this queue. It's taken for another
-    /// program's if the queue's workers claim without transactions, or if only other clients listen.
+    /// This queue's workers that were missed in that time, and aren't back.
+    pub(super) fn departures(&self, queue: &Queue, time: Gap) -> Vec<Departure> {
+        let mut departures = Vec::new();
+        for Ended { session, missed_at, may_be_spare } in &self.ended {
+            if *missed_at <= time.from || *missed_at > time.to {
+                continue;
+            }
+            let sign = Sign::of(queue).text;
+            let claiming = &session.claiming;
+            let is_worker = are_of(&session.channels, queue) || claiming.signs.contains(&sign);
+            let has_left = if is_worker {
+                // The last session in use is no spare.
+                !may_be_spare || !claiming.may_have_idled_out(*missed_at) && self.followed_of(queue) == 0
+            } else {
+                !may_be_spare
+                    && claiming.signs.is_empty()
+                    && claiming.possible_signs.contains(&sign)
+                    && self.may_poll(&session.client, queue)
+            };
+            if has_left {
+                departures.push(Departure {
+                    worker: session.client.name(),
+                    at: *missed_at,
+                    uncertain: !is_worker,
+                });
+            }
+        }
+        departures
+    }
+
+    /// Whether a session that showed only its transactions may have worked on this queue.
     pub(super) fn may_be_worker_of(&self, replaced: &Replacement, queue: &Queue) -> bool {
+        replaced.signs.is_empty()
+            && replaced.possible_signs.contains(&Sign::of(queue).text)
+            && self.may_poll(&replaced.client, queue)
+    }
+
+    /// A client is taken for another program if the queue's workers claim without transactions, or if only other clients listen.
+    fn may_poll(&self, client: &Client, queue: &Queue) -> bool {
         let sign = Sign::of(queue).text;
         let mut listening = Vec::new();
         for session in self.live.values().filter(|session| session.would_be_missed()) {
@@ -306,9 +347,7 @@ impl Listeners {
                 listening.push(&session.client);
             }
         }
-        replaced.signs.is_empty()
-            && replaced.possible_signs.contains(&sign)
-            && (listening.is_empty() || listening.contains(&&replaced.client))
+        listening.is_empty() || listening.contains(&client)
     }
 
     pub(super) fn has_listener_of(&self, queue: &Queue) -> bool {

@@ -4,6 +4,7 @@
 mod claim_estimate;
 mod claiming;
 mod claims;
+mod departures;
 mod limits;
 mod listeners;
 mod losses;
@@ -21,6 +22,7 @@ use crate::postgres::{Error, Session};
 use crate::queue::{self, Fact, LocalReports, Queue, WorkerPast};
 use claiming::Sign;
 use claims::RecentClaims;
+use departures::Departures;
 pub(super) use limits::{IS_CLIENT, SERVER_LIMIT};
 use listeners::{Backend, Listeners};
 use losses::Losses;
@@ -39,6 +41,7 @@ const POOLER: &str = "a pooler hides the workers' connections";
 struct QueueState {
     claims: RecentClaims,
     reconnects: Reconnects,
+    departures: Departures,
     needs_pasts: bool,
     needs_limits: bool,
     needs_statements: bool,
@@ -158,7 +161,13 @@ impl ClientWatch {
                 Some(Ok(all)) => Reading::exact(all[at].clone(), now),
                 Some(Err(e)) => Reading::unknown(e.trouble()),
             };
-            state.has_had_listener |= self.listeners.has_listener_of(queue);
+            if !self.is_behind_pooler {
+                state.departures.update(queue, &self.listeners, sample);
+            }
+            let has_listener = self.listeners.has_listener_of(queue);
+            state.has_had_listener |= has_listener;
+            sample.clients.lacks_listener =
+                !has_listener && !is_standby && self.why_unseen(sample, state.has_had_listener).is_none();
             sample.clients.seen_reconnects = self.count_seen(sample, &state);
             sample.clients.followed = self.count_followed(queue, sample);
             sample.clients.server_started = self.losses.server_started.clone();

@@ -15,7 +15,7 @@ use crate::queue::{Queue, WorkerPast};
 pub(super) const KEEP_FOR: TimeDelta = TimeDelta::minutes(10);
 const CLAIMER_REPLACED: &str = "its claiming session ended, and another began";
 const POLLER_REPLACED: &str = "it keeps running transactions, so it may be a worker; no claim was seen";
-const MAX_KEPT: usize = 100;
+pub(super) const MAX_KEPT: usize = 100;
 /// A worker that uses the SQL functions reports a reconnect this soon after it listens again.
 const REPORTED_WITHIN: TimeDelta = TimeDelta::seconds(3);
 

@@ -1866,20 +1866,21 @@ select left(r.id, 1024), left(r.kind, 512), r.attempts, r.lost, (select case whe
       when octet_length(e) <= 1200000 then e || ''
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (r.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
-    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), count(*) over (), r.backs_off is true and r.lost >= 2 is not true as backs_off
+    lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending)), count(*) over (), r.backs_off is true and r.lost >= 2 is not true as backs_off,
+  r.age_s, left(r.previous_holder, 512) as previous_holder
 from (
   (select (t."id")::text, coalesce((t."topic")::text, ''), (t."attempts"::int8)::int8, (t."expiries"::int8)::int8, (t."last_error")::text,
-          true and (date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz) > (t."attempts"::int8)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (coalesce(t."next_attempt_at", t."created_at"))::timestamptz) < -30)
+          true and (date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz) > (t."attempts"::int8)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (coalesce(t."next_attempt_at", t."created_at"))::timestamptz) < -30), nullif(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), 0)::float8, (null)::text
    from (select t.* from "pgwake"."outbox" t where (t."status" = 'PROCESSING') order by t."locked_until", t."id" limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or (t."expiries"::int8)::int8 >= 2)
   union all
   (select (t."id")::text, coalesce((t."topic")::text, ''), (t."attempts"::int8)::int8, (t."expiries"::int8)::int8, (t."last_error")::text,
-          true and (date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz) > (t."attempts"::int8)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (coalesce(t."next_attempt_at", t."created_at"))::timestamptz) < -30)
+          true and (date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz) > (t."attempts"::int8)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (coalesce(t."next_attempt_at", t."created_at"))::timestamptz) < -30), nullif(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), 0)::float8, (null)::text
    from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or (t."expiries"::int8)::int8 >= 2)
   union all
   (select (t."id")::text, coalesce((t."topic")::text, ''), (t."attempts"::int8)::int8, (t."expiries"::int8)::int8, (t."last_error")::text,
-          true and (date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz) > (t."attempts"::int8)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (coalesce(t."next_attempt_at", t."created_at"))::timestamptz) < -30)
+          true and (date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz) > (t."attempts"::int8)::int8 * 30 or date_part('epoch', now()) - date_part('epoch', (coalesce(t."next_attempt_at", t."created_at"))::timestamptz) < -30), nullif(date_part('epoch', now()) - date_part('epoch', (t."created_at")::timestamptz), 0)::float8, (null)::text
    from (select t.* from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit $1) t where (t."attempts"::int8)::int8 >= 10 and (t."last_error") is not null or (t."expiries"::int8)::int8 >= 2)
-) r(id, kind, attempts, lost, error, backs_off)
+) r(id, kind, attempts, lost, error, backs_off, age_s, previous_holder)
 order by r.lost >= 2 is true desc, r.backs_off is true, r.attempts desc, length(r.id), r.id
 limit $2;
 

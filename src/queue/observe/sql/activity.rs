@@ -208,9 +208,14 @@ impl LibraryBuilder<'_> {
             // A job that is put off may also keep an older error.
             let has_failed = job.has_failed.as_ref().filter(|_| state != JobState::Running);
             let has_error = has_failed.map_or_else(|| has_error.clone(), |sql| format!(" and ({sql})"));
+            let previous = match &job.previous_holder {
+                Some(sql) if state == JobState::Running => sql,
+                _ => "null",
+            };
             let of = |rows: String| {
                 format!(
-                    "(select {id}, {kind}, {attempts}, {lost}, ({error})::text,\n          {backs_off}\n   \
+                    "(select {id}, {kind}, {attempts}, {lost}, ({error})::text,\n          {backs_off}, \
+                     nullif({age}, 0)::float8, ({previous})::text\n   \
                      from {rows} where {attempts} >= {}{has_error} or {lost} >= {})",
                     Repeater::ATTEMPTS,
                     Repeater::LOST_RUNS,
@@ -223,12 +228,15 @@ impl LibraryBuilder<'_> {
             return String::new();
         }
         format!(
-            "select {}, {}, r.attempts, r.lost, {}, count(*) over (), r.backs_off is true and r.lost >= {lost_runs} is not true as backs_off\n\
-             from (\n  {}\n) r(id, kind, attempts, lost, error, backs_off)\n\
+            "select {}, {}, r.attempts, r.lost, {}, count(*) over (), \
+             r.backs_off is true and r.lost >= {lost_runs} is not true as backs_off,\n  \
+             r.age_s, {} as previous_holder\n\
+             from (\n  {}\n) r(id, kind, attempts, lost, error, backs_off, age_s, previous_holder)\n\
              order by r.lost >= {lost_runs} is true desc, r.backs_off is true, r.attempts desc, length(r.id), r.id\nlimit $2",
             self.types.excerpt("r.id", ID),
             self.types.excerpt("r.kind", NAME),
             self.types.error_excerpt("r.error"),
+            self.types.excerpt("r.previous_holder", NAME),
             sources.join("\n  union all\n  "),
             lost_runs = Repeater::LOST_RUNS,
         )
