@@ -1,8 +1,10 @@
 //! Sentences on things that pgwake didn't see happen, but finds on record: for the list of events and for reports.
 
+use std::collections::HashSet;
+
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::model::{Audited, Pause, Quality, Reading, Rebuilt, Sample};
+use crate::model::{Audited, Pause, Quality, Reading, Rebuilt, Sample, bounds};
 use crate::text::{age, count, counted};
 
 const HOUR: TimeDelta = TimeDelta::hours(1);
@@ -85,6 +87,41 @@ fn lives(sample: &Sample) -> impl Iterator<Item = Life<'_>> {
 pub(crate) fn deaths(sample: &Sample) -> Vec<Happening> {
     let all = lives(sample).filter_map(|life| Some((life.ended?, life.name)));
     newest(sample, all.collect(), true, "sent its last heartbeat")
+}
+
+/// The workers whose sessions have ended, apart from those that the sample `before` had.
+pub(crate) fn departures(sample: &Sample, before: Option<&Sample>) -> Vec<Happening> {
+    let known = before.map_or(&[][..], |before| &before.clients.departures);
+    let mut all = Vec::new();
+    for event in sample.clients.departures.iter().filter(|event| !known.contains(event)) {
+        let text = if event.uncertain {
+            format!("{} left: its session ended, and may have been a worker's", event.worker)
+        } else {
+            format!("{} left: its session ended", crate::text::worker_name(&event.worker))
+        };
+        all.push(Happening { at: event.at, is_bad: !event.uncertain, text });
+    }
+    all
+}
+
+/// The workers that were alive in the sample `before`, and have removed their rows, as they do when they're stopped.
+pub(crate) fn sign_offs(sample: &Sample, before: &Sample) -> Vec<Happening> {
+    let names: HashSet<&str> = sample.known_workers().map(|worker| worker.name).collect();
+    if sample.known_workers().count() >= bounds::WORKERS {
+        return Vec::new();
+    }
+    let mut all = Vec::new();
+    for worker in before.live_workers() {
+        let is_read = if worker.report().is_some() {
+            sample.workers.is_current()
+        } else {
+            sample.library_workers.is_current()
+        };
+        if is_read && !names.contains(worker.name) {
+            all.push((sample.taken_at, worker.name));
+        }
+    }
+    newest(sample, all, false, "left")
 }
 
 /// The workers that started in the last hour, as they do in a deployment.

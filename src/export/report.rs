@@ -246,7 +246,12 @@ pub(crate) fn of_samples<'a>(
     for sample in samples {
         let entry = |at, text: String| Entry { at, text: format!("{}: {text}", sample.queue) };
         let past = tracker.series(&sample.queue).and_then(Series::past).map(happenings::turning_points);
-        let all = [past.unwrap_or_default(), happenings::deaths(sample), happenings::starts(sample)];
+        let all = [
+            past.unwrap_or_default(),
+            happenings::deaths(sample),
+            happenings::departures(sample, None),
+            happenings::starts(sample),
+        ];
         happened.extend(all.into_iter().flatten().map(|it| entry(it.at, it.text)));
         done.extend(sample.pauses.value().into_iter().flatten().map(|p| entry(p.since, describe_pause(p))));
     }

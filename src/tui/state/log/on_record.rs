@@ -68,7 +68,9 @@ pub(in crate::tui::state) fn log_changes(
     if before.is_none() {
         new.extend(happenings::starts(sample));
     }
-    if before.is_some() {
+    if let Some(before) = before {
+        new.extend(happenings::departures(sample, Some(before)));
+        new.extend(happenings::sign_offs(sample, before));
         log_all(app, &sample.queue, new, "", sample.taken_at, now);
     } else if has_past(app) {
         log_all(app, &sample.queue, new, FROM_TABLE, sample.taken_at, now);
