@@ -54,8 +54,8 @@ pub(crate) const HANDOVER_S: f64 = 5.0;
 pub(crate) const SKIPPED_TYPE: f64 = 10.0;
 /// Tolerance for comparing two measurements of the same job's age, in seconds.
 pub(crate) const SAME_AGE_S: f64 = 1.0;
-/// A statement within this last share of a standstill wasn't just the end of the last job.
-pub(crate) const AFTER_THE_STOP: f64 = 0.6;
+/// A statement or a heartbeat this long after work stopped wasn't just the end of the last job.
+pub(crate) const AFTER_THE_STOP_S: f64 = 4.0;
 /// Among this few due jobs, the share of the locked ones changes with each job that arrives.
 pub(crate) const FEW_LOCKED_ROWS: u64 = 10;
 
@@ -77,6 +77,8 @@ pub(crate) const RATE_NOISE: f64 = 0.05;
 
 /// A worker whose last heartbeat is older than this many seconds can't account for recently finished jobs.
 pub(crate) const RECENT_REPORT_S: f64 = 20.0;
+/// A worker's statement shows for this long that it lives. An idle one may only send a heartbeat each minute.
+pub(crate) const ACTIVE_FOR_S: f64 = 120.0;
 /// Seconds that a worker may take to start a job without anything being wrong.
 pub(crate) const PICK_UP_S: f64 = 2.0;
 /// Every worker scans once per fallback interval. The heartbeat that shows the scan may lag by this many seconds.

@@ -308,3 +308,22 @@ async fn a_pooler_or_a_missing_right_is_named_as_the_reason() {
         assert!(shown.contains(reason), "{shown}");
     }
 }
+
+#[tokio::test]
+async fn a_lock_from_before_the_workers_session_is_remarked_on_and_so_is_its_leaving() {
+    let db = database_of("river").await;
+    let admin = db.connect().await;
+    run(&admin, "delete from river_job where id <> 10; update river_job set attempted_at = now() - interval '5 min'").await;
+    let worker = listener(db.conninfo(), r#"LISTEN "public.river_insert""#).await;
+    let mut watch = Watch::start(db.conninfo()).await;
+    let json = watch
+        .until("a remark", |json| json["diagnosis"].to_string().contains("younger than its lock"))
+        .await;
+    assert_eq!(json["diagnosis"]["level"], "ok");
+    terminate(&admin, worker).await;
+    wait_until("an event", DEADLINE, async || {
+        watch.pass().await;
+        watch.screen('7').contains("mailer on the local socket left").then_some(())
+    })
+    .await;
+}

@@ -40,3 +40,4 @@ mod view;
 mod wake_chain;
 mod wakeups;
 mod wording;
+mod workers;

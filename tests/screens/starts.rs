@@ -9,7 +9,7 @@ use pgwake::model::*;
 use super::fixtures::*;
 
 /// A library's queue in which mails have waited for `waited_s`, and nothing has moved for `quiet_s`.
-fn waiting(second: u64, ready: u64, waited_s: f64, quiet_s: i64) -> Sample {
+pub(super) fn waiting(second: u64, ready: u64, waited_s: f64, quiet_s: i64) -> Sample {
     let mut sample = quiet(second);
     let at = sample.taken_at;
     sample.ways.is_foreign = true;
@@ -26,7 +26,7 @@ fn waiting(second: u64, ready: u64, waited_s: f64, quiet_s: i64) -> Sample {
     sample
 }
 
-fn verdict(sample: &Sample) -> Diagnosis {
+pub(super) fn verdict(sample: &Sample) -> Diagnosis {
     let mut backlog = Backlog::empty(&sample.queue, sample.taken_at);
     let edge = *sample.vitals.oldest_ready.current().unwrap();
     let types = vec![TypeCount { job_type: "mail".to_owned(), jobs: 3, edge, ..TypeCount::default() }];

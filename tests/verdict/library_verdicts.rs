@@ -182,6 +182,8 @@ async fn overdue_retries_behind_a_batch_that_is_worked_off_do_not_page() {
 async fn a_job_that_keeps_coming_back_is_named(set: Set) {
     let river = r#"delete from river_job where id <> 10;
          update river_job set attempted_at = now(), metadata = '{"river:rescue_count": 3}'"#;
+    let outlived =
+        format!("{river}, attempted_by = array_fill('web_2026_03_07T04_39_12_123456'::text, '{{4}}')");
     let oban = "delete from oban_jobs where id <> 10;
          update oban_jobs set attempted_at = now(), attempt = 4, max_attempts = 20";
     let good_job = "delete from good_jobs where id::text not like '%10';
@@ -192,6 +194,7 @@ async fn a_job_that_keeps_coming_back_is_named(set: Set) {
         1,
         [
             ("river", river, "without a result 3 times"),
+            ("river", &outlived, "lease is too short"),
             ("oban", oban, "without a result 3 times"),
             ("good-job", good_job, "without a result 3 times"),
             ("pgmq", pgmq, "29 times"),

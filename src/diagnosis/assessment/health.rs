@@ -382,6 +382,9 @@ fn about_runs(facts: Facts<'_>) -> String {
             _ => uncompared.extend(judge.uncompared_s(lease).map(|seconds| (lease, seconds))),
         }
     }
+    if let Some((lease, why)) = facts.doubt_about_holders(facts.leases()) {
+        return format!("job {}'s worker may have gone: {why}", lease.id);
+    }
     let Some((lease, seconds)) = uncompared.into_iter().max_by(|a, b| a.1.total_cmp(&b.1)) else {
         return "none stuck".to_owned();
     };

@@ -1,7 +1,7 @@
 //! A job is started again and again, and never ends.
 
 use super::{Culprit, Facts, Judged, Verdict, finding};
-use crate::diagnosis::leases::second_run;
+use crate::diagnosis::leases::{lost_runs, second_run};
 use crate::model::{JobMatch, Repeater};
 use crate::text::{count, counted};
 
@@ -74,17 +74,13 @@ fn judge_attempts(facts: Facts<'_>) -> Judged {
     Judged::bad(counted(named.len() as u64 + unnamed, "job"))
         .blaming([culprit])
         .about(JobMatch::with_ids(named.iter().map(|job| job.id.clone()).collect()))
-        .because(format!(
-            "job {}{kind} {}{error}{others}",
-            first.id,
-            describe(first.attempts, first.lost_runs)
-        ))
+        .because(format!("job {}{kind} {}{error}{others}", first.id, describe(facts, first)))
 }
 
 /// `was started 29 times, and comes back again and again`.
-pub(in crate::diagnosis) fn describe(attempts: u64, lost_runs: u64) -> String {
-    if lost_runs >= Repeater::LOST_RUNS.unsigned_abs() {
-        return format!("ended without a result {} times, so it may kill its worker", count(lost_runs));
+pub(in crate::diagnosis) fn describe(facts: Facts<'_>, job: &Repeater) -> String {
+    if job.lost_runs >= Repeater::LOST_RUNS.unsigned_abs() {
+        return lost_runs::describe(facts, job);
     }
-    format!("was started {} times, and comes back again and again", count(attempts))
+    format!("was started {} times, and comes back again and again", count(job.attempts))
 }

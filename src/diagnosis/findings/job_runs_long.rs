@@ -1,6 +1,7 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::leases::lost_session::YOUNGER_SESSIONS;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use crate::model::Lease;
@@ -59,8 +60,10 @@ fn judge(facts: Facts<'_>) -> Judged {
         Judged::bad(s.quality_of_leases().counted(long.len() as u64, "job")).pending_until(is_ripe);
     if run.dated_by == DatedBy::OtherTimes {
         judged.title = Some("a job probably takes far too long");
+    } else if matches!(run.limit.basis, Basis::ReplacedHolder) {
+        judged.title = Some("a job's worker has probably gone");
     }
-    let detail = format!("job {} {}{others}", lease.id, describe(lease, run));
+    let detail = format!("job {} {}{others}", lease.id, describe(facts, lease, run));
     let stuck = Vec::from_iter(long.iter().map(|(lease, _)| *lease));
     super::as_cause_if(
         facts.is_held_up_by(&stuck),
@@ -75,7 +78,7 @@ fn began(clues: Clues<'_>) -> Option<Since> {
 }
 
 /// `has been locked for 4m00s by w1, and mail usually takes up to 0.2s; its worker may be alive`.
-pub(in crate::diagnosis) fn describe(lease: &Lease, run: &LongRun) -> String {
+pub(in crate::diagnosis) fn describe(facts: Facts<'_>, lease: &Lease, run: &LongRun) -> String {
     let time = age(run.seconds);
     let by = if lease.holder.is_empty() { String::new() } else { format!(" by {}", lease.holder) };
     let held = match run.dated_by {
@@ -93,6 +96,10 @@ pub(in crate::diagnosis) fn describe(lease: &Lease, run: &LongRun) -> String {
         Basis::Heartbeat => {
             return format!("has sent no heartbeat for {time} (limit {limit}), and is still locked{by}");
         }
+        Basis::ReplacedHolder => {
+            let why = format!("{YOUNGER_SESSIONS}, and only others have started jobs since");
+            return format!("{held}, longer than {kind} takes; its worker has probably gone: {why}");
+        }
         Basis::Configured => format!("the limit for {kind} is {limit}"),
         Basis::Timeout => format!("its own timeout is {limit}"),
         Basis::OwnPast { usual_s } => format!("{kind} usually takes up to {}", age(usual_s.max(0.1))),
@@ -101,6 +108,9 @@ pub(in crate::diagnosis) fn describe(lease: &Lease, run: &LongRun) -> String {
         }
         Basis::NoPast => format!("without a usual time for {kind}, the limit is {limit}"),
     };
+    if let Some((_, why)) = facts.doubt_about_holders(std::slice::from_ref(lease)) {
+        return format!("{held}, and {compared}; its worker may have gone: {why}");
+    }
     if run.lacks_heartbeat {
         return format!("{held} without a heartbeat, and {compared}");
     }

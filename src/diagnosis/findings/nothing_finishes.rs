@@ -45,11 +45,14 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::not_applicable("the table doesn't say when jobs started");
     }
     let longest = leases.iter().min_by_key(|lease| (lease.known_start().is_none(), lease.known_start()));
-    Judged::bad(figure.clone())
+    let departure = facts.about_departure();
+    let title = departure.is_some().then_some("the workers have probably gone");
+    let departure = departure.map_or_else(String::new, |text| format!("{text} · "));
+    Judged { title, ..Judged::bad(figure.clone()) }
         .pending_until(facts.is_any_late() || still.seconds > STOPPED_AFTER_S)
         .blaming(longest.into_iter().flat_map(Culprit::of_lease))
         .because(format!(
-            "{figure} running, none finished for {} · {}",
+            "{departure}{figure} running, none finished for {} · {}",
             age(still.seconds),
             facts.waiting()
         ))

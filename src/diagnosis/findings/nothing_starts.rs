@@ -33,13 +33,14 @@ fn judge(facts: Facts<'_>) -> Judged {
     let Some(still) = facts.standstill().filter(|still| still.is_proven) else {
         return Judged::good("no");
     };
-    let has_beaten = facts.has_heartbeat_within(still.seconds / 2.0);
+    let has_beaten = facts.has_heartbeat_in(still) && facts.about_departure().is_none();
+    let unheard = facts.about_unheard_wake_ups().map_or_else(String::new, |text| format!(" · {text}"));
     let title = has_beaten.then_some("workers are alive, but take no job");
     Judged { title, ..Judged::bad(age(still.seconds)) }
         .pending_until(facts.is_any_late())
         .about(JobMatch::in_state(JobState::Ready))
         .because(format!(
-            "none has started for {}{} · {} · {}",
+            "none has started for {}{}{unheard} · {} · {}",
             age(still.seconds),
             facts.about_usual_pause(),
             facts.waiting(),

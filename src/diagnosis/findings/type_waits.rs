@@ -73,13 +73,14 @@ fn judge_standstill(facts: Facts<'_>, types: &[&TypeCount]) -> Judged {
         [first, second] => format!("{first} and {second}"),
         [first, others @ ..] => format!("{first} and {} more", others.len()),
     };
+    let unheard = facts.about_unheard_wake_ups().map_or_else(String::new, |text| format!(" · {text}"));
     Judged { title: Some("probably no worker serves these jobs"), ..Judged::bad(what.clone()) }
         .blaming(named.iter().map(|name| Culprit::Type((*name).to_owned())))
         .about(match types {
             [only] => JobMatch::in_state(JobState::Ready).of_type(only),
             _ => JobMatch::in_state(JobState::Ready),
         })
-        .because(format!("{what}: {} · {why}", facts.waiting()))
+        .because(format!("{what}: {} · {why}{unheard}", facts.waiting()))
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

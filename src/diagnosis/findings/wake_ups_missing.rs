@@ -1,6 +1,6 @@
 //! New jobs wait for a poll, because no wake-up is sent or nobody answers it.
 
-use super::{Facts, Judged, finding};
+use super::{Clues, Facts, Judged, Since, finding};
 use crate::diagnosis::rule::summary::{Step, Summary};
 use crate::diagnosis::state::wake_ups::chain::Break;
 use crate::diagnosis::state::wake_ups::missing_link::WakeUps;
@@ -13,7 +13,7 @@ finding! {
     gauge: Gauge::None,
     policy: Policy::Warning,
     lasts: Lasts::Fact,
-    began: Began::WhenFirstSeen,
+    began: Began::By(began),
     scope: Scope::Queue,
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::Cause,
@@ -32,6 +32,12 @@ fn judge(facts: Facts<'_>) -> Judged {
             return Judged { title, ..Judged::bad(missing.sign()) }
                 .because(format!("{why} · {}", facts.waiting()));
         }
+        WakeUps::Unheard { why } => {
+            let title = Some("the worker probably doesn't listen");
+            return Judged { title, ..Judged::bad(Break::Unanswered.sign()) }
+                .pending_until(facts.is_any_late())
+                .because(format!("{why} · {}", facts.waiting()));
+        }
         WakeUps::Counted(shares) => shares,
     };
     match shares.current() {
@@ -46,10 +52,18 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
 }
 
+/// The table doesn't show since when a worker has only polled.
+fn began(clues: Clues<'_>) -> Option<Since> {
+    match clues.facts.wake_ups() {
+        WakeUps::Unheard { .. } => clues.standstill_start(),
+        _ => None,
+    }
+}
+
 /// Another wake-up helps only a worker that hears it.
 fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
     match facts.wake_ups() {
-        WakeUps::Missed { missing: Break::Unanswered, .. } => vec![row],
+        WakeUps::Missed { missing: Break::Unanswered, .. } | WakeUps::Unheard { .. } => vec![row],
         _ => vec![Summary { step: Step::Wake, ..row }],
     }
 }

@@ -1,6 +1,8 @@
 //! The one judgement of a lease, and the counts and rows that follow from it.
 
 pub(crate) mod counts;
+pub(super) mod lost_runs;
+pub(super) mod lost_session;
 pub(super) mod orphans;
 pub(super) mod rows;
 pub(super) mod second_run;

@@ -75,6 +75,7 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     }
     let compared = match longest.limit.basis {
         Basis::OwnPast { usual_s } => format!("usually {}", age(usual_s.max(0.1))),
+        Basis::ReplacedHolder => "only others start jobs".to_owned(),
         Basis::Heartbeat => format!("no heartbeat for {}", age(longest.seconds)),
         _ => format!("limit {}", age(longest.limit.seconds)),
     };

@@ -56,6 +56,8 @@ pub(crate) enum Basis {
     OwnPast {
         usual_s: f64,
     },
+    /// The longest run of its type. That's enough, because other workers seem to have replaced its own.
+    ReplacedHolder,
     OtherJobs,
     NoPast,
     /// The time counts from the last heartbeat, and not from the start.
@@ -139,7 +141,7 @@ impl<'a> LeaseJudge<'a> {
         let is_worker_alive = silent_s.is_some()
             || self.alive.contains(lease.holder.as_str())
             || self.facts.sample.ways.leases_follow_heartbeats() && lease.expires.is_some();
-        let limit = self.limit(lease, is_worker_alive)?;
+        let limit = self.limit_of_replaced(lease).or_else(|| self.limit(lease, is_worker_alive))?;
         if let Some(seconds) = silent_s {
             let allowed_s = limit.seconds.clamp(Lease::ALIVE_FOR_S, STOPPED_AFTER_S);
             let allowed_s = allowed_s.max(heartbeat_gap_s(self.facts) * MISSED_BEATS);
@@ -154,7 +156,7 @@ impl<'a> LeaseJudge<'a> {
                 });
             }
             // A job that's alive isn't compared with others.
-            if !matches!(limit.basis, Basis::Configured | Basis::Timeout) {
+            if !matches!(limit.basis, Basis::Configured | Basis::Timeout | Basis::ReplacedHolder) {
                 return None;
             }
         }
@@ -175,6 +177,19 @@ impl<'a> LeaseJudge<'a> {
         let long =
             LongRun { seconds, dated_by: DatedBy::OtherTimes, limit, is_worker_alive, lacks_heartbeat };
         (seconds > (limit.seconds + waited_s).max(BESIDE_OTHERS_S)).then_some(long)
+    }
+
+    /// The limit that a job has passed, if its holder has no session and starts no jobs.
+    fn limit_of_replaced(&self, lease: &Lease) -> Option<RunLimit> {
+        let facts = self.facts;
+        if !lease.run.is_holder_replaced || !facts.predates_sessions(lease) {
+            return None;
+        }
+        let longest_s =
+            facts.run_limit(&lease.job_type).or(facts.flow_of(&lease.job_type).longest_run_s)?;
+        let seconds = longest_s.max(self.shortest_long_s);
+        (lease.known_run_s(facts.sample.taken_at)? > seconds)
+            .then_some(RunLimit { seconds, basis: Basis::ReplacedHolder })
     }
 
     fn limit(&mut self, lease: &'a Lease, is_worker_alive: bool) -> Option<RunLimit> {

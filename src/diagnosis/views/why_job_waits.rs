@@ -77,13 +77,12 @@ fn find_reason(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
 
 fn repeats(job: &JobFacts, facts: Facts<'_>) -> Option<String> {
     let repeats = facts.sample.activity.repeats.current()?;
-    let (attempts, lost_runs) = match repeats.worst.iter().find(|named| named.id == job.row.id) {
-        Some(named) => (named.attempts, named.lost_runs),
-        None => {
-            (job.row.attempts.filter(|n| repeats.jobs > 0 && *n >= Repeater::ATTEMPTS)?.unsigned_abs(), 0)
-        }
-    };
-    Some(job_repeats::describe(attempts, lost_runs))
+    if let Some(named) = repeats.worst.iter().find(|named| named.id == job.row.id) {
+        return Some(job_repeats::describe(facts, named));
+    }
+    let attempts =
+        job.row.attempts.filter(|n| repeats.jobs > 0 && *n >= Repeater::ATTEMPTS)?.unsigned_abs();
+    Some(job_repeats::describe(facts, &Repeater { attempts, ..Repeater::default() }))
 }
 
 fn explain_state(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
@@ -201,7 +200,13 @@ fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
     if let Standing::Long(run) = standing {
         return because(
             job_runs_long::FINDING.name,
-            format!("it {}", job_runs_long::describe(lease, &run)),
+            format!("it {}", job_runs_long::describe(facts, lease, &run)),
+        );
+    }
+    if let Some((_, why)) = facts.doubt_about_holders(std::slice::from_ref(lease)) {
+        return because(
+            "running",
+            format!("{locked}; that worker may have gone, or only lost its connection: {why}"),
         );
     }
     let ways = &facts.sample.ways;

@@ -91,6 +91,8 @@ pub struct Chain {
     pub(crate) claim_within_s: Option<f64>,
     /// The same for the last time when that was so.
     pub(crate) claimed_within_s: Option<f64>,
+    /// Seconds since the last wake-up.
+    pub(crate) woken_ago_s: Option<f64>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -109,6 +111,7 @@ pub(in crate::diagnosis) struct ChainWatch {
     /// Seconds in which workers have kept up, since a job last waited for long beside idle ones.
     calm_s: f64,
     measured_s: Option<f64>,
+    woken_ago_s: Option<f64>,
     claimed_within_s: Option<f64>,
 }
 
@@ -116,9 +119,12 @@ impl ChainWatch {
     /// pgwake didn't listen, or didn't get the waiting jobs.
     pub(in crate::diagnosis) fn interrupt(&mut self) {
         (self.before, self.lull) = Default::default();
+        self.woken_ago_s = None;
     }
 
     pub(in crate::diagnosis) fn add(&mut self, mut step: Step) {
+        self.woken_ago_s =
+            if step.has_wake_up { Some(0.0) } else { self.woken_ago_s.map(|ago_s| ago_s + step.seconds) };
         let [last, second_last] = self.before;
         // A job that has waited behind something else starts no lull.
         if last.is_some_and(|last| last.wait == Wait::Excused)
@@ -225,6 +231,7 @@ impl ChainWatch {
             polling: polling
                 .map(|polled| Polling { wait_s: polled.wait_s.max(self.lull.seconds), ..polled }),
             lacking,
+            woken_ago_s: self.woken_ago_s,
             claim_within_s: if self.prompt >= PROMPT_JOBS { self.claimed_within_s } else { None },
             claimed_within_s: self.claimed_within_s,
         }

@@ -3,10 +3,12 @@
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::wake_ups::chain::{Break, Chain, Polling, Step, Wait};
 use crate::model::constants::{
-    FAR_BEYOND_POLL, JUST_NOW_S, NOT_ANNOUNCED, NOT_POLLED_S, PICK_UP_S, SAME_AGE_S,
+    FAR_BEYOND_POLL, JUST_NOW_S, NOT_ANNOUNCED, NOT_POLLED_S, PICK_UP_S, SAME_AGE_S, WAITS_S,
 };
 use crate::model::{BudgetState, Reading, WorkerRow};
 use crate::text::{age, millis};
+
+const UNHEARD: &str = "wake-ups are sent, but no session is seen to listen";
 
 pub(in crate::diagnosis) enum WakeUps<'a> {
     /// The workers may poll on purpose.
@@ -15,6 +17,10 @@ pub(in crate::diagnosis) enum WakeUps<'a> {
     /// Jobs wait because of that.
     Missed {
         missing: Break,
+        why: String,
+    },
+    /// A worker lives, but neither listens nor polls, so no job starts.
+    Unheard {
         why: String,
     },
     /// The share of new jobs that were found without one.
@@ -105,6 +111,9 @@ impl<'a> Facts<'a> {
         if is_silent && has_idle_session(*self) {
             return missed(missing, "they wait for the next poll".to_owned());
         }
+        if let Some(why) = self.why_probably_deaf() {
+            return WakeUps::Unheard { why };
+        }
         if !self.reports_no_workers() {
             WakeUps::Counted(&self.sample.vitals.fallback_share)
         } else if self.sample.ways.always_wakes || self.chain().claimed_within_s.is_some() {
@@ -112,6 +121,41 @@ impl<'a> Facts<'a> {
         } else {
             WakeUps::Optional
         }
+    }
+
+    /// Says so if wake-ups were sent while no job started, and nobody seems to listen.
+    pub(in crate::diagnosis) fn about_unheard_wake_ups(&self) -> Option<&'static str> {
+        let still = self.standstill().filter(|still| still.is_proven)?;
+        let chain = self.chain();
+        // The wake-up of the first waiting job is as old as the standstill.
+        let is_sent =
+            chain.woken_ago_s? <= still.seconds + SAME_AGE_S && chain.lacking != Some(Break::Unsent);
+        let lacks_listener = self.sample.clients.lacks_listener && self.worker_sessions()?.listeners == 0;
+        (is_sent && lacks_listener && self.reports_no_workers() && self.at_work() == Some(0))
+            .then_some(UNHEARD)
+    }
+
+    /// The evidence that a live worker would take the jobs if it heard of them. One that claims in vain serves other queues.
+    fn why_probably_deaf(&self) -> Option<String> {
+        let unheard = self.about_unheard_wake_ups()?;
+        let still = self.standstill()?;
+        let is_alive = self.has_heartbeat_in(still) || self.has_statement_in(still);
+        let do_others_run =
+            still.seconds + WAITS_S < self.oldest_free() && still.seconds <= self.wait_limit(None);
+        let is_unserved = self.ready_types().any(|of| self.why_unserved(&of.job_type).is_some());
+        if !is_alive
+            || do_others_run
+            || is_unserved
+            || self.has_claim_in(still)
+            || self.about_departure().is_some()
+        {
+            return None;
+        }
+        Some(format!(
+            "{unheard}, and no job has started for {} · {}",
+            age(still.seconds),
+            Break::Unanswered.next_step()
+        ))
     }
 
     fn polling(&self) -> Option<Polling> {
@@ -167,6 +211,7 @@ impl<'a> Facts<'a> {
         let polling = self.polling();
         let (missing, is_fault) = match self.wake_ups() {
             WakeUps::Missed { missing, .. } => (Some(missing), true),
+            WakeUps::Unheard { .. } => (Some(Break::Unanswered), true),
             _ => (polling.map(|polling| polling.missing).or(self.lacking()), false),
         };
         if missing.is_none() && !self.reports_no_workers() {

@@ -2,3 +2,4 @@
 
 pub(in crate::diagnosis) mod presence;
 mod records;
+mod signs_of_life;

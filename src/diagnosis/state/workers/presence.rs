@@ -74,20 +74,24 @@ impl<'a> Facts<'a> {
 
     /// The evidence that there's probably no worker: work stands still, no heartbeat came since, and no session is a worker's.
     pub(in crate::diagnosis) fn why_probably_no_worker(&self) -> Option<String> {
-        let has_leader = self.sample.activity.leader.current().is_some_and(Option::is_some);
-        if self.sample.ways.may_disconnect || has_leader || !self.reports_no_workers() {
+        if self.sample.ways.may_disconnect || self.has_leader() || !self.reports_no_workers() {
             return None;
         }
         let still = self.standstill_of(self.oldest())?;
         let sessions = self.worker_sessions()?;
-        let at = self.sample.taken_at;
-        let has_beaten = self.has_heartbeat_within(still.seconds - PICK_UP_S);
         // A worker that runs a long job needs no session meanwhile.
+        if self.leases().iter().any(|lease| self.is_expected_run(lease)) {
+            return None;
+        }
+        // Leases and heartbeats stay valid for minutes after their worker was killed.
+        if let Some(departure) = self.about_departure() {
+            return Some(format!("{departure}, and no job has started since"));
+        }
+        let at = self.sample.taken_at;
+        let has_beaten =
+            self.has_heartbeat_within(still.seconds - PICK_UP_S) || self.has_statement_in(still);
         let follows_heartbeat = self.sample.ways.leases_follow_heartbeats();
-        let may_be_busy = self
-            .leases()
-            .iter()
-            .any(|lease| follows_heartbeat && !lease.is_expired(at) || self.is_expected_run(lease));
+        let may_be_busy = self.leases().iter().any(|lease| follows_heartbeat && !lease.is_expired(at));
         if sessions.workers > 0 || has_beaten || may_be_busy {
             return None;
         }

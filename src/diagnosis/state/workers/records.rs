@@ -3,7 +3,6 @@
 use std::collections::HashSet;
 
 use crate::diagnosis::state::facts::Facts;
-use crate::model::constants::{AFTER_THE_STOP, JUST_NOW_S};
 use crate::model::{BudgetState, KnownWorker, Trouble, WorkerSessions};
 use crate::text::{age, ago, counted};
 
@@ -46,12 +45,16 @@ impl<'a> Facts<'a> {
             || self.sample.ways.is_foreign && workers.current().is_some_and(Vec::is_empty)
     }
 
-    pub(in crate::diagnosis::state) fn worker_sessions(&self) -> Option<WorkerSessions> {
+    pub(in crate::diagnosis) fn worker_sessions(&self) -> Option<WorkerSessions> {
         self.sample.activity.sessions.current().copied()
     }
 
     pub(in crate::diagnosis::state) fn has_worker_session(&self) -> bool {
         self.worker_sessions().is_some_and(|sessions| sessions.workers > 0)
+    }
+
+    pub(in crate::diagnosis::state) fn has_leader(&self) -> bool {
+        self.sample.activity.leader.current().is_some_and(Option::is_some)
     }
 
     /// Whether the library's workers elect a leader, and there is none.
@@ -97,11 +100,7 @@ impl<'a> Facts<'a> {
         {
             return None;
         }
-        let read_at = self.sample.activity.sessions.at()?;
-        let idle_s = sessions.last_active.map(|at| (read_at - at).as_seconds_f64());
-        let still_s = still.seconds - (self.sample.taken_at - read_at).as_seconds_f64();
-        let lately_s = (still_s * AFTER_THE_STOP).min(self.poll_patience(None).max(JUST_NOW_S));
-        if idle_s.is_some_and(|idle| idle < lately_s) {
+        if self.has_statement_in(still) {
             return Some(format!("a worker is active, but has taken no job for {}", age(still.seconds)));
         }
         if sessions.ended.is_some_and(|ended| ended.has_successor) {
@@ -115,6 +114,9 @@ impl<'a> Facts<'a> {
 
     /// What's known about the workers, or why nothing is.
     pub(in crate::diagnosis) fn about_workers(&self) -> String {
+        if let Some(departure) = self.about_departure() {
+            return departure;
+        }
         if let Some(newest) = self.sample.live_workers().max_by_key(|worker| worker.seen_at) {
             let workers = counted(self.sample.live_workers().count() as u64, "worker");
             return match newest.report() {

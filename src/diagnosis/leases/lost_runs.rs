@@ -1,0 +1,53 @@
+//! Why a job's runs end without a result: it kills its worker, or its lease ends while the worker lives.
+
+use chrono::{DateTime, Utc};
+
+use crate::diagnosis::state::facts::Facts;
+use crate::model::{KnownWorker, Repeater};
+use crate::text::count;
+
+/// `ended without a result 3 times, …`.
+pub(in crate::diagnosis) fn describe(facts: Facts<'_>, job: &Repeater) -> String {
+    let times = count(job.lost_runs);
+    let setting = facts.sample.ways.rescue.as_ref().and_then(|rescue| rescue.setting.as_deref());
+    let cause = if has_holder_survived(facts, job) {
+        "while its worker lived, so its lease is too short"
+    } else if are_workers_older(facts, job) {
+        "and no worker has restarted, so its lease is probably too short"
+    } else {
+        let or_lease = setting.map_or_else(String::new, |setting| format!(", or outlast {setting}"));
+        return format!("ended without a result {times} times, so it may kill its worker{or_lease}");
+    };
+    format!(
+        "was handed out again {times} times {cause}; {} must outlast the longest run",
+        setting.unwrap_or("the lease")
+    )
+}
+
+/// Whether the process that had the previous run was still there when the current one began.
+fn has_holder_survived(facts: Facts<'_>, job: &Repeater) -> bool {
+    let Some(previous) = &job.previous_holder else { return false };
+    let Some(lease) = facts.leases().iter().find(|lease| lease.id == job.id) else { return false };
+    let mut rows = facts.sample.known_workers().filter(|worker| worker.name == previous);
+    lease.holder == *previous || rows.any(|worker| lease.since.is_some_and(|start| worker.seen_at > start))
+}
+
+/// Whether the same workers have been there since the job was created. One that it had killed would be dead, or have a successor.
+fn are_workers_older(facts: Facts<'_>, job: &Repeater) -> bool {
+    let Some(age_s) = job.age_s else { return false };
+    let Some(read_at) = facts.sample.activity.repeats.at() else { return false };
+    let is_older = |at: DateTime<Utc>| (read_at - at).as_seconds_f64() > age_s;
+    // A job that names another holder may have killed it.
+    if job.previous_holder.is_some()
+        || facts.sample.known_workers().any(|worker| !worker.is_alive && !is_older(worker.seen_at))
+    {
+        return false;
+    }
+    // The row of a worker that uses the SQL functions outlasts its process.
+    let start = |worker: KnownWorker<'_>| {
+        if worker.report().is_some_and(|row| row.uses_sql()) { None } else { worker.started_at }
+    };
+    let starts: Option<Vec<_>> = facts.sample.live_workers().map(start).collect();
+    let youngest = starts.into_iter().flatten().max();
+    youngest.or_else(|| facts.worker_sessions()?.last_listener_started).is_some_and(is_older)
+}
