@@ -108,12 +108,11 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, lease: &Lease, run: &Long
         }
         Basis::NoPast => format!("without a usual time for {kind}, the limit is {limit}"),
     };
-    if let Some((_, why)) = facts.doubt_about_holders(std::slice::from_ref(lease)) {
-        return format!("{held}, and {compared}; its worker may have gone: {why}");
-    }
+    let doubt = facts.doubt_about_holders(std::slice::from_ref(lease));
+    let doubt = doubt.map_or_else(String::new, |(_, why)| format!(", but {why}, so it may have gone"));
     if run.lacks_heartbeat {
         return format!("{held} without a heartbeat, and {compared}");
     }
     let worker = if run.is_worker_alive { "counts as alive" } else { "may be alive" };
-    format!("{held}, and {compared}; its worker {worker}")
+    format!("{held}, and {compared}; its worker {worker}{doubt}")
 }

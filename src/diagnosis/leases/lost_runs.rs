@@ -11,16 +11,17 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, job: &Repeater) -> String
     let times = count(job.lost_runs);
     let setting = facts.sample.ways.rescue.as_ref().and_then(|rescue| rescue.setting.as_deref());
     let cause = if has_holder_survived(facts, job) {
-        "while its worker lived, so its lease is too short"
+        "its worker lived on, so its lease is too short"
     } else if are_workers_older(facts, job) {
-        "and no worker has restarted, so its lease is probably too short"
+        "no worker has restarted, so its lease is probably too short"
     } else {
         let or_lease = setting.map_or_else(String::new, |setting| format!(", or outlast {setting}"));
         return format!("ended without a result {times} times, so it may kill its worker{or_lease}");
     };
+    let longest = if facts.are_leases_renewed() { "pause between heartbeats" } else { "run" };
+    let setting = setting.unwrap_or("the lease");
     format!(
-        "was handed out again {times} times {cause}; {} must outlast the longest run",
-        setting.unwrap_or("the lease")
+        "ended without a result {times} times, but {cause}; {setting} must outlast the longest {longest}"
     )
 }
 

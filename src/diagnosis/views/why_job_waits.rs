@@ -203,12 +203,10 @@ fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
             format!("it {}", job_runs_long::describe(facts, lease, &run)),
         );
     }
-    if let Some((_, why)) = facts.doubt_about_holders(std::slice::from_ref(lease)) {
-        return because(
-            "running",
-            format!("{locked}; that worker may have gone, or only lost its connection: {why}"),
-        );
-    }
+    let doubt = match facts.doubt_about_holders(std::slice::from_ref(lease)) {
+        Some((_, why)) => format!(" · the worker may have gone, or only lost its connection: {why}"),
+        None => String::new(),
+    };
     let ways = &facts.sample.ways;
     let worker = facts.sample.live_workers().find(|w| w.name == holder);
     if !ways.is_foreign
@@ -217,7 +215,7 @@ fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
         return because("running", format!("{holder} is running it"));
     }
     if let Some(silent_s) = lease.silent_s(now) {
-        return because("running", format!("{locked}; its last heartbeat was {}", ago(silent_s)));
+        return because("running", format!("{locked}; its last heartbeat was {}{doubt}", ago(silent_s)));
     }
     let sign_of_life = match (worker.map(|worker| worker.record), lease.expires) {
         (Some(WorkerRecord::Heartbeat(worker)), _) => format!(
@@ -230,7 +228,7 @@ fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
         }
         _ => "whether that worker lives isn't recorded".to_owned(),
     };
-    because("running", format!("{locked}; {sign_of_life}"))
+    because("running", format!("{locked}; {sign_of_life}{doubt}"))
 }
 
 fn explain_ready(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
