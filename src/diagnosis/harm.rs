@@ -3,11 +3,12 @@
 
 use serde::Serialize;
 
-use crate::model::Proof;
 use crate::model::constants::{
     BROKEN_IS_OVER_S, BROKEN_SHARE, DEATHS_IN_A_ROW, FAILING_SHARE, FAILS_FOR_S, FAR_QUICKER, FEW_FAILED,
-    LOSS_SHARE, MARGIN, PROBABLE_SHARE, SHARE_MARGIN, STOPPED_AFTER_S, VERY_LATE, WORKED_OFF_WITHIN_S,
+    LOSS_SHARE, MARGIN, PROBABLE_SHARE, SHARE_MARGIN, STOPPED_AFTER_S, VERY_LATE, WAITS_S,
+    WORKED_OFF_WITHIN_S,
 };
+use crate::model::{Proof, text_enum};
 
 /// The record of the queue, and those of its types that have ready jobs, failures or a usual long run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
@@ -22,6 +23,22 @@ pub(crate) enum Harm {
     Stopped,
     VeryLate,
     Broken,
+}
+
+text_enum! {
+    describe:
+    /// Why work is owed. The text goes before "for 5m".
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+    #[serde(rename_all = "kebab-case")]
+    pub enum Owed {
+        DueJob = "a job has been due",
+        /// The front of the line also moves if each job that starts is lost.
+        LateJobs = "jobs have been late without a break",
+        OverdueJob = "a scheduled job has been overdue",
+        ExpiredLease = "an expired lease has waited for a worker",
+        StuckJobs = "many jobs have been stuck",
+        RestartedJobs = "jobs have been stuck again and again",
+    }
 }
 
 /// How much failures weigh. An alert that fires keeps firing one step below its own.
@@ -70,6 +87,8 @@ pub(crate) struct WorkState {
     /// For this long, some job has been due, or many have run far too long.
     #[serde(rename = "owed_for_seconds")]
     pub owed_for_s: Option<f64>,
+    /// `None` if nothing is owed.
+    pub owed_because: Option<Owed>,
     /// For the queue, other proof of work stands in where successes can't be read.
     #[serde(rename = "last_success_seconds")]
     pub last_success_s: Option<f64>,
@@ -102,6 +121,22 @@ pub(crate) struct WorkState {
 }
 
 impl WorkState {
+    /// Keeps the source by which work has been owed longest.
+    pub(crate) fn owe(&mut self, source: Owed, seconds: Option<f64>) {
+        if let Some(seconds) = seconds
+            && self.owed_for_s.is_none_or(|known_s| seconds > known_s)
+        {
+            // Two sources may date the same job a moment apart.
+            if seconds > 0.0
+                && (self.owed_because.is_none()
+                    || self.owed_for_s.is_some_and(|known_s| seconds > known_s + WAITS_S))
+            {
+                self.owed_because = Some(source);
+            }
+            self.owed_for_s = Some(seconds);
+        }
+    }
+
     /// Seconds for which work has been owed, and no job has succeeded.
     pub(crate) fn without_success_s(&self) -> f64 {
         let owed_s = self.owed_for_s.unwrap_or(0.0);

@@ -1,6 +1,6 @@
 //! The records that decide a page, in words.
 
-use crate::diagnosis::harm::{Work, WorkState};
+use crate::diagnosis::harm::{Owed, Work, WorkState};
 use crate::text::{age, ago, counted};
 
 const MOST_TYPES: usize = 5;
@@ -27,7 +27,8 @@ fn describe(name: &str, work: &WorkState) -> String {
     let mut parts = Vec::new();
     match work.owed_for_s {
         Some(seconds) if seconds > 0.0 => {
-            parts.push(format!("jobs due or stuck for {}, limit {}", age(seconds), age(work.wait_limit_s)));
+            let source = work.owed_because.unwrap_or(Owed::DueJob).describe();
+            parts.push(format!("{source} for {}, limit {}", age(seconds), age(work.wait_limit_s)));
         }
         Some(_) => parts.push("no job is due, or only paused ones and leftovers".to_owned()),
         None => {}

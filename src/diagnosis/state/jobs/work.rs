@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
 
-use crate::diagnosis::harm::{Harm, Work, WorkState};
+use crate::diagnosis::harm::{Harm, Owed, Work, WorkState};
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::state::facts::Facts;
@@ -42,22 +42,23 @@ impl<'a> Facts<'a> {
         // Even a few overdue jobs are owed. Their types aren't known, so they may have the longest limit.
         let overdue_s = self.sample.activity.overdue.current().map(|overdue| overdue.longest_s);
         let overdue_s = overdue_s.filter(|seconds| *seconds > self.longest_wait_limit());
-        // The front of the line also moves if each job that starts is lost.
         let late_since = self.sample.activity.pace.as_ref().and_then(|pace| pace.late_since);
         let late_for_s = late_since
             .filter(|_| self.is_any_late() && !self.has_type_limits())
             .map(|at| self.seconds_since(at));
-        let owed = [oldest_due_s, late_for_s, overdue_s, self.owed_by_leases_s()];
         let mut work = WorkState {
             oldest_due_s,
             wait_limit_s: late.limit_s,
-            owed_for_s: owed.into_iter().flatten().max_by(f64::total_cmp),
             last_success_s: self.last_work().map(|at| self.seconds_since(at)),
             proof: self.sample.activity.pace.as_ref().and_then(|pace| pace.proof),
             has_usual_long_run,
             death_share_of_hour: self.spread_deaths().map(Deaths::share),
             ..self.failing_work(None)
         };
+        work.owe(if overdue.is_some() { Owed::OverdueJob } else { Owed::DueJob }, oldest_due_s);
+        work.owe(Owed::LateJobs, late_for_s);
+        work.owe(Owed::OverdueJob, overdue_s);
+        self.owe_for_leases(&mut work);
         // The rates are those of the ready jobs, and may be from before a stop.
         if overdue.is_none() && work.without_success_s() <= STOPPED_AFTER_S {
             work.worked_off_in_s = self.worked_off_in_s();
@@ -103,6 +104,7 @@ impl<'a> Facts<'a> {
                 death_share_of_hour: record.and_then(|record| self.death_share(record)),
                 oldest_due_s,
                 owed_for_s: oldest_due_s,
+                owed_because: oldest_due_s.and(Some(Owed::DueJob)),
                 wait_limit_s: self.wait_limit(Some(name)),
                 last_success_s: last_success.map(|at| self.seconds_since(*at)),
                 has_usual_long_run: long_runs.contains(name),
@@ -148,13 +150,14 @@ impl<'a> Facts<'a> {
 
     /// Since when many jobs have been stuck, or a job that workers should take over. Jobs that began before the last
     /// success don't count, or they would page in each idle hour.
-    fn owed_by_leases_s(&self) -> Option<f64> {
+    fn owe_for_leases(&self, work: &mut WorkState) {
         // Where successes leave no trace, only the ids can rule out that quick jobs come and go beside these. One missing
         // id may be an insert that isn't committed yet.
         let activity = &self.sample.activity;
-        let known_since = activity.pace.as_ref()?.known_since;
+        let Some(pace) = &activity.pace else { return };
+        let known_since = pace.known_since;
         if known_since.is_some() && activity.seen_ends.is_none_or(|seen| seen.lately.succeeded > 1) {
-            return None;
+            return;
         }
         let is_due = self.rescuer() == Some(Rescuer::Claim) && self.sample.ways.lease_assumption.is_none();
         let last_work = self.last_work().max(known_since);
@@ -182,8 +185,9 @@ impl<'a> Facts<'a> {
             }
         }
         stuck_s.sort_by(|a, b| b.total_cmp(a));
-        let owed = [stuck_s.get(MANY_STUCK - 1).copied(), due_s, self.owed_across_restarts_s(&restarted)];
-        owed.into_iter().flatten().max_by(f64::total_cmp)
+        work.owe(Owed::ExpiredLease, due_s);
+        work.owe(Owed::StuckJobs, stuck_s.get(MANY_STUCK - 1).copied());
+        work.owe(Owed::RestartedJobs, self.owed_across_restarts_s(&restarted));
     }
 
     /// Whether a job is handed out again and again, without a back-off. An application's own reaper may do that before
