@@ -35,6 +35,7 @@ text_enum! {
         /// The front of the line also moves if each job that starts is lost.
         LateJobs = "jobs have been late without a break",
         OverdueJob = "a scheduled job has been overdue",
+        CancelledJobs = "jobs that were then cancelled have been due",
         ExpiredLease = "an expired lease has waited for a worker",
         StuckJobs = "many jobs have been stuck",
         RestartedJobs = "jobs have been stuck again and again",

@@ -29,6 +29,9 @@ pub struct Activity {
     pub repeats: Reading<Repeats>,
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub overdue: Reading<Overdue>,
+    /// Only while that goes on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unserved: Option<super::Unserved>,
     /// Unread while no claim is slow.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub slow_claims: Reading<SlowClaims>,

@@ -41,6 +41,7 @@ mod step;
 mod survey;
 mod table_reading;
 mod text_enum;
+mod unserved;
 mod ways;
 mod worker;
 
@@ -113,6 +114,7 @@ pub use survey::*;
 #[doc(hidden)]
 pub use table_reading::*;
 pub(crate) use text_enum::text_enum;
+pub(crate) use unserved::Unserved;
 #[doc(hidden)]
 pub use ways::*;
 #[doc(hidden)]

@@ -18,6 +18,7 @@ use super::readings::{Answers, Audience, Budget, Context, JobFigures, Readings, 
 use super::row_holders::mark_holders;
 use super::server_figures;
 use super::standby;
+use super::unserved::UnservedReader;
 use super::vacuum_blockers::CATALOGS_ONLY;
 use crate::config::{Sampling, Thresholds};
 use crate::diagnosis::Facts;
@@ -35,6 +36,7 @@ pub(super) struct History {
     pub(super) last: Option<Sample>,
     pub(super) readings: Readings,
     pub(super) glimpses: Glimpses,
+    pub(super) unserved: UnservedReader,
     /// Findings need each lease of a dead worker.
     has_dead_holder: bool,
     usage: VecDeque<(DateTime<Utc>, f64)>,

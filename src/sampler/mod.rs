@@ -35,6 +35,7 @@ mod setup;
 mod slow;
 mod standby;
 pub(crate) mod unknown_tables;
+mod unserved;
 mod vacuum_blockers;
 mod worker_steps;
 

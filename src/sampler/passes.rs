@@ -118,6 +118,11 @@ impl Passes {
             history.estimator.follow(sample, followed, thresholds);
             history.glimpses.plan(history.estimator.wants_glimpses(sample), sample.taken_at);
         }
+        for (sample, queue) in samples.iter_mut().zip(&queues) {
+            if let Some(history) = self.histories.get_mut(&sample.queue) {
+                sample.activity.unserved = history.unserved.read(session, pacer, queue, sample).await;
+            }
+        }
         note_dead_holders(&mut self.histories, &samples, thresholds);
         for sample in &mut samples {
             sample.evidence.read_only = known.is_read_only(sample.taken_at);

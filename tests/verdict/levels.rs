@@ -18,7 +18,7 @@ create index on jobs (finished_at);";
 pub const TABLE: [&str; 2] = ["--table", "jobs"];
 
 /// Jobs that started when they were due, and took `run`. The last ended `ago`.
-fn done(ago: &str, run: &str) -> String {
+pub fn done(ago: &str, run: &str) -> String {
     format!(
         "insert into jobs (status, attempts, run_at, locked_at, locked_by, finished_at)
          select 'done', 1, t - interval '{run}', t - interval '{run}', 'w1', t

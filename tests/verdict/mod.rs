@@ -5,6 +5,7 @@ mod levels;
 mod library_verdicts;
 mod own_evidence;
 mod proof;
+mod recovery;
 mod side_evidence;
 mod stuck_leases;
 mod verdicts;

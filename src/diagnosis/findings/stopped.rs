@@ -4,7 +4,7 @@ use super::{Facts, Judged, Verdict, finding};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::figures;
 use crate::model::constants::{MANY_HELD, STOPPED_AFTER_S, WAITS_S};
-use crate::model::{JobMatch, JobState};
+use crate::model::{JobMatch, JobState, Quality};
 use crate::text::{age, count};
 
 finding! {
@@ -44,10 +44,16 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::not_applicable(why);
     }
     let time = age(work.queue.without_success_s());
-    let owed = match facts.sample.counts.running.current() {
+    let mut owed = match facts.sample.counts.running.current() {
         Some(running @ 1..) if facts.awaited_ready() == Some(0) => format!("{} running", count(*running)),
         _ => facts.waiting(),
     };
+    if let Some(unserved) = facts.sample.activity.unserved {
+        owed = format!(
+            "{} cancelled while they waited · {owed}",
+            Quality::of_list(unserved.more).counted(unserved.jobs, "job")
+        );
+    }
     // A hint doesn't end the harm, but the words mustn't contradict it.
     let title = facts.probably_moves().then_some("no job is seen to succeed");
     Judged { title, ..Judged::bad(time.clone()) }

@@ -45,6 +45,7 @@ mod sums;
 mod table_size;
 mod timings;
 mod unjudged;
+mod unserved;
 mod worker_history;
 
 pub(crate) use activity_plan::ActivityPlan;

@@ -45,6 +45,7 @@ pub(in crate::sampler) enum Read {
     /// The verdict then needs recent ends.
     ActivityWhileLate,
     ActivityBesideSurvey,
+    Unserved,
     Errors,
     /// The types of a state that's too large to group.
     Types,
@@ -95,6 +96,7 @@ impl Read {
             Self::Activity             => row(Account::Activity,   0.07, 3.0,     60,   60),
             Self::ActivityWhileLate    => row(Account::Activity,   0.20, 3.0,     60,   60),
             Self::ActivityBesideSurvey => row(Account::Activity,   0.04, 3.0,     60,   60),
+            Self::Unserved             => row(Account::Activity,   0.04, 10.0,    120,  120),
             Self::Errors               => row(Account::Details,    0.20, 0.0,     5,    30),
             Self::Types                => row(Account::Details,    0.05, 0.0,     600,  600),
             Self::DetailsAfterError    => row(Account::Details,    0.20, 5.0,     600,  600),

@@ -58,6 +58,11 @@ impl<'a> Facts<'a> {
         work.owe(if overdue.is_some() { Owed::OverdueJob } else { Owed::DueJob }, oldest_due_s);
         work.owe(Owed::LateJobs, late_for_s);
         work.owe(Owed::OverdueJob, overdue_s);
+        if let Some(unserved) = self.sample.activity.unserved
+            && unserved.due_for_s > self.longest_wait_limit()
+        {
+            work.owe(Owed::CancelledJobs, Some(unserved.due_for_s));
+        }
         self.owe_for_leases(&mut work);
         // The rates are those of the ready jobs, and may be from before a stop.
         if overdue.is_none() && work.without_success_s() <= STOPPED_AFTER_S {

@@ -96,7 +96,7 @@ impl LibraryBuilder<'_> {
     }
 
     /// Seconds from a time of the table until now. An infinite time is no error.
-    pub(super) fn ago(&self, time: &str) -> String {
+    pub(in crate::queue::observe) fn ago(&self, time: &str) -> String {
         format!("date_part('epoch', now()) - date_part('epoch', {})", self.l.to_timestamptz(time))
     }
 
