@@ -1,6 +1,7 @@
 //! Opens the queues of a database for a command, and says why if that fails.
 
 use super::{Failure, print_warnings};
+use crate::operations::LocalAudit;
 use crate::postgres::{Conninfo, Purpose, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Queue, QueueError};
@@ -14,7 +15,11 @@ pub(super) async fn connect_sampler(setup: sampler::Setup) -> Result<Sampler, Fa
 
 pub(super) async fn open_sampler(setup: &sampler::Setup) -> Result<Sampler, Failure> {
     let error = match Sampler::connect(setup.clone()).await {
-        Ok(sampler) => return Ok(sampler),
+        Ok(mut sampler) => {
+            let mut audit = LocalAudit::new(setup.conninfo.address());
+            sampler.follow_deeds(Box::new(move || audit.read_deeds()));
+            return Ok(sampler);
+        }
         Err(error) => error,
     };
     let mut notes = Vec::new();

@@ -119,6 +119,9 @@ pub(crate) struct WorkState {
     pub deaths_in_a_row: Option<u64>,
     pub death_share_of_hour: Option<f64>,
     pub is_paused: bool,
+    /// Since a pause of these jobs has ended. Failures and waits from before that don't page.
+    #[serde(rename = "resumed_seconds")]
+    pub resumed_s: Option<f64>,
 }
 
 impl WorkState {
@@ -155,7 +158,9 @@ impl WorkState {
         let pause_s = self.failure_gap_s.map_or(BROKEN_IS_OVER_S, |gap_s| gap_s * FAR_QUICKER);
         let pause_s = pause_s.clamp(STOPPED_AFTER_S, BROKEN_IS_OVER_S);
         let goes_on = self.failed_share >= Some(FAILING_SHARE)
-            && self.last_failure_s.is_some_and(|seconds| seconds <= pause_s);
+            && self
+                .last_failure_s
+                .is_some_and(|seconds| seconds <= pause_s.min(self.resumed_s.unwrap_or(pause_s)));
         self.lasting_failed_share >= Some(share) && goes_on && !self.is_paused
     }
 

@@ -12,12 +12,15 @@ use super::other_states::{UnknownRows, doubt_counts, forget_jobs};
 use super::pace::{FromCounters, Progress};
 use super::past::Remembered;
 use super::rates::WorkerHistory;
+use super::resumes::Resumes;
 use super::row_locks::RowLockWatch;
 use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
+use super::times::seconds_before;
 use crate::config::Thresholds;
 use crate::model::{
-    Activity, Counters, Flow, JobState, Lease, Reading, Sample, Trouble, Turnover, Vitals, WorkerRow,
+    Activity, Counters, Deed, Flow, JobState, Lease, OwnDeed, Reading, Sample, Trouble, Turnover, Vitals,
+    WorkerRow,
 };
 
 #[derive(Default)]
@@ -37,6 +40,7 @@ pub(crate) struct Estimator {
     have_rows_begun_to_leave: bool,
     was_none_done: bool,
     past: Remembered,
+    resumes: Resumes,
     runs: RunWatch,
     row_locks: RowLockWatch,
     sessions: SessionWatch,
@@ -70,6 +74,15 @@ impl Estimator {
     /// Whether the second round should look for rows in an unknown state now, before they're taken for finished jobs.
     pub(crate) fn wants_other_states(&self) -> bool {
         self.have_rows_begun_to_leave
+    }
+
+    /// `now` is the server's time.
+    pub(crate) fn add_deed(&mut self, own: &OwnDeed, now: DateTime<Utc>) {
+        let Some(at) = seconds_before(now, own.ago_s) else { return };
+        match &own.deed {
+            Deed::Released => self.runs.add_release(at),
+            Deed::Resumed(name) => self.resumes.add_earlier(name, at),
+        }
     }
 
     pub(crate) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
@@ -154,6 +167,7 @@ impl Estimator {
             self.ends.add(ends, sample, self.counters.last_id);
         }
         sample.activity = Activity { attempts: self.ends.attempts.clone(), ..take(&mut read.activity) };
+        sample.activity.resumed = self.resumes.update(sample);
         if !sample.groups.is_unread() && !self.ends.done.is_unread() {
             sample.groups.by_type.insert(JobState::Done, self.ends.done.clone());
         }

@@ -28,6 +28,7 @@ mod past;
 mod pauses;
 mod proof;
 mod rates;
+mod resumes;
 mod row_locks;
 mod runs;
 mod session_watch;

@@ -33,6 +33,8 @@ pub(crate) const MOST_GLIMPSED: usize = 50;
 const MAX_LAPSED: usize = 1_000;
 /// A lease that would have ended this soon after it was last seen has probably expired.
 const MOMENT: TimeDelta = TimeDelta::seconds(2);
+/// A release is noted this long after its first commit, at most.
+const RELEASE_TAKES: TimeDelta = TimeDelta::seconds(5);
 
 /// A lease as it was last seen.
 struct Run {
@@ -132,6 +134,8 @@ pub(super) struct RunWatch {
     glimpsed: HashMap<String, Run>,
     types: BTreeMap<String, TypeRuns>,
     starts: HolderStarts,
+    /// When a person last released leases.
+    released_at: Option<DateTime<Utc>>,
 }
 
 impl RunWatch {
@@ -180,6 +184,22 @@ impl RunWatch {
         })
     }
 
+    /// The leases that vanished then weren't taken over. A sample may already have seen their jobs start again.
+    pub(super) fn add_release(&mut self, at: DateTime<Utc>) {
+        self.released_at = Some(at);
+        for run in self.running.values_mut() {
+            if run.lease.known_start().is_some_and(|start| start >= at - RELEASE_TAKES) {
+                run.lease.run.taken_over_after_s = None;
+                run.lease.run.is_taken_over_again = false;
+            }
+        }
+    }
+
+    /// Whether a person has released leases since this one was last seen.
+    fn is_released(&self, run: &Run) -> bool {
+        self.released_at.is_some_and(|at| at + MOMENT >= run.seen_at)
+    }
+
     /// Takes leases that were read between two samples. The next sample shows which of them have ended.
     pub(super) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
         for mut lease in leases {
@@ -226,6 +246,7 @@ impl RunWatch {
             lease.run.is_start_seen = self.was_whole || earlier.is_some();
         }
         if let Some(earlier) = earlier
+            && !self.is_released(&earlier)
             && earlier.may_go_on(lease, sample)
         {
             lease.run.taken_over_after_s = earlier.lease.known_run_s(sample.taken_at);
@@ -341,6 +362,32 @@ mod tests {
     fn the_example() {
         assert_eq!(longest_s(watch(20, |s| (s <= 12).then(|| lease(1, 0)))), 12.0);
         assert_eq!(longest_s(watch(50, |s| (s <= 40).then(|| lease(1, 0)))), 1.0);
+    }
+
+    #[test]
+    fn a_job_that_a_person_has_released_is_not_taken_over() {
+        // The lease expires at 10 s, and its job runs again from 30 s. A release is noted before or after that sample.
+        for (noted_at, is_taken_over) in
+            [(None, true), (Some(15), true), (Some(30), false), (Some(31), false)]
+        {
+            let mut watch = RunWatch::default();
+            let mut sample = Sample::empty("jobs", at(0));
+            sample.ways.is_foreign = true;
+            for second in 0..35 {
+                let held = match second {
+                    ..30 => Lease { expires: Some(at(10)), ..lease(1, 0) },
+                    _ => Lease { attempts: Some(2), ..lease(1, 30) },
+                };
+                if noted_at == Some(second) {
+                    watch.add_release(at(second));
+                }
+                sample.taken_at = at(second);
+                sample.leases = Reading::exact(vec![held], at(second));
+                watch.update(&mut sample);
+            }
+            let run = &sample.leases.current().unwrap()[0].run;
+            assert_eq!(run.taken_over_after_s.is_some(), is_taken_over, "{noted_at:?}");
+        }
     }
 
     #[test]

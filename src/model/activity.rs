@@ -32,6 +32,8 @@ pub struct Activity {
     /// Only while that goes on.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unserved: Option<super::Unserved>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub resumed: Vec<super::Resumed>,
     /// Unread while no claim is slow.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub slow_claims: Reading<SlowClaims>,

@@ -10,6 +10,7 @@ mod checklist;
 mod clients;
 mod connection_state;
 pub(crate) mod constants;
+mod deed;
 mod doctor;
 mod drain;
 mod event;
@@ -55,6 +56,7 @@ pub use checklist::*;
 pub use clients::*;
 #[doc(hidden)]
 pub use connection_state::*;
+pub(crate) use deed::{Deed, OwnDeed, Resumed};
 #[doc(hidden)]
 pub use doctor::*;
 pub(crate) use drain::UnrecordedFailure;

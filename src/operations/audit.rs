@@ -7,7 +7,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
 use crate::config::{open_private_log, state_file};
-use crate::model::{Audited, JobAction};
+use crate::model::{Audited, Deed, JobAction, OwnDeed};
 use crate::text::clean;
 
 /// At most this many bytes at the end of the file are read.
@@ -25,6 +25,8 @@ pub(super) struct Line {
     /// Only if the database has no record of the action.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changed: Option<ChangedJobs>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub deed: Option<Deed>,
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -46,6 +48,7 @@ impl Line {
             what: String::new(),
             outcome: String::new(),
             changed: None,
+            deed: None,
         }
     }
 }
@@ -91,18 +94,11 @@ impl LocalAudit {
 
     /// The actions of the last hour that no earlier call has returned, oldest first.
     pub(crate) fn read_new(&mut self) -> Vec<Audited> {
-        let since = Utc::now() - TimeDelta::hours(1);
-        let bytes = audit_path().and_then(|path| self.new_lines(&path, since).ok()).unwrap_or_default();
         let mut all: Vec<Audited> = Vec::new();
-        for line in
-            bytes.split(|byte| *byte == b'\n').filter_map(|line| serde_json::from_slice::<Line>(line).ok())
-        {
+        for line in self.new_of_server() {
             let (Some(changed), Some(action)) = (line.changed, JobAction::from_word(&line.how)) else {
                 continue;
             };
-            if line.server != self.server || line.at < since {
-                continue;
-            }
             // The lines for a list of ids have the same time.
             match all.last_mut().filter(|last| last.at == line.at) {
                 Some(last) => last.jobs += changed.jobs,
@@ -120,6 +116,32 @@ impl LocalAudit {
             }
         }
         all
+    }
+
+    /// The same for a watch, which mustn't take their effects for new trouble.
+    pub(crate) fn read_deeds(&mut self) -> Vec<OwnDeed> {
+        let mut lines = self.new_of_server();
+        lines.dedup_by_key(|line| line.at);
+        let mut all = Vec::new();
+        for line in lines {
+            if let Some(deed) = line.deed {
+                all.push(OwnDeed {
+                    queue: line.queue,
+                    deed,
+                    ago_s: (Utc::now() - line.at).as_seconds_f64().max(0.0),
+                });
+            }
+        }
+        all
+    }
+
+    fn new_of_server(&mut self) -> Vec<Line> {
+        let since = Utc::now() - TimeDelta::hours(1);
+        let bytes = audit_path().and_then(|path| self.new_lines(&path, since).ok()).unwrap_or_default();
+        let lines = bytes
+            .split_inclusive(|byte| *byte == b'\n')
+            .filter_map(|line| serde_json::from_slice::<Line>(line).ok());
+        lines.filter(|line| line.server == self.server && line.at >= since).collect()
     }
 
     fn new_lines(&mut self, path: &Path, since: DateTime<Utc>) -> std::io::Result<Vec<u8>> {

@@ -31,7 +31,7 @@ use std::time::Duration;
 
 use tokio::time::{sleep, timeout};
 
-use crate::model::{Ended, Event, Note, Operation, Preview, Sink};
+use crate::model::{Deed, Ended, Event, JobAction, Note, Operation, Preview, Sink};
 use crate::postgres::{Conninfo, Error, Fields, Purpose, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{Queue, QueueError};
@@ -236,6 +236,13 @@ impl Operator {
             is_news.then(|| ChangedJobs { jobs, job: job.to_owned(), reason: self.reason.clone() })
         };
         line.outcome.clone_from(&changed.ended.text);
+        line.deed = match &preview.operation {
+            Operation::Jobs { action: JobAction::Release, .. } if changed.jobs > 0 => Some(Deed::Released),
+            Operation::Pause { job_type, on: false, .. } if changed.ended.ok => {
+                Some(Deed::Resumed(job_type.clone()))
+            }
+            _ => None,
+        };
         if preview.listed.is_empty() {
             line.changed = note(changed.jobs, preview.jobs.first().map_or("", |job| &job.id));
             return vec![line];

@@ -17,7 +17,7 @@ use super::looking_back::read_last_hour;
 use super::new_guesses::NewGuesses;
 use super::opened::{Opened, open};
 use super::pacer::{Pacer, Read};
-use super::passes::{Extent, Passes, Site};
+use super::passes::{Extent, NewDeeds, Passes, Site};
 use super::queue_changes::describe_changes;
 use super::readings::{Audience, Surveys};
 use super::setup::Setup;
@@ -118,6 +118,10 @@ impl Sampler {
 
     pub(super) fn pacer(&self) -> Pacer {
         self.pacer.clone()
+    }
+
+    pub(crate) fn follow_deeds(&mut self, new_deeds: NewDeeds) {
+        self.passes.new_deeds = Some(new_deeds);
     }
 
     pub(crate) fn own_releases(&self) -> super::OwnReleases {

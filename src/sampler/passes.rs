@@ -9,8 +9,12 @@ use super::own_releases::OwnReleases;
 use super::pacer::Pacer;
 use super::readings::{Audience, Surveys};
 use super::setup::Setup;
+use crate::model::OwnDeed;
 use crate::postgres::{Error, Session};
 use crate::queue::{BATCH, Queue};
+
+/// Returns what people on this machine have done since its last call.
+pub(super) type NewDeeds = Box<dyn FnMut() -> Vec<OwnDeed> + Send + Sync>;
 
 #[derive(Default)]
 pub(super) struct Passes {
@@ -19,6 +23,7 @@ pub(super) struct Passes {
     pub activity: ActivityWatch,
     pub rewinds: Rewinds,
     pub releases: OwnReleases,
+    pub new_deeds: Option<NewDeeds>,
     /// The number of the current pass.
     pub number: u64,
 }
@@ -112,6 +117,19 @@ impl Passes {
         let queues: Vec<Queue> = queues.iter().map(|queue| self.surveys.queue(queue)).collect();
         let followed = Box::pin(self.activity.read(context, &queues, &samples)).await;
         let first_jobs_ms = self.activity.first_jobs_took(&queues).as_secs_f64() * 1e3;
+        if let Some(new_deeds) = &mut self.new_deeds
+            && let Some(sample) = samples.first()
+        {
+            for own in new_deeds() {
+                if known.queues.iter().any(|queue| queue.name() == own.queue) {
+                    self.histories
+                        .entry(own.queue.clone())
+                        .or_default()
+                        .estimator
+                        .add_deed(&own, sample.taken_at);
+                }
+            }
+        }
         for (sample, followed) in samples.iter_mut().zip(followed) {
             sample.cost.pass_ms += first_jobs_ms;
             let history = self.histories.entry(sample.queue.clone()).or_default();

@@ -2,6 +2,8 @@
 
 use std::time::Instant;
 
+use chrono::{DateTime, Utc};
+
 use super::pacer::{Pacer, Read};
 use crate::model::constants::{STOPPED_AFTER_S, WAITS_S};
 use crate::model::{Sample, Unserved};
@@ -26,9 +28,11 @@ impl UnservedReader {
         sample: &Sample,
     ) -> Option<Unserved> {
         let pace = sample.activity.pace.as_ref()?;
-        let last_work = pace.only_restarts_since.or(pace.last_progress).max(pace.known_since);
-        let span_s = last_work
-            .map_or(LONGEST_SPAN_S, |at| (sample.taken_at - at).as_seconds_f64().min(LONGEST_SPAN_S));
+        let last_resume = sample.activity.resumed.first().map(|resumed| resumed.at);
+        let since = |at: Option<DateTime<Utc>>| {
+            at.map_or(LONGEST_SPAN_S, |at| (sample.taken_at - at).as_seconds_f64().min(LONGEST_SPAN_S))
+        };
+        let span_s = since(pace.only_restarts_since.or(pace.last_progress).max(last_resume));
         // The cancelled jobs may have been paused.
         if span_s <= STOPPED_AFTER_S || sample.pauses.value().is_some_and(|all| !all.is_empty()) {
             self.found = None;
@@ -38,7 +42,10 @@ impl UnservedReader {
         let may_be_hidden = (WAITS_S..STOPPED_AFTER_S).contains(&oldest_s);
         let began = Instant::now();
         if (may_be_hidden || self.found.is_some()) && self.due.is_none_or(|due| due <= began) {
-            if let Ok(found) = Box::pin(queue.unserved(session, span_s, sample.survey.is_some())).await {
+            if let Ok(found) =
+                Box::pin(queue.unserved(session, span_s, since(pace.known_since), sample.survey.is_some()))
+                    .await
+            {
                 self.found = found.filter(Unserved::goes_on);
             }
             self.due = Some(pacer.next_after(Read::Unserved, began.elapsed(), began));

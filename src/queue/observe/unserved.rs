@@ -11,18 +11,22 @@ const STATEMENT: &str = include_str!("sql/activity/unserved.sql");
 const ROWS: i64 = 20_000;
 
 impl Queue {
-    /// Covers the last `seconds`. `None` if the table doesn't date cancellations, or if it `is_large` and has no cheap way to them.
+    /// Covers the last `seconds`, or only the last `certain_s` if the table may delete its successes.
+    /// `None` if the table doesn't date cancellations, or if it `is_large` and has no cheap way to them.
     pub(crate) async fn unserved(
         &self,
         session: &Session,
         seconds: f64,
+        certain_s: f64,
         is_large: bool,
     ) -> Result<Option<Unserved>, Error> {
         if self.lacks_due_times() {
             return Ok(None);
         }
         let Some(sql) = self.builder().unserved(is_large) else { return Ok(None) };
-        let row = session.query_one(&sql, &[(&ROWS, Type::INT8), (&seconds, Type::FLOAT8)]).await?;
+        let row = session
+            .query_one(&sql, &[(&ROWS, Type::INT8), (&seconds, Type::FLOAT8), (&certain_s, Type::FLOAT8)])
+            .await?;
         Ok(Some(Unserved {
             jobs: column::<i64>(&row, "jobs")?.unsigned_abs(),
             more: column(&row, "more")?,
@@ -34,17 +38,25 @@ impl Queue {
 }
 
 impl LibraryBuilder<'_> {
+    /// Leaves out the rows of other queues.
+    fn is_own_in_state(&self, state: JobState) -> String {
+        let mut condition = "false".to_owned();
+        for source in self.l.sources(state).iter().filter(|source| source.from.is_none()) {
+            condition += &format!(" or {}", self.is(source));
+        }
+        format!("({condition})")
+    }
+
     fn unserved(&self, is_large: bool) -> Option<String> {
         let job = &self.l.job;
         let ended = job.finished_at.as_ref()?;
-        let sources = self.l.sources(JobState::Cancelled).iter().filter(|source| source.from.is_none());
-        let conditions: Vec<String> = sources.map(|source| format!("({})", self.is(source))).collect();
-        if conditions.is_empty() {
+        if !self.has_state_in_table(JobState::Cancelled) {
             return None;
         }
+        let done = self.is_own_in_state(JobState::Done);
         let mut wanted = format!(
-            "({}) and coalesce({}, 0) = 0",
-            conditions.join(" or "),
+            "{} and coalesce({}, 0) = 0",
+            self.is_own_in_state(JobState::Cancelled),
             Self::whole(job.attempts.as_ref())
         );
         if let Some(started) = &job.started_at {
@@ -53,7 +65,7 @@ impl LibraryBuilder<'_> {
         let newest = match self.has_whole_ids() {
             true => format!("order by {} desc", job.id),
             false if is_large => return None,
-            false => format!("where {wanted} order by ({ended}) desc nulls last"),
+            false => format!("where {wanted} or {done} order by ({ended}) desc nulls last"),
         };
         let due = format!("greatest({}, {})", job.run_at, job.created_at.as_ref().unwrap_or(&job.run_at));
         Some(fill(
@@ -61,6 +73,7 @@ impl LibraryBuilder<'_> {
             &[
                 ("table", &self.p.relation()),
                 ("newest", &newest),
+                ("done", &done),
                 ("wanted", &wanted),
                 ("due_ago", &self.ago(&due)),
                 ("ended_ago", &self.ago(ended)),

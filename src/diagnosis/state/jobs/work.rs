@@ -38,14 +38,17 @@ impl<'a> Facts<'a> {
     fn work_of_queue(&self, has_usual_long_run: bool) -> WorkState {
         let overdue = self.overdue_lateness();
         let late = overdue.unwrap_or(self.lateness());
-        let oldest_due_s = self.sample.vitals.oldest_ready.is_current().then_some(late.seconds);
+        let at_most_s = if overdue.is_some() { None } else { self.longest_wait_since_resume_s() };
+        let at_most_s = at_most_s.unwrap_or(f64::INFINITY);
+        let oldest_due_s =
+            self.sample.vitals.oldest_ready.is_current().then_some(late.seconds.min(at_most_s));
         // Even a few overdue jobs are owed. Their types aren't known, so they may have the longest limit.
         let overdue_s = self.sample.activity.overdue.current().map(|overdue| overdue.longest_s);
         let overdue_s = overdue_s.filter(|seconds| *seconds > self.longest_wait_limit());
         let late_since = self.sample.activity.pace.as_ref().and_then(|pace| pace.late_since);
         let late_for_s = late_since
             .filter(|_| self.is_any_late() && !self.has_type_limits())
-            .map(|at| self.seconds_since(at));
+            .map(|at| self.seconds_since(at).min(at_most_s));
         let mut work = WorkState {
             oldest_due_s,
             wait_limit_s: late.limit_s,
@@ -69,6 +72,27 @@ impl<'a> Facts<'a> {
             work.worked_off_in_s = self.worked_off_in_s();
         }
         work
+    }
+
+    fn resumed_s(&self, job_type: &str) -> Option<f64> {
+        let resumed = self.sample.activity.resumed.iter().find(|resumed| resumed.pause.covers(job_type))?;
+        Some(self.seconds_since(resumed.at))
+    }
+
+    /// The longest wait, if each counts from the end of its type's pause. `None` if no job is older than that.
+    fn longest_wait_since_resume_s(&self) -> Option<f64> {
+        if let Some(seconds) = self.resumed_s("") {
+            return Some(seconds);
+        }
+        let mut longest_s = 0.0_f64;
+        let mut was_any_paused = false;
+        for of in self.ready_types() {
+            let waited_s = of.edge.unwrap_or(0.0);
+            let resumed_s = self.resumed_s(&of.job_type).unwrap_or(f64::INFINITY);
+            was_any_paused |= resumed_s < waited_s;
+            longest_s = longest_s.max(waited_s.min(resumed_s));
+        }
+        was_any_paused.then_some(longest_s)
     }
 
     /// The wait of scheduled jobs that are past their time, if they're later than any ready job, and can't be leftovers.
@@ -124,6 +148,7 @@ impl<'a> Facts<'a> {
         let mut work = WorkState {
             job_type: job_type.map(str::to_owned),
             is_paused: self.pauses().iter().any(|pause| pause.covers(job_type.unwrap_or(""))),
+            resumed_s: self.resumed_s(job_type.unwrap_or("")),
             ..WorkState::default()
         };
         let Some(of) = self

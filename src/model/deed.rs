@@ -1,0 +1,28 @@
+//! Things that a person has done to a queue, and that its rows don't show.
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+
+use super::Pause;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Deed {
+    Released,
+    /// With the name of the pause. An empty one stands for all.
+    Resumed(String),
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct OwnDeed {
+    pub queue: String,
+    pub deed: Deed,
+    pub ago_s: f64,
+}
+
+/// A pause that has ended within the last hour.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Resumed {
+    pub pause: Pause,
+    pub at: DateTime<Utc>,
+}
