@@ -13,6 +13,7 @@ use super::pace::{FromCounters, Progress};
 use super::past::Remembered;
 use super::rates::WorkerHistory;
 use super::resumes::Resumes;
+use super::retries::Retries;
 use super::row_locks::RowLockWatch;
 use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
@@ -41,6 +42,7 @@ pub(crate) struct Estimator {
     was_none_done: bool,
     past: Remembered,
     resumes: Resumes,
+    retries: Retries,
     runs: RunWatch,
     row_locks: RowLockWatch,
     sessions: SessionWatch,
@@ -176,6 +178,9 @@ impl Estimator {
         }
         let gone = turnover.map(|turnover| turnover.gone as f64);
         self.counters.are_ids_gone = gone.map(|jobs| jobs > 0.0);
+        if let Some(first_jobs) = &mut read.first_jobs {
+            self.counters.do_retried_jobs_wait = self.retries.redate(first_jobs, sample);
+        }
         self.pace.update(sample, &read, self.counters, &self.ends, limits);
         if let Some(connected) = &read.connected {
             self.sessions.add(connected, sample.taken_at);

@@ -28,6 +28,8 @@ struct Waiting {
     job: FirstJob,
     is_replaced: bool,
     is_overtaken: bool,
+    /// Ids up to this one were gone before it was seen to wait. A retried job has an old id, but they didn't pass it.
+    joined_after: Option<i64>,
 }
 
 /// What has become of the followed jobs since the last pass.
@@ -49,6 +51,8 @@ pub(super) struct LineWatch {
     /// The longest wait comes first.
     waiting: Vec<Waiting>,
     skips_forgotten: bool,
+    /// About the last id that had left the queue in the pass before.
+    last_gone: Option<i64>,
 }
 
 impl LineWatch {
@@ -102,7 +106,12 @@ impl LineWatch {
     fn add(&mut self, read: &FirstJobs) {
         for job in &read.jobs {
             if self.waiting.iter().all(|known| known.job.id != job.id) {
-                self.waiting.push(Waiting { job: job.clone(), is_replaced: false, is_overtaken: false });
+                self.waiting.push(Waiting {
+                    job: job.clone(),
+                    is_replaced: false,
+                    is_overtaken: false,
+                    joined_after: self.last_gone,
+                });
             }
         }
         self.waiting.sort_by_key(|known| known.job.due);
@@ -173,12 +182,17 @@ impl LineWatch {
         }
         let not_run = sample.counts.open().zip(given_up).map(|(open, given_up)| open + given_up as i64);
         let before_gap = newest.zip(not_run).map(|(id, jobs)| id.saturating_sub(jobs + gap));
+        self.last_gone = before_gap.map(|id| id.saturating_add(gap));
         for known in &mut self.waiting {
             let due = known.job.due;
             // A job that was scheduled has an old id, although nothing may have run since it became due.
             let may_have_worked = pace.last_progress > Some(due) || pace.known_since.is_some();
-            let is_before_gap =
-                !read.shares_ids && known.job.id.parse::<i64>().is_ok_and(|id| Some(id) <= before_gap);
+            let is_before_gap = !read.shares_ids
+                && known
+                    .job
+                    .id
+                    .parse::<i64>()
+                    .is_ok_and(|id| Some(id).max(known.joined_after) <= before_gap);
             known.is_overtaken |= is_before_gap && may_have_worked
                 || served_after.is_some_and(|at| (at - due).as_seconds_f64() > WAITS_S);
             known.is_overtaken &= !known.is_replaced;
@@ -221,6 +235,25 @@ mod tests {
 
     use super::*;
     use crate::queue::FoundJob;
+
+    #[test]
+    fn only_ids_that_go_while_a_job_waits_overtake_it() {
+        let now = DateTime::UNIX_EPOCH;
+        let mut sample = Sample::empty("jobs", now);
+        let counts = &mut sample.counts;
+        for count in [&mut counts.ready, &mut counts.scheduled, &mut counts.running, &mut counts.failed] {
+            *count = crate::model::Reading::exact(1, now);
+        }
+        let pace = Pace { known_since: Some(now), ..Pace::default() };
+        let mut line = LineWatch::default();
+        line.mark_overtaken(&sample, &pace, Some(5_000), None, &Followed::default());
+        let jobs = vec![FirstJob { id: "7".to_owned(), due: now, attempts: Some(0) }];
+        line.update(&FirstJobs { jobs, skips_forgotten: false, found: None }, &[]);
+        for (last_id, is_overtaken) in [(5_000, false), (5_100, true)] {
+            line.mark_overtaken(&sample, &pace, Some(last_id), None, &Followed::default());
+            assert_eq!(line.is_first_overtaken(), is_overtaken, "{last_id}");
+        }
+    }
 
     #[test]
     fn the_example() {

@@ -29,6 +29,7 @@ mod pauses;
 mod proof;
 mod rates;
 mod resumes;
+mod retries;
 mod row_locks;
 mod runs;
 mod session_watch;

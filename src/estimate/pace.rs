@@ -23,7 +23,7 @@ use super::shrinking::{Front, Shrinking};
 use super::times::{latest, seconds_before, seconds_between};
 use crate::config::Thresholds;
 use crate::model::constants::{FEW_FAILED, HINTED_RATE, JUST_NOW_S, MISSING_IDS, WAITS_S};
-use crate::model::{Lease, Pace, Proof, Reading, Sample, Trouble};
+use crate::model::{Lease, Line, Pace, Proof, Reading, Sample, Trouble};
 
 /// A give-up may be committed this long after the time that it records.
 const COMMIT_S: f64 = 5.0;
@@ -44,6 +44,8 @@ pub(super) struct FromCounters {
     pub newly_given_up: i64,
     /// Whether jobs that are missing from the counts may be in an unknown state.
     pub may_unknown_rows_grow: bool,
+    /// Whether the first jobs have waited for less time than their rows say.
+    pub do_retried_jobs_wait: bool,
 }
 
 #[derive(Default)]
@@ -122,6 +124,13 @@ impl Progress {
             }
             self.line.mark_overtaken(sample, &pace, counters.last_id, ends.served_after, read);
             sample.activity.line = self.line.describe(now);
+            if counters.do_retried_jobs_wait && sample.activity.line.is_none() {
+                sample.activity.line = Some(Line {
+                    overtaken: Vec::new(),
+                    has_more: false,
+                    others_s: self.line.first_wait_s(now),
+                });
+            }
         }
         pace.dropped = self.dropped.update(sample, |seconds| ends.succeeded_within(seconds));
         pace.shrinks_by = self.shrinks_by(sample, &change, ends);

@@ -64,7 +64,11 @@ impl<'a> Facts<'a> {
 
     /// Types are counted less often. The wait has grown since, if this type's oldest job is still the first in line.
     pub(in crate::diagnosis) fn wait_of(&self, of: &TypeCount) -> f64 {
-        let counted_s = of.edge.unwrap_or(0.0);
+        let mut counted_s = of.edge.unwrap_or(0.0);
+        if self.sample.activity.line.as_ref().is_some_and(|line| line.overtaken.is_empty()) {
+            // A retried job may have kept its old due time.
+            counted_s = counted_s.min(self.oldest());
+        }
         let since_s =
             self.backlog.map_or(0.0, |backlog| (self.sample.taken_at - backlog.taken_at).as_seconds_f64());
         let is_first = self.ready_types().all(|other| other.edge <= of.edge);

@@ -1,0 +1,112 @@
+//! Since when have jobs waited that a person has retried?
+//!
+//! Some tables keep a job's old due time. It then seems to have waited for hours, while all others passed it by. But if
+//! failed jobs have just become fewer, a job that the last read would have shown, and didn't, has only now come back.
+
+use chrono::{DateTime, Utc};
+
+use super::observation::FirstJobs;
+use super::times::seconds_before;
+use crate::model::Sample;
+use crate::model::constants::{MOST_LEFTOVERS, WAITS_S};
+
+#[derive(Default)]
+pub(super) struct Retries {
+    last_read: Option<LastRead>,
+    retry: Option<Retry>,
+}
+
+struct LastRead {
+    failed_jobs: Option<u64>,
+    /// All jobs that were due before this time were read.
+    whole_before: DateTime<Utc>,
+    /// Those of them that weren't retried.
+    ids: Vec<String>,
+}
+
+struct Retry {
+    at: DateTime<Utc>,
+    before: LastRead,
+    /// Its jobs in the last read.
+    ids: Vec<String>,
+}
+
+impl Retries {
+    /// Makes retried jobs due at their retry. Returns whether there are any.
+    pub(super) fn redate(&mut self, read: &mut FirstJobs, sample: &Sample) -> bool {
+        let now = sample.taken_at;
+        let failed_jobs = sample.counts.failed.exact_value().copied();
+        if let Some(before) = self.last_read.take()
+            && before.failed_jobs.zip(failed_jobs).is_some_and(|(was, is)| is < was)
+        {
+            // Jobs of an earlier retry that still wait keep their time.
+            let still_wait = |earlier: &&Retry| read.jobs.iter().any(|job| earlier.ids.contains(&job.id));
+            let at = self.retry.as_ref().filter(still_wait).map_or(now, |earlier| earlier.at);
+            self.retry = Some(Retry { at, before, ids: Vec::new() });
+        }
+        let mut ids = Vec::new();
+        let mut retried = Vec::new();
+        for job in &mut read.jobs {
+            match &self.retry {
+                Some(Retry { at, before, .. })
+                    if job.due < before.whole_before && !before.ids.contains(&job.id) =>
+                {
+                    job.due = job.due.max(*at);
+                    retried.push(job.id.clone());
+                }
+                _ => ids.push(job.id.clone()),
+            }
+        }
+        if retried.is_empty() {
+            self.retry = None;
+        }
+        let mut whole_before = seconds_before(now, WAITS_S).unwrap_or(now);
+        if let Some(retry) = &mut self.retry {
+            retry.ids = retried;
+            // The retried jobs may hide the others.
+            whole_before = retry.before.whole_before;
+            ids.clone_from(&retry.before.ids);
+        } else if let Some(last) = read.jobs.get(MOST_LEFTOVERS) {
+            // A due time is worked out anew from each read.
+            whole_before = seconds_before(last.due, WAITS_S).unwrap_or(last.due);
+        }
+        self.last_read = Some(LastRead { failed_jobs, whole_before, ids });
+        self.retry.is_some()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::TimeDelta;
+
+    use super::*;
+    use crate::model::Reading;
+    use crate::queue::FirstJob;
+
+    /// Returns the waits of these jobs. Each is named by the second at which it became due.
+    fn look(retries: &mut Retries, second: i64, failed: u64, due: &[i64]) -> Vec<i64> {
+        let at = |second| DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+        let mut sample = Sample::empty("jobs", at(second));
+        sample.counts.failed = Reading::exact(failed, at(second));
+        let jobs =
+            due.iter().map(|due| FirstJob { id: due.to_string(), due: at(*due), attempts: None }).collect();
+        let mut read = FirstJobs { jobs, skips_forgotten: false, found: None };
+        retries.redate(&mut read, &sample);
+        read.jobs.iter().map(|job| (at(second) - job.due).num_seconds()).collect()
+    }
+
+    #[test]
+    fn a_retried_job_waits_from_its_retry_and_the_others_as_before() {
+        let mut retries = Retries::default();
+        look(&mut retries, 1000, 9, &[500]);
+        assert_eq!(look(&mut retries, 1001, 7, &[10, 20, 500]), [0, 0, 501]);
+        assert_eq!(look(&mut retries, 1400, 6, &[10, 20, 500, 1200]), [399, 399, 900, 200]);
+    }
+
+    #[test]
+    fn a_job_that_comes_back_from_a_run_keeps_its_wait() {
+        let mut retries = Retries::default();
+        look(&mut retries, 1000, 9, &[]);
+        assert_eq!(look(&mut retries, 1001, 9, &[10]), [991]);
+    }
+}
