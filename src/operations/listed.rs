@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
 
-use super::batches::Tally;
+use super::batches::{NAMED, Tally};
 use super::one_job::{DECLINED, Scene, add_live, changed_text, describe};
 use super::times::TimeRange;
 use crate::model::{
@@ -35,6 +35,7 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobM
             continue;
         }
         let row = match refusal(scene, only, &job.facts) {
+            Some(why) if at < NAMED => Err(scene.with_job_in_the_way(why, id, &job.facts).await),
             Some(why) => Err(why),
             None => {
                 preview.takes_live_jobs |= scene.live_warning(&job.facts).is_some();
@@ -87,8 +88,8 @@ fn refusal(scene: Scene<'_>, only: &JobMatch, facts: &JobFacts) -> Option<String
 async fn leave_out_skipped(scene: Scene<'_>, preview: &mut Preview) -> Result<(), Error> {
     let mut skipped = HashMap::new();
     for foreseen in scene.queue.foresee(scene.session, scene.action, &preview.jobs).await? {
-        if let Fate::Skipped(why) = foreseen.fate {
-            skipped.insert(foreseen.version, why);
+        if let Fate::Skipped(skip) = foreseen.fate {
+            skipped.insert(foreseen.version, skip.text);
         }
     }
     preview.jobs.retain(|job| !skipped.contains_key(&job.version));
@@ -140,7 +141,8 @@ impl<'a> Results<'a> {
                     self.all.push(result);
                     continue;
                 }
-                (Some(Fate::Skipped(why)), _) | (None, Some((_, why))) => why,
+                (Some(Fate::Skipped(skip)), _) => &skip.text,
+                (None, Some((_, why))) => why,
                 (Some(Fate::Declined), _) => DECLINED,
                 (None, None) => "it has changed meanwhile, or another session has locked it",
             };

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use super::batches::Tally;
-use crate::model::{JobAction, JobFacts, JobState, Preview};
+use crate::model::{Hindrance, JobAction, JobFacts, JobState, Preview};
 use crate::postgres::{Error, Session};
 use crate::queue::ById;
 use crate::queue::{Fate, LeaseDoubt, Queue};
@@ -37,6 +37,18 @@ impl Scene<'_> {
         } else {
             format!("not in queue {name}")
         }
+    }
+
+    /// Adds the job that a waiting job is behind to a refusal. The refusal stands if that can't be read.
+    pub(super) async fn with_job_in_the_way(self, refusal: String, id: &str, facts: &JobFacts) -> String {
+        if self.action != JobAction::GiveUp
+            && matches!(facts.row.state, Some(JobState::Ready | JobState::Blocked))
+            && let Ok(Some(Hindrance::Blocked(by))) = Box::pin(self.queue.hindrance(self.session, id)).await
+            && let Some(job) = by.job
+        {
+            return format!("{refusal}; it's behind job {job} for {}", by.what);
+        }
+        refusal
     }
 
     /// The holder of a running job, and when its lease ends.
@@ -111,7 +123,9 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, id: &str) -
     if let Some(error) = facts.row.error.clone() {
         add("error", error);
     }
-    preview.refusal = scene.action.refusal(facts.row.state);
+    if let Some(why) = scene.action.refusal(facts.row.state) {
+        preview.refusal = Some(scene.with_job_in_the_way(why, id, &facts).await);
+    }
     if scene.action == JobAction::GiveUp
         && let Some(warning) = scene.live_warning(&facts)
     {
@@ -147,7 +161,8 @@ pub(super) async fn result(
 ) -> String {
     let why = match (tally.fates.values().next(), tally.failed.first()) {
         (Some(Fate::Changed { outcome }), _) => return changed_text(action, id, outcome.as_ref()),
-        (Some(Fate::Skipped(why)), _) | (None, Some((_, why))) => why.clone(),
+        (Some(Fate::Skipped(skip)), _) => skip.text.clone(),
+        (None, Some((_, why))) => why.clone(),
         (Some(Fate::Declined), _) => DECLINED.to_owned(),
         (None, None) => {
             why_unchanged(session, queue, id, preview).await.unwrap_or_else(|e| e.details().to_string())

@@ -16,6 +16,9 @@ use crate::text::{clean, quote_literal};
 /// Number of jobs that one statement foresees.
 const FORESEEN_AT_ONCE: usize = 1_000;
 
+/// After so many different reasons, those of further jobs no longer name the job in the way.
+const MOST_REASONS: usize = 3;
+
 /// Recorded with each action, if the schema has a table for it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Audit {
@@ -64,7 +67,11 @@ pub(crate) struct Exceptions {
 impl Exceptions {
     pub(crate) fn count(&mut self, fate: &Fate) {
         match fate {
-            Fate::Skipped(why) => *self.skipped.entry(why.clone()).or_default() += 1,
+            Fate::Skipped(skip) => {
+                let is_named = self.skipped.len() < MOST_REASONS || self.skipped.contains_key(&skip.text);
+                let why = if is_named { &skip.text } else { &skip.rule };
+                *self.skipped.entry(why.clone()).or_default() += 1;
+            }
             Fate::Changed { outcome: Some(says) } => *self.outcomes.entry(says.clone()).or_default() += 1,
             Fate::Changed { outcome: None } | Fate::Declined => {}
         }
@@ -79,9 +86,29 @@ pub(crate) enum Fate {
         outcome: Option<String>,
     },
     /// A rule of the profile leaves it alone, for this reason.
-    Skipped(String),
+    Skipped(Skip),
     /// The library's own function didn't change it.
     Declined,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Skip {
+    /// The reason, with the job that's in the way if that's known.
+    pub text: String,
+    /// The reason as the profile words it for all jobs.
+    rule: String,
+}
+
+impl Skip {
+    fn new(why: &str, in_the_way: &str) -> Self {
+        let rule = clean(why);
+        let text = if in_the_way.is_empty() {
+            rule.clone()
+        } else {
+            format!("{rule} (job {} is in the way)", clean(in_the_way))
+        };
+        Self { text, rule }
+    }
 }
 
 /// A job that an action has found.
@@ -99,16 +126,19 @@ pub(crate) struct FoundJobs {
     pub jobs: Vec<Found>,
 }
 
-/// Reads the three arrays that start at column `at`: versions, and indexes of skip rules and of outcome rules.
+/// Reads the arrays that start at column `at`: versions, indexes of skip rules and of outcome rules, and any jobs in the way.
 fn read_found(row: &Row, at: usize, action: &ActionSql) -> Result<Vec<Found>, Error> {
     let skips: Vec<Option<i32>> = row.field(at + 1)?;
     let outcomes: Vec<Option<i32>> = row.field(at + 2)?;
+    let others = if action.names_other_jobs() { row.texts(at + 3)? } else { Vec::new() };
     let index = |rule: Option<i32>| usize::try_from(rule?).ok();
     let mut found = Vec::new();
     for (version, (skip, outcome)) in row.texts(at)?.into_iter().zip(skips.into_iter().zip(outcomes)) {
         let outcome = index(outcome).and_then(|at| action.outcomes.get(at)).map(|rule| clean(&rule.says));
         let fate = match index(skip).and_then(|at| action.skip.get(at)) {
-            Some(rule) => Fate::Skipped(clean(&rule.why)),
+            Some(rule) => {
+                Fate::Skipped(Skip::new(&rule.why, others.get(found.len()).map_or("", String::as_str)))
+            }
             None => Fate::Changed { outcome },
         };
         found.push(Found { version, fate });

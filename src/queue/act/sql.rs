@@ -49,6 +49,14 @@ const RULES: &str = "\
 array(select pgwake_version from pgwake_found),
        array(select pgwake_skip from pgwake_found), array(select pgwake_outcome from pgwake_found)";
 
+/// [`RULES`], and the array `in_the_way` if a rule names such a job.
+fn rule_arrays(action: &ActionSql) -> String {
+    if action.names_other_jobs() {
+        return format!("{RULES}, array(select pgwake_in_the_way from pgwake_found) as in_the_way");
+    }
+    RULES.to_owned()
+}
+
 /// The CTE `pgwake_found`, from a SELECT for each table. A union can't lock rows, so each gets a CTE of its own.
 fn found(selects: &[String]) -> String {
     if let [only] = selects {
@@ -88,7 +96,23 @@ impl LibraryBuilder<'_> {
     fn matched_rules(&self, action: &ActionSql) -> String {
         let skip = first_true(action.skip.iter().map(|rule| &rule.when));
         let outcome = first_true(action.outcomes.iter().map(|rule| &rule.when));
-        format!("{} as pgwake_version, {skip} as pgwake_skip, {outcome} as pgwake_outcome", self.version())
+        let mut columns = format!(
+            "{} as pgwake_version, {skip} as pgwake_skip, {outcome} as pgwake_outcome",
+            self.version()
+        );
+        if action.names_other_jobs() {
+            columns += ", case";
+            for rule in &action.skip {
+                let job = format!("({})::text", rule.job.as_deref().unwrap_or("null"));
+                columns += &format!(
+                    " when ({}) then {}",
+                    rule.when,
+                    self.types.excerpt(&format!("coalesce({job}, '')"), ID)
+                );
+            }
+            columns += " else '' end as pgwake_in_the_way";
+        }
+        columns
     }
 
     /// The CTEs that change the jobs. `freed` returns one row per changed job, with `returning` if it's a plain update.
@@ -199,7 +223,8 @@ impl LibraryBuilder<'_> {
             "with {found}, target as materialized (\n  select * from pgwake_found where pgwake_skip is null\n\
              ), {apply}{note}, {woke}\n\
              select (select count(*) from freed), (select count(*) from pgwake_found), (select count(*) from woke),\n       \
-             {RULES}{more}\nwhere {path}",
+             {rules}{more}\nwhere {path}",
+            rules = rule_arrays(sql),
             found = found(&Vec::from_iter(shown.iter().map(select))),
             path = self.library_path(),
             apply = self.apply(sql, returning),
@@ -217,7 +242,7 @@ impl LibraryBuilder<'_> {
         let rules = self.matched_rules(sql);
         let select = |rows: &String| format!("select {rules}\n  from {rows}");
         let found = found(&Vec::from_iter(shown.iter().map(select)));
-        format!("with {found}\nselect {RULES}")
+        format!("with {found}\nselect {}", rule_arrays(sql))
     }
 
     /// FROM and WHERE for the jobs with ctids $1 and versions $2, for each table that holds such jobs. Empty if the case

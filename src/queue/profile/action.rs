@@ -117,6 +117,8 @@ pub struct SkipRule {
     /// A condition on `t`.
     pub when: String,
     pub why: String,
+    /// The id of the job that's in the way: an expression over `t`.
+    pub(crate) job: Option<String>,
     /// A condition on the catalog. Where it's false, the rule is dropped.
     pub only_if: Option<String>,
 }
@@ -135,6 +137,10 @@ pub struct OutcomeRule {
 impl ActionSql {
     pub fn is_offered(&self) -> bool {
         self.refuse.is_none() && (self.set.is_some() || self.with_list.is_some())
+    }
+
+    pub(in crate::queue) fn names_other_jobs(&self) -> bool {
+        self.skip.iter().any(|rule| rule.job.is_some())
     }
 
     pub fn refusal(&self) -> Option<String> {

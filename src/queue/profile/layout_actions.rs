@@ -297,7 +297,7 @@ impl<'a> LayoutSql<'a> {
         }
         if let Some(when) = self.ignores_markers().filter(|_| !is_by_word) {
             let why = "the profile has no word for failed or cancelled jobs".to_owned();
-            action.skip.push(SkipRule { when, why, only_if: None });
+            action.skip.push(SkipRule { when, why, job: None, only_if: None });
         }
         action
     }
