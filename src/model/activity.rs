@@ -296,6 +296,9 @@ pub struct Obstacle {
     /// Whether that job hasn't started, and is only ahead in the line.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_waiting: bool,
+    /// Whether the library would let one more job have it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_free: bool,
 }
 
 /// Ready jobs that the library's claim passes over, for the same reason.

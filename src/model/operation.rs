@@ -51,6 +51,11 @@ impl JobAction {
         self.applies_to(state) || self == Self::GiveUp && state == Some(JobState::Running)
     }
 
+    /// Whether this would run a blocked job, which only some profiles can.
+    pub(crate) fn unblocks(self, state: Option<JobState>) -> bool {
+        self == Self::RunNow && state == Some(JobState::Blocked)
+    }
+
     /// Its name on the command line.
     pub(crate) fn command(self) -> String {
         self.word().replace(' ', "-")

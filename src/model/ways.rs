@@ -68,6 +68,11 @@ pub struct Ways {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub refuses_pause: bool,
     #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub refuses_running_give_up: bool,
+    /// Whether "run now" makes an overdue job ready without the mover.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub run_now_moves: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub refuses_wake_up: bool,
     /// The limits that the user has set for this queue and its types.
     pub limits: Vec<Limits>,

@@ -208,8 +208,10 @@ async fn find_case(
     action: JobAction,
     which: &Which,
 ) -> Result<ActionCase, Error> {
+    let runs_blocked = action == JobAction::RunNow && queue.case(ActionCase::RunNowBlocked).is_offered();
     let state = match which {
-        Which::Job(id) if matches!(action, JobAction::Retry | JobAction::GiveUp) => {
+        Which::All(only) if action.unblocks(only.state) => only.state,
+        Which::Job(id) if runs_blocked || matches!(action, JobAction::Retry | JobAction::GiveUp) => {
             match queue.job(session, id, false).await {
                 Err(e) if e.is_about_a_row() => None,
                 found => found?.and_then(|job| job.row.state),

@@ -77,7 +77,7 @@ fn refusal(scene: Scene<'_>, only: &JobMatch, facts: &JobFacts) -> Option<String
     if let Some(why) = scene.queue.case_refusal(ActionCase::of(scene.action, state)) {
         return Some(format!("can't do that here: {why}"));
     }
-    if let Some(why) = scene.action.refusal(state) {
+    if let Some(why) = scene.state_refusal(state) {
         return Some(why);
     }
     let warning = scene.live_warning(facts).filter(|_| !only.live)?;

@@ -41,6 +41,7 @@ pub(super) async fn preview(
         JobAction::GiveUp if only.state == Some(JobState::Ready) => "ready job",
         JobAction::GiveUp if only.state == Some(JobState::Scheduled) => "scheduled job",
         JobAction::GiveUp => "waiting job",
+        JobAction::RunNow if only.state == Some(JobState::Blocked) => "blocked job",
         JobAction::RunNow => "scheduled job",
     };
     if jobs.is_empty() && more {

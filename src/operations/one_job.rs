@@ -6,6 +6,7 @@ use super::batches::Tally;
 use crate::model::{Hindrance, JobAction, JobFacts, JobState, Preview};
 use crate::postgres::{Error, Session};
 use crate::queue::ById;
+use crate::queue::profile::ActionCase;
 use crate::queue::{Fate, LeaseDoubt, Queue};
 use crate::text::{age, ago, clean, job_name};
 
@@ -37,6 +38,14 @@ impl Scene<'_> {
         } else {
             format!("not in queue {name}")
         }
+    }
+
+    /// Why the action isn't for a job in this state.
+    pub(super) fn state_refusal(self, state: Option<JobState>) -> Option<String> {
+        if self.action.unblocks(state) && self.queue.case(ActionCase::RunNowBlocked).is_offered() {
+            return None;
+        }
+        self.action.refusal(state)
     }
 
     /// Adds the job that a waiting job is behind to a refusal. The refusal stands if that can't be read.
@@ -123,7 +132,7 @@ pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, id: &str) -
     if let Some(error) = facts.row.error.clone() {
         add("error", error);
     }
-    if let Some(why) = scene.action.refusal(facts.row.state) {
+    if let Some(why) = scene.state_refusal(facts.row.state) {
         preview.refusal = Some(scene.with_job_in_the_way(why, id, &facts).await);
     }
     if scene.action == JobAction::GiveUp

@@ -187,7 +187,9 @@ impl OperationArgs {
                 return Err(Failure::usage(format!("{command}: {option} works only with {}", fits.word())));
             }
         }
-        if let Some(state) = only.state.filter(|state| !action.applies_to(Some(*state))) {
+        if let Some(state) =
+            only.state.filter(|state| !action.applies_to(Some(*state)) && !action.unblocks(Some(*state)))
+        {
             let states: Vec<&str> = action.states().iter().map(|state| state.word()).collect();
             return Err(Failure::usage(format!(
                 "{command}: this takes no {} jobs; give --state one of: {}",

@@ -65,6 +65,7 @@ impl Queue {
         match action {
             // Blocked jobs go first. Giving up a ready job may let one of them start.
             JobAction::GiveUp => candidates.insert(0, Candidates::Of(ActionCase::GiveUpBlocked)),
+            JobAction::RunNow => candidates = vec![Candidates::Of(ActionCase::of(action, only.state))],
             JobAction::Retry if only.cancelled && !only.careful => {
                 candidates.push(Candidates::GivenUp);
                 if self.case(ActionCase::RetryCancelled).is_offered() {

@@ -10,6 +10,7 @@ use crate::model::{
     Repeater, Repeats, Unclaimable, Unrecorded, Ways,
 };
 use crate::postgres::{Error, Fields, Session};
+use crate::queue::profile::ActionCase;
 use crate::queue::profile::NO_TIME;
 use crate::queue::{Queue, shown_id};
 use crate::text::clean;
@@ -65,6 +66,8 @@ impl Queue {
             lack_of_failures: self.lack_of(Fact::Failures).map(clean),
             lack_of_schedules: self.lack_of(Fact::Schedules).map(clean),
             refused: JobAction::ALL.into_iter().filter(is_refused).collect(),
+            refuses_running_give_up: !library.case(ActionCase::GiveUpRunning).is_offered(),
+            run_now_moves: mover.is_some_and(|mover| mover.run_now_moves),
             refuses_pause: self.pauses_table().is_none() || self.pause_refusal(true).is_some(),
             refuses_wake_up: self.wake_refusal().is_some(),
             limits: Vec::new(),
@@ -217,5 +220,6 @@ fn obstacle(row: &Row, first: usize) -> Result<Option<Obstacle>, Error> {
         held_s: seconds(row, first + 3)?,
         is_stuck: row.field(first + 4)?,
         is_waiting: false,
+        is_free: crate::postgres::column(row, "is_free")?,
     }))
 }

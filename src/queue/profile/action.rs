@@ -21,6 +21,7 @@ text_enum! {
         RetryCancelled = "retry_cancelled",
         GiveUpBlocked = "give_up_blocked",
         GiveUpRunning = "give_up_running",
+        RunNowBlocked = "run_now_blocked",
     }
 }
 
@@ -31,6 +32,7 @@ impl ActionCase {
             (JobAction::Retry, Some(JobState::Cancelled)) => Self::RetryCancelled,
             (JobAction::GiveUp, Some(JobState::Blocked)) => Self::GiveUpBlocked,
             (JobAction::GiveUp, Some(JobState::Running)) => Self::GiveUpRunning,
+            (JobAction::RunNow, Some(JobState::Blocked)) => Self::RunNowBlocked,
             (JobAction::Release, _) => Self::Release,
             (JobAction::Retry, _) => Self::Retry,
             (JobAction::GiveUp, _) => Self::GiveUp,
@@ -43,13 +45,17 @@ impl ActionCase {
             Self::Release => JobAction::Release,
             Self::Retry | Self::RetryCancelled => JobAction::Retry,
             Self::GiveUp | Self::GiveUpBlocked | Self::GiveUpRunning => JobAction::GiveUp,
-            Self::RunNow => JobAction::RunNow,
+            Self::RunNow | Self::RunNowBlocked => JobAction::RunNow,
         }
     }
 
     pub(crate) fn states(self) -> impl Iterator<Item = JobState> {
         let action = self.action();
-        let all = if self == Self::GiveUpRunning { &[JobState::Running] } else { action.states() };
+        let all = match self {
+            Self::GiveUpRunning => &[JobState::Running],
+            Self::RunNowBlocked => &[JobState::Blocked],
+            _ => action.states(),
+        };
         all.iter().copied().filter(move |state| Self::of(action, Some(*state)) == self)
     }
 }
@@ -178,6 +184,12 @@ static LEAVES_RUNNING: LazyLock<ActionSql> = LazyLock::new(|| {
     ActionSql { refuse: Some(why.to_owned()), ..ActionSql::default() }
 });
 
+/// Stands for a profile without `[run_now_blocked]`.
+static LEAVES_BLOCKED: LazyLock<ActionSql> = LazyLock::new(|| {
+    let why = "a blocked job waits for something other than time; use `pgwake job ID` to see for what";
+    ActionSql { refuse: Some(why.to_owned()), ..ActionSql::default() }
+});
+
 impl Library {
     pub fn action(&self, action: JobAction) -> &ActionSql {
         self.case(ActionCase::of(action, None))
@@ -191,6 +203,7 @@ impl Library {
             ActionCase::RunNow => &self.run_now,
             ActionCase::RetryCancelled => self.retry_cancelled.as_ref().unwrap_or(&self.retry),
             ActionCase::GiveUpBlocked => self.give_up_blocked.as_ref().unwrap_or(&self.give_up),
+            ActionCase::RunNowBlocked => self.run_now_blocked.as_ref().unwrap_or(&LEAVES_BLOCKED),
             ActionCase::GiveUpRunning => match &self.give_up_running {
                 Some(section) => section,
                 None if self.give_up.is_offered() => &LEAVES_RUNNING,
@@ -201,7 +214,12 @@ impl Library {
 
     pub(super) fn actions_mut(&mut self) -> impl Iterator<Item = &mut ActionSql> {
         let sections = [&mut self.release, &mut self.retry, &mut self.give_up, &mut self.run_now];
-        let optional = [&mut self.retry_cancelled, &mut self.give_up_blocked, &mut self.give_up_running];
+        let optional = [
+            &mut self.retry_cancelled,
+            &mut self.give_up_blocked,
+            &mut self.give_up_running,
+            &mut self.run_now_blocked,
+        ];
         sections.into_iter().chain(optional.into_iter().flatten())
     }
 

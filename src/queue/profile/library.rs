@@ -155,6 +155,8 @@ pub struct Library {
     pub give_up_blocked: Option<ActionSql>,
     /// Gives up a running job. `None`: that's refused.
     pub give_up_running: Option<ActionSql>,
+    /// Runs a blocked job whose key is free. `None`: that's refused.
+    pub(crate) run_now_blocked: Option<ActionSql>,
     /// In a hand-written table without a due time: when a person retried a waiting job, or else null.
     #[serde(skip)]
     pub(in crate::queue) retried_at: Option<String>,
@@ -258,6 +260,9 @@ pub(in crate::queue) struct MoverSql {
     pub name: String,
     /// Its role in `workers`.
     pub role: Option<String>,
+    /// Whether `run_now` makes an overdue job ready without it.
+    #[serde(default)]
+    pub run_now_moves: bool,
     /// The jobs that it moves. By default the scheduled ones.
     #[serde(default)]
     pub rows: Vec<RowSource>,

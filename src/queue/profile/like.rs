@@ -44,6 +44,9 @@ fn expand(mut own: Spanned<DeTable<'_>>) -> Result<Spanned<DeTable<'_>>, Error> 
         merged.remove("give_up_running");
         merged.remove("undo");
     }
+    if own.get_ref().contains_key("run_now") {
+        merged.remove("run_now_blocked");
+    }
     let span = own.span();
     for (key, mut value) in own.into_inner() {
         let name: &str = key.get_ref();

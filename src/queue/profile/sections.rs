@@ -80,6 +80,8 @@ pub(in crate::queue) struct BlockedSql {
     pub holder: String,
     /// Selects what `k.key` stands for and the id of the waiting job that gets it next, if the others can't pass that job.
     pub first_in_line: Option<String>,
+    /// Whether `run_now_blocked` would take the jobs behind `k.key`, if no job holds that.
+    pub is_free: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

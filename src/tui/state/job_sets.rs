@@ -86,6 +86,10 @@ pub(super) fn of_cursor(app: &App, action: JobAction) -> Chosen {
 
 /// `state` is the job's last known state.
 pub(super) fn one_job(action: JobAction, id: String, state: Option<JobState>) -> Chosen {
+    // Only the preview knows whether its key is free, or which job is in the way.
+    if action.unblocks(state) {
+        return Ok(Which::Job(id));
+    }
     action.refusal(state).map_or(Ok(Which::Job(id)), Err)
 }
 

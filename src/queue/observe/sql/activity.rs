@@ -153,8 +153,9 @@ impl LibraryBuilder<'_> {
         };
         let sources = [select(JobState::Ready), select(JobState::Blocked)].concat();
         sources.first()?;
+        let is_free = blocked.and_then(|blocked| blocked.is_free.as_deref()).unwrap_or("false");
         let obstacle = format!(
-            "{}, {}, {}, {}, coalesce(h.is_stuck, false)",
+            "{}, {}, {}, {}, coalesce(h.is_stuck, false), ({is_free}) is true as is_free",
             self.types.excerpt("h.what::text", NAME),
             self.types.excerpt("h.job::text", ID),
             self.types.excerpt("h.worker::text", NAME),

@@ -3,7 +3,7 @@
 use super::outcome::{Outcome, close_on_any_leave};
 use crate::config::keys::Key;
 use crate::model::{
-    ActionEvent, Burst, Ending, Intent, JobAction, JobMatch, Moment, Operation, Preview, Which,
+    ActionEvent, Burst, Ending, Intent, JobAction, JobMatch, JobState, Moment, Operation, Preview, Which,
 };
 use crate::operations::parse_time_range;
 
@@ -76,6 +76,7 @@ impl Popup {
                 JobAction::Release => "Release expired leases",
                 JobAction::Retry => "Retry failed jobs",
                 JobAction::GiveUp => "Give up waiting jobs",
+                JobAction::RunNow if only.state == Some(JobState::Blocked) => "Run blocked jobs now",
                 JobAction::RunNow => "Run scheduled jobs now",
             }
             .to_owned(),
