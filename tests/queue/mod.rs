@@ -7,6 +7,7 @@ mod consumers;
 mod enqueue;
 mod finish;
 mod giving_up;
+mod in_the_way;
 mod job_actions;
 mod lease_marks;
 mod library_actions;
