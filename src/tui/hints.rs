@@ -9,6 +9,7 @@ use super::state::{Msg, Screen, WorkerSetup, can_work_here, may_ask, start_opera
 use super::widgets::rows::key_hints;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Binding, Key};
+use crate::diagnosis::Remedy;
 use crate::model::{JobAction, Play, Sample};
 use crate::text::width;
 
@@ -63,8 +64,38 @@ pub(super) fn would_help(ui: Ui<'_>, action: Action) -> bool {
     })
 }
 
+/// The remedies whose keys this dashboard and this queue wouldn't refuse.
+pub(super) fn usable(ui: Ui<'_>, remedies: &[Remedy]) -> Vec<Remedy> {
+    let is_usable = |remedy: &Remedy| {
+        // The same key stops a worker that runs. Without a command, it says how to give one.
+        if *remedy == Remedy::StartWorker && (ui.app.live().worker.is_on() || !can_work_here(ui.app)) {
+            return false;
+        }
+        would_help(ui, remedy.key())
+            && ui.app.keys().binding(remedy.key()).is_some_and(|binding| is_allowed(ui, binding))
+    };
+    remedies.iter().copied().filter(is_usable).collect()
+}
+
+/// Puts the keys of the selected problem first, in its order. The best one stays when space is tight.
+fn lead_with_remedies(ui: Ui<'_>, hints: &mut [Hint<'_>]) {
+    if ui.app.list() != List::Problems {
+        return;
+    }
+    let Some(row) = ui.app.selected_problem() else { return };
+    let place = |hint: &Hint<'_>| {
+        row.summary.remedies.iter().position(|remedy| remedy.key() == hint.binding.action)
+    };
+    hints.sort_by_key(|hint| place(hint).unwrap_or(usize::MAX));
+    if let Some(best) = hints.first_mut()
+        && row.summary.recommends(best.binding.action)
+    {
+        best.rank = best.rank.min(1);
+    }
+}
+
 /// Whether the queue's profile doesn't offer what the key does.
-fn is_refused(sample: &Sample, action: Action) -> bool {
+pub(super) fn is_refused(sample: &Sample, action: Action) -> bool {
     let ways = &sample.ways;
     match action {
         Action::Job(JobAction::Release) if sample.row_locks.is_some() => false,
@@ -117,6 +148,10 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
         Action::Filter | Action::Sort => app.screen() != Screen::WakeUps,
         // A wide terminal shows the details anyway.
         Action::Details => app.screen() != Screen::WakeUps && !app.has_pane(columns),
+        Action::Pause if app.list() == List::Problems => {
+            app.selected_pause().is_some()
+                || app.selected_problem().is_some_and(|row| row.summary.offers(Action::Pause))
+        }
         Action::Pause => app.list() != List::Leases && app.selected_type().is_some(),
         Action::Payload => app.list() == List::Jobs,
         Action::NextList => {
@@ -209,13 +244,14 @@ pub(super) fn draw_footer(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         paint::draw_line(buf, area.x, area.y, area.width, &pieces);
         return;
     }
-    let hints = ui
+    let mut hints: Vec<Hint<'_>> = ui
         .app
         .keys()
         .iter()
         .filter(|b| is_offered(ui, b, area.width))
         .map(|b| footer_hint(ui, b))
         .collect();
+    lead_with_remedies(ui, &mut hints);
     let why = ui.app.read_only().filter(|_| !is_guess(ui)).map(|why| {
         // the reason must leave room for the keys
         let why = shorten(&why, usize::from(area.width / 3));

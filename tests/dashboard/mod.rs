@@ -2,6 +2,7 @@
 
 mod bulk_actions;
 mod emulator;
+mod first_keys;
 mod fleet;
 mod guessed;
 mod jobs;

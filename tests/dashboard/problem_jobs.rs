@@ -5,7 +5,7 @@ use crate::support::library::database_of;
 use crate::support::queue::{migrated, run};
 
 /// `{jobs}` jobs of a type, which are due after `{due}`.
-fn ready(job_type: &str, jobs: u32, due: &str) -> String {
+pub(super) fn ready(job_type: &str, jobs: u32, due: &str) -> String {
     format!(
         "insert into pgwake.jobs (job_type, run_at, created_at)
          select '{job_type}', now() + '{due}', least(now(), now() + '{due}') from generate_series(1, {jobs});"
@@ -13,7 +13,7 @@ fn ready(job_type: &str, jobs: u32, due: &str) -> String {
 }
 
 /// Jobs that ended one after the other, the first of them `ago`.
-fn ended(status: &str, jobs: u32, ago: &str, gap: &str) -> String {
+pub(super) fn ended(status: &str, jobs: u32, ago: &str, gap: &str) -> String {
     format!(
         "insert into pgwake.jobs (job_type, status, last_error, attempts, created_at, run_at, started_at, finished_at)
          select 'charge', '{status}', case when '{status}' = 'failed' then 'gateway is down' end, 5, t, t, t, t + '0.3 s'

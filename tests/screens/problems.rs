@@ -111,12 +111,8 @@ fn report(app: &mut App) -> String {
 #[test]
 fn a_bad_deploy_and_a_dead_worker_both_show_and_one_key_releases() {
     let mut app = incident("pool-28291", true);
-    assert_line(
-        &app,
-        3,
-        &["▶▲ charge_card jobs fail  since ", "510 failed for good, 82 retrying", "f why"],
-    );
-    assert_line(&app, 4, &[ERROR]);
+    assert_line(&app, 3, &["▶▲ charge_card jobs fail  since ", "z pause  f why"]);
+    assert_line(&app, 4, &["510 failed for good, 82 retrying", ERROR]);
     assert_line(&app, 5, &["a dead worker holds jobs  since ", "4 jobs of pool-28291", "r release"]);
     assert_eq!(matched(&keys(&mut app, "r"), JobAction::Release).workers.unwrap(), ["pool-28291"]);
 }

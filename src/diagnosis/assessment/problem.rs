@@ -6,8 +6,9 @@ use super::grounds::Grounds;
 use super::headline;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Folds, Judged, Level, Rows, StopsClaims, Verdict};
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::since::Since;
-use crate::diagnosis::rule::summary::{Spell, Step, Summary};
+use crate::diagnosis::rule::summary::{Spell, Summary};
 use crate::diagnosis::state::facts::Facts;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -108,18 +109,25 @@ impl Problem {
         self.with_consequences().any(|cause| is_cause(cause.finding) || cause.acts_as.is_some_and(is_cause))
     }
 
+    /// Takes over a remedy together with the jobs of a consequence. It comes after those for the cause.
+    fn inherit(&mut self, consequence: &Self, remedy: Remedy) {
+        if consequence.summary.remedies.contains(&remedy) {
+            self.summary.remedies.push(remedy);
+            self.summary.remedies.sort_by_key(|remedy| *remedy == Remedy::GiveUp);
+        }
+    }
+
     fn fold(&mut self, consequence: Self) {
         if !matches!(consequence.stage, Stage::Open | Stage::Pending) {
             return;
         }
         if self.summary.stuck.is_none() && consequence.summary.stuck.is_some() {
             self.summary.stuck.clone_from(&consequence.summary.stuck);
-            if matches!(self.summary.step, Step::Show | Step::Retry) {
-                self.summary.step = Step::Look;
-            }
+            self.inherit(&consequence, Remedy::Release);
         }
         if self.summary.set.is_none() {
             self.summary.set.clone_from(&consequence.summary.set);
+            self.inherit(&consequence, Remedy::GiveUp);
         }
         self.consequences.push(consequence);
     }
@@ -149,7 +157,11 @@ pub(super) fn ignored_rows(grounds: Grounds<'_>) -> Vec<Problem> {
         for row in of_finding(grounds, finding, judged.clone()) {
             let subject = &row.summary.subject;
             if !is_open || subject.is_empty() || facts.sample.ways.ignores_type(finding.name, subject) {
-                rows.push(Problem { stage: Stage::Ignored, ..row });
+                rows.push(Problem {
+                    stage: Stage::Ignored,
+                    summary: row.summary.without(Remedy::GiveUp),
+                    ..row
+                });
             }
         }
     }
@@ -174,13 +186,15 @@ fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -
         return vec![Problem::new(finding, stage, Spell { summary: plain, since: None, until: None })];
     }
     let start_of = |culprits: &[Culprit]| grounds.start_of(finding, culprits);
+    let plain = Summary { remedies: finding.remedies.to_vec(), ..plain };
     let summaries = match finding.rows {
         Rows::Plain => vec![plain],
         Rows::By(open) => open(facts, plain),
         Rows::Lasting { open, .. } => open(facts, &start_of, plain),
     };
     let mut rows = Vec::new();
-    for summary in summaries {
+    for mut summary in summaries {
+        summary.drop_idle_remedies();
         let since = Some(start_of(&summary.culprits));
         let stage = if said.is_pending { Stage::Pending } else { Stage::Open };
         rows.push(Problem {

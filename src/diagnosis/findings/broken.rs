@@ -18,6 +18,7 @@ finding! {
     folds: Folds::Under(|cause| *cause == failing::FINDING),
     rows: Rows::Plain,
     leads_to: LeadsTo::Causes,
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

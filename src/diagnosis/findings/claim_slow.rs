@@ -18,6 +18,7 @@ finding! {
     folds: Folds::Under(|cause| [super::table_locked::FINDING, super::old_snapshot::FINDING].contains(cause)),
     rows: Rows::Plain,
     leads_to: LeadsTo::Sessions,
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -20,6 +20,7 @@ finding! {
     folds: Folds::Under(Finding::stops_queue),
     rows: Rows::Plain,
     leads_to: LeadsTo::Events,
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

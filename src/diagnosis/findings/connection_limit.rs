@@ -21,6 +21,7 @@ finding! {
     folds: Folds::Never,
     rows: Rows::Plain,
     leads_to: LeadsTo::Sessions,
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -19,6 +19,7 @@ finding! {
     folds: Folds::Under(|cause| *cause == super::connection_limit::FINDING),
     rows: Rows::Plain,
     leads_to: LeadsTo::Sessions,
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

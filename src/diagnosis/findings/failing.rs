@@ -4,6 +4,7 @@ use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::harm::{Harm, Weight};
 use crate::diagnosis::rule::failed_jobs;
 use crate::diagnosis::rule::finding::StartOf;
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::jobs::failures::Failures;
 use crate::model::constants::STOPPED_AFTER_S;
@@ -25,6 +26,7 @@ finding! {
     folds: Folds::Never,
     rows: Rows::Lasting { open: rows, left: failed_jobs::left_behind },
     leads_to: LeadsTo::Causes,
+    remedies: &[Remedy::Pause, Remedy::Retry, Remedy::GiveUp],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
@@ -69,7 +71,7 @@ fn rows(facts: Facts<'_>, start_of: StartOf<'_>, plain: Summary) -> Vec<Summary>
     let mut rows = Vec::new();
     for of in facts.failures() {
         let judged = blame(facts, &of);
-        let row = Summary {
+        let mut row = Summary {
             subject: of.job_type.unwrap_or_default().to_owned(),
             evidence: judged.detail,
             error: facts.usual_error(of.job_type),
@@ -77,6 +79,9 @@ fn rows(facts: Facts<'_>, start_of: StartOf<'_>, plain: Summary) -> Vec<Summary>
             is_harmless: of.weight < Weight::Broken,
             ..plain.clone()
         };
+        if !would_pause_help(facts, &of) {
+            row = row.without(Remedy::Pause);
+        }
         let since = start_of(&row.culprits);
         rows.push(failed_jobs::with_damage(facts, row, since, failed_jobs::retrying(facts, of.job_type)));
     }
@@ -85,6 +90,15 @@ fn rows(facts: Facts<'_>, start_of: StartOf<'_>, plain: Summary) -> Vec<Summary>
         (row.is_harmless, std::cmp::Reverse(row.jobs.checked_ilog10()), row.subject.clone())
     });
     rows
+}
+
+/// A pause costs nothing only while no job of the type succeeds.
+fn would_pause_help(facts: Facts<'_>, of: &Failures<'_>) -> bool {
+    let Some(job_type) = of.job_type else { return false };
+    of.does_none_succeed
+        && of.weight >= Weight::Failing
+        && facts.can_pause()
+        && !facts.pauses().iter().any(|pause| pause.covers(job_type))
 }
 
 pub(super) fn began(clues: Clues<'_>) -> Option<Since> {

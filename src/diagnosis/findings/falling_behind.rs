@@ -1,6 +1,7 @@
 //! Work gets done, but jobs become due faster.
 
 use super::{Facts, Judged, Verdict, finding};
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::model::Attempts;
 use crate::model::constants::{GROWTH_JOBS, GROWTH_SHARE, MOVES_WITHIN_S, SMALLEST_BACKLOG};
 use crate::text::rate;
@@ -22,6 +23,7 @@ finding! {
     }),
     rows: Rows::Plain,
     leads_to: LeadsTo::Jobs,
+    remedies: &[Remedy::GiveUp],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -1,7 +1,10 @@
 //! A job is started again and again, and never ends.
 
 use super::{Culprit, Facts, Judged, Verdict, finding};
+use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::leases::{lost_runs, second_run};
+use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::rule::summary::Summary;
 use crate::model::{JobMatch, Repeater};
 use crate::text::{count, counted};
 
@@ -19,8 +22,24 @@ finding! {
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
     folds: Folds::Never,
-    rows: Rows::Plain,
+    rows: Rows::By(rows),
     leads_to: LeadsTo::Jobs,
+    remedies: &[Remedy::GiveUp],
+}
+
+/// A job that kills its workers hardly ever waits. It can be given up once its holder has gone.
+fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
+    let ids = row.set.as_ref().and_then(|set| set.ids.clone()).unwrap_or_default();
+    if !ids.iter().all(|id| facts.leases().iter().any(|lease| lease.id == *id)) {
+        return vec![row];
+    }
+    let abandoned = abandoned_jobs(facts).map(|stuck| stuck.ids).unwrap_or_default();
+    let without_holder = ids.iter().find(|id| abandoned.contains(id));
+    row.running_job = without_holder.or(ids.first()).cloned();
+    if without_holder.is_none() || !facts.can_give_up_running() {
+        return vec![row.without(Remedy::GiveUp)];
+    }
+    vec![row]
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

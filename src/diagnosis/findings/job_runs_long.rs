@@ -4,6 +4,7 @@ use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::lost_session::YOUNGER_SESSIONS;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::model::Lease;
 use crate::model::constants::STOPPED_AFTER_S;
 use crate::text::age;
@@ -26,6 +27,7 @@ finding! {
     }),
     rows: Rows::By(stuck_jobs::long),
     leads_to: LeadsTo::Leases,
+    remedies: &[Remedy::Release],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

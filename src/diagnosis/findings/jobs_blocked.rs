@@ -1,8 +1,11 @@
 //! Jobs wait for a lock, a key or a serial queue, and the job that holds it is dead or doesn't end.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::leases::rows::{abandoned_jobs, collect};
+use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::rule::summary::Summary;
 use crate::model::constants::{HANDOVER_S, VERY_LATE};
-use crate::model::{Blocked, Obstacle, Quality};
+use crate::model::{Blocked, JobMatch, JobState, Lease, Obstacle, Quality};
 use crate::text::age;
 
 finding! {
@@ -19,8 +22,9 @@ finding! {
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
     folds: Folds::Never,
-    rows: Rows::Plain,
+    rows: Rows::By(rows),
     leads_to: LeadsTo::Leases,
+    remedies: &[Remedy::Release, Remedy::Retry, Remedy::RunNow],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
@@ -53,6 +57,58 @@ fn judge(facts: Facts<'_>) -> Judged {
     Judged::bad(jobs.clone())
         .blaming(culprits)
         .because(format!("{jobs} {verb} for {}{waited}{others}", describe(facts, &first.by)))
+}
+
+/// The remedies are for the holders of the keys. One that may be alive is never released together with dead ones.
+fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
+    let Some(held) = facts.sample.activity.held_back.current() else { return vec![row] };
+    let abandoned = abandoned_jobs(facts).map(|stuck| stuck.ids).unwrap_or_default();
+    let mut dead = Vec::new();
+    let mut slow = Vec::new();
+    let mut failed = Vec::new();
+    let groups = stuck_groups(facts, &held.blocked);
+    for lease in facts.leases() {
+        let Some(group) = groups.iter().find(|group| holds(lease, &group.by)) else { continue };
+        if is_dead(facts, &group.by) || abandoned.contains(&lease.id) {
+            dead.push(lease);
+        } else if group.by.job.is_some()
+            && group.by.held_s.is_some_and(|held_s| held_s > unknown_after(facts))
+        {
+            slow.push(lease);
+        }
+    }
+    let has_failed_jobs = facts.sample.counts.failed.value().is_some_and(|jobs| *jobs > 0);
+    for Blocked { by, .. } in &groups {
+        if has_failed_jobs && by.is_stuck && by.held_s.is_none() && by.worker.is_none() {
+            failed.extend(by.job.clone());
+        }
+    }
+    if !dead.is_empty() {
+        row.stuck = Some(collect(&dead, true));
+    } else if !slow.is_empty() {
+        row.stuck = Some(collect(&slow, false));
+    }
+    if groups.iter().any(|group| is_free(&group.by)) {
+        row.unblocking = Some(JobMatch::in_state(JobState::Blocked));
+        return vec![row.without(Remedy::Retry)];
+    }
+    if !failed.is_empty() {
+        row.unblocking = Some(JobMatch::with_ids(failed));
+        row.may_retry = true;
+    }
+    vec![row.without(Remedy::RunNow)]
+}
+
+/// In a large table, only the holder's worker may be known.
+fn holds(lease: &Lease, by: &Obstacle) -> bool {
+    match &by.job {
+        Some(job) => *job == lease.id,
+        None => by.worker.as_ref() == Some(&lease.holder),
+    }
+}
+
+pub(in crate::diagnosis) fn is_free(by: &Obstacle) -> bool {
+    by.is_free && by.is_stuck && by.job.is_none()
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

@@ -2,6 +2,7 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::rows as stuck_jobs;
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::model::{Quality, Rescuer, Sample};
 use crate::text::{ago, counted};
 
@@ -21,6 +22,7 @@ finding! {
     folds: Folds::Under(|cause| cause.stops_queue() || *cause == super::worker_gone::FINDING),
     rows: Rows::By(stuck_jobs::abandoned),
     leads_to: LeadsTo::Leases,
+    remedies: &[Remedy::Release],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

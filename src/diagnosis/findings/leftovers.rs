@@ -4,6 +4,7 @@ use super::{Facts, Judged, finding};
 use crate::diagnosis::leases::rows::forgotten;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures;
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::since::{Clues, Since};
 use crate::model::constants::FORGOTTEN_AFTER;
 use crate::model::{JobMatch, JobState, Quality, TypeCount};
@@ -24,6 +25,7 @@ finding! {
     folds: Folds::Under(|cause| *cause == super::never_claimed::FINDING),
     rows: Rows::By(forgotten),
     leads_to: LeadsTo::Jobs,
+    remedies: &[Remedy::Release, Remedy::GiveUp],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -21,6 +21,7 @@ finding! {
     folds: Folds::Under(|cause| *cause == super::notify_queue_fills::FINDING),
     rows: Rows::Plain,
     leads_to: LeadsTo::Sessions,
+    remedies: &[],
 }
 
 /// Judges p99 of the open transactions: with fewer than a hundred listeners, that's the oldest. Whether a session listens

@@ -1,6 +1,7 @@
 //! Jobs look ready, but the library's claim passes over them.
 
 use super::{Facts, Judged, finding};
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::model::{JobMatch, JobState, Quality};
 
 finding! {
@@ -18,6 +19,7 @@ finding! {
     folds: Folds::Never,
     rows: Rows::Plain,
     leads_to: LeadsTo::Jobs,
+    remedies: &[Remedy::GiveUp],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -22,6 +22,7 @@ finding! {
     folds: Folds::Under(|cause| cause.stops_queue() || *cause == super::stopped::FINDING),
     rows: Rows::Plain,
     leads_to: LeadsTo::Jobs,
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -4,7 +4,8 @@ use super::{
     Clues, Culprit, Facts, Judged, Since, Verdict, case_of_all_waiting, figures, finding, scheduled_overdue,
 };
 use crate::diagnosis::leases::rows::abandoned_jobs;
-use crate::diagnosis::rule::summary::{Step, Summary};
+use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::workers::presence::Presence;
 use crate::model::{JobMatch, JobState, Trouble};
 use crate::text::{count, counted};
@@ -22,8 +23,9 @@ finding! {
     stops_claims: StopsClaims::Cause,
     may_be_lockout: true,
     folds: Folds::Under(Finding::stops_queue),
-    rows: Rows::By(|facts, row| vec![Summary { step: Step::StartWorker, stuck: abandoned_jobs(facts), ..row }]),
+    rows: Rows::By(|facts, row| vec![Summary { stuck: abandoned_jobs(facts), ..row }]),
     leads_to: LeadsTo::Workers,
+    remedies: &[Remedy::StartWorker, Remedy::Release],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

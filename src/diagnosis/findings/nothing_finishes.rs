@@ -2,6 +2,7 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::rows;
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::state::jobs::standstill::Standstill;
 use crate::model::Lease;
 use crate::model::constants::{MANY_HELD, STOPPED_AFTER_S};
@@ -23,6 +24,7 @@ finding! {
     folds: Folds::Under(Finding::stops_queue),
     rows: Rows::By(rows::all_running),
     leads_to: LeadsTo::Leases,
+    remedies: &[Remedy::Release],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

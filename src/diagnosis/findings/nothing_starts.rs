@@ -19,6 +19,7 @@ finding! {
     folds: Folds::Under(|cause| cause.delays_jobs() || *cause == super::type_waits::FINDING),
     rows: Rows::Plain,
     leads_to: LeadsTo::Workers,
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -22,6 +22,7 @@ finding! {
     }),
     rows: Rows::Plain,
     leads_to: LeadsTo::Sessions,
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -18,6 +18,7 @@ finding! {
     folds: Folds::Under(|cause| [super::table_locked::FINDING, super::table_missing::FINDING].contains(cause)),
     rows: Rows::Plain,
     leads_to: LeadsTo::Events,
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -1,6 +1,7 @@
 //! A job has been due for longer than the limit.
 
 use super::{Facts, Judged, figures, finding};
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::text::{age, rate};
 
 finding! {
@@ -18,6 +19,7 @@ finding! {
     folds: Folds::Under(|cause| cause.explains_waiting() || *cause == super::stopped::FINDING),
     rows: Rows::Plain,
     leads_to: LeadsTo::Jobs,
+    remedies: &[Remedy::GiveUp],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -20,6 +20,7 @@ finding! {
     folds: Folds::Never,
     rows: Rows::Plain,
     leads_to: LeadsTo::Events,
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

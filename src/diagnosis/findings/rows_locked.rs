@@ -1,6 +1,7 @@
 //! Another transaction has locked the rows that workers would claim next.
 
 use super::{Clues, Culprit, Facts, Judged, Since, case_of_all_waiting, finding};
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::offer_to_end;
 use crate::model::constants::FEW_LOCKED_ROWS;
 use crate::model::{LockedRows, RowLocker, Trouble, locker_name};
@@ -21,6 +22,7 @@ finding! {
     folds: Folds::Under(|cause| *cause == super::table_locked::FINDING),
     rows: Rows::By(offer_to_end),
     leads_to: LeadsTo::Sessions,
+    remedies: &[Remedy::EndSession],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -2,6 +2,8 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::harm::Harm;
+use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::rule::summary::Summary;
 use crate::model::{JobMatch, JobState};
 use crate::text::{age, counted};
 
@@ -18,8 +20,9 @@ finding! {
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
     folds: Folds::Under(Finding::stops_queue),
-    rows: Rows::Plain,
+    rows: Rows::By(rows),
     leads_to: LeadsTo::Workers,
+    remedies: &[Remedy::RunNow],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
@@ -39,6 +42,11 @@ fn judge(facts: Facts<'_>) -> Judged {
         .pending_until(overdue.longest_s > facts.wait_limit(None));
     let does_harm = facts.work().has(Harm::Stopped) || facts.work().has(Harm::VeryLate);
     super::as_cause_if(!facts.is_any_late() && does_harm, judged)
+}
+
+/// In some libraries, "run now" only sets the time, and the job waits for the same process as before.
+fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
+    vec![if facts.can_run_overdue() { row } else { row.without(Remedy::RunNow) }]
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

@@ -22,6 +22,7 @@ finding! {
     folds: Folds::Under(|cause| cause.explains_waiting() || *cause == super::job_repeats::FINDING),
     rows: Rows::Plain,
     leads_to: LeadsTo::Workers,
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

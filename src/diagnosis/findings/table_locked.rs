@@ -1,6 +1,7 @@
 //! Another session has locked the queue's table: pgwake can't read it, or claims wait for longer than a moment.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::offer_to_end;
 use crate::model::{TableLock, Trouble, locker_name, session_name};
 use crate::text::age;
@@ -20,6 +21,7 @@ finding! {
     folds: Folds::Never,
     rows: Rows::By(offer_to_end),
     leads_to: LeadsTo::Sessions,
+    remedies: &[Remedy::EndSession],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

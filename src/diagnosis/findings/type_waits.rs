@@ -2,6 +2,8 @@
 
 use super::{Clues, Culprit, FINDINGS, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::rule::finding::StopsClaims;
+use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::rule::summary::Summary;
 use crate::model::constants::{JUST_NOW_S, SAME_AGE_S, SKIPPED_TYPE};
 use crate::model::{JobMatch, JobState, Quality, TypeCount};
 use crate::text::age;
@@ -20,8 +22,9 @@ finding! {
     stops_claims: StopsClaims::No,
     may_be_lockout: true,
     folds: Folds::Under(Finding::stops_queue),
-    rows: Rows::Plain,
+    rows: Rows::By(rows),
     leads_to: LeadsTo::Jobs,
+    remedies: &[Remedy::StartWorker, Remedy::GiveUp],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
@@ -81,6 +84,16 @@ fn judge_standstill(facts: Facts<'_>, types: &[&TypeCount]) -> Judged {
             _ => JobMatch::in_state(JobState::Ready),
         })
         .because(format!("{what}: {} · {why}{unheard}", facts.waiting()))
+}
+
+/// One more worker helps only if none is known to serve the type.
+fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
+    if let Some(Culprit::Type(name)) = row.culprits.first()
+        && facts.sample.live_workers().any(|worker| worker.serves(name) == Some(true))
+    {
+        return vec![row.without(Remedy::StartWorker)];
+    }
+    vec![row]
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

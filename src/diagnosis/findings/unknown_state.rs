@@ -17,6 +17,7 @@ finding! {
     folds: Folds::Never,
     rows: Rows::Plain,
     leads_to: LeadsTo::Table,
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -3,6 +3,7 @@
 use super::{Clues, Facts, Judged, Since, finding};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::figures;
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::model::Trouble;
 use crate::text::age;
 
@@ -24,6 +25,7 @@ finding! {
     }),
     rows: Rows::Plain,
     leads_to: LeadsTo::Jobs,
+    remedies: &[Remedy::GiveUp],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

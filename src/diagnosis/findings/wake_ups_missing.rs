@@ -1,7 +1,8 @@
 //! New jobs wait for a poll, because no wake-up is sent or nobody answers it.
 
 use super::{Clues, Facts, Judged, Since, finding};
-use crate::diagnosis::rule::summary::{Step, Summary};
+use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::wake_ups::chain::Break;
 use crate::diagnosis::state::wake_ups::missing_link::WakeUps;
 use crate::text::percent;
@@ -21,6 +22,7 @@ finding! {
     folds: Folds::Under(Finding::stops_queue),
     rows: Rows::By(rows),
     leads_to: LeadsTo::WakeUps,
+    remedies: &[Remedy::Wake],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
@@ -63,7 +65,9 @@ fn began(clues: Clues<'_>) -> Option<Since> {
 /// Another wake-up helps only a worker that hears it.
 fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
     match facts.wake_ups() {
-        WakeUps::Missed { missing: Break::Unanswered, .. } | WakeUps::Unheard { .. } => vec![row],
-        _ => vec![Summary { step: Step::Wake, ..row }],
+        WakeUps::Missed { missing: Break::Unanswered, .. } | WakeUps::Unheard { .. } => {
+            vec![row.without(Remedy::Wake)]
+        }
+        _ => vec![row],
     }
 }

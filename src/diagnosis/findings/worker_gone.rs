@@ -6,6 +6,7 @@ use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::orphans::{Death, Held};
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::LeaseJudge;
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::model::Lease;
 use crate::text::counted;
 
@@ -24,6 +25,7 @@ finding! {
     folds: Folds::Under(|cause| *cause == super::no_worker::FINDING),
     rows: Rows::By(stuck_jobs::abandoned),
     leads_to: LeadsTo::Workers,
+    remedies: &[Remedy::Release],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

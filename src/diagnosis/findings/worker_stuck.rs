@@ -21,6 +21,7 @@ finding! {
     folds: Folds::Under(Finding::stops_queue),
     rows: Rows::Plain,
     leads_to: LeadsTo::Workers,
+    remedies: &[],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
-use crate::diagnosis::rule::summary::{Step, StuckJobs, Summary};
+use crate::diagnosis::rule::summary::{StuckJobs, Summary};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::{Holder, Lease, Quality};
 use crate::text::{age, counted};
@@ -47,7 +47,7 @@ pub(in crate::diagnosis) fn abandoned(facts: Facts<'_>, mut row: Summary) -> Vec
     if let Some(holders) = describe_holders(&stuck) {
         row.damage += &format!(" of {holders}");
     }
-    vec![Summary { stuck: Some(stuck), step: Step::Release, ..row }]
+    vec![Summary { stuck: Some(stuck), ..row }]
 }
 
 /// One row for all jobs that run long.
@@ -81,7 +81,7 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     };
     let held = describe_holders(&stuck).unwrap_or_else(|| format!("held {}", age(longest.seconds)));
     row.damage = format!("{held}; {compared}");
-    vec![Summary { stuck: Some(stuck), step: Step::Look, ..row }]
+    vec![Summary { stuck: Some(stuck), ..row }]
 }
 
 /// The row of the leftovers. Nobody may want such an old job to run, so it leads to a look.
@@ -90,7 +90,7 @@ pub(in crate::diagnosis) fn forgotten(facts: Facts<'_>, row: Summary) -> Vec<Sum
     if leases.is_empty() {
         return vec![row];
     }
-    vec![Summary { stuck: Some(collect(&leases, false)), step: Step::Look, ..row }]
+    vec![Summary { stuck: Some(collect(&leases, false)), ..row }]
 }
 
 /// The row of a standstill, in which every running job has a part. Its workers may be alive, so it leads to a look.
@@ -99,10 +99,10 @@ pub(in crate::diagnosis) fn all_running(facts: Facts<'_>, row: Summary) -> Vec<S
     if leases.is_empty() {
         return vec![row];
     }
-    vec![Summary { stuck: Some(collect(&leases, false)), step: Step::Look, ..row }]
+    vec![Summary { stuck: Some(collect(&leases, false)), ..row }]
 }
 
-fn collect(leases: &[&Lease], are_abandoned: bool) -> StuckJobs {
+pub(in crate::diagnosis) fn collect(leases: &[&Lease], are_abandoned: bool) -> StuckJobs {
     let mut held: BTreeMap<&str, usize> = BTreeMap::new();
     for lease in leases {
         *held.entry(&lease.holder).or_default() += 1;

@@ -4,8 +4,9 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::culprit::{Culprit, fits_pattern};
 use super::failed_since::{Deaths, Split};
+use super::remedy::Remedy;
 use super::since::Since;
-use super::summary::{Spell, Step, Summary};
+use super::summary::{Spell, Summary};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::{Cause, JobMatch, JobState, Moment, Quality, TypeCount};
 
@@ -88,6 +89,9 @@ pub(in crate::diagnosis) fn with_damage(
     }
     if retrying.jobs > 0 {
         parts.push(format!("{} retrying", retrying.quality.count(retrying.jobs)));
+    }
+    if retrying.jobs == 0 && retrying.quality == Quality::Exact {
+        row = row.without(Remedy::GiveUp);
     }
     if failed.older > 0 && failed.set.cause.is_some() {
         row.evidence +=
@@ -260,7 +264,8 @@ fn burst(facts: Facts<'_>, cause: &Cause, all: &Deaths) -> Option<Spell> {
 fn left_row(facts: Facts<'_>, mut spell: Spell, failed: Failed) -> Spell {
     let row = &mut spell.summary;
     let works = spell.until.is_some_and(|until| succeeds_again(facts, &row.subject, until));
-    row.step = if works { Step::Retry } else { Step::Show };
+    row.remedies = vec![Remedy::Retry];
+    row.may_retry = works;
     row.evidence = if works { "jobs succeed again" } else { "no success was seen since" }.to_owned();
     row.title = format!("{} failed", if row.subject.is_empty() { "jobs" } else { &row.subject });
     let verb = if failed.jobs == 1 { "is" } else { "are" };

@@ -3,6 +3,7 @@
 use super::culprit::Culprit;
 pub use super::policy::Level;
 use super::policy::{Case, Policy, Reason};
+use super::remedy::Remedy;
 use super::since::{Clues, Since};
 use super::summary::{Spell, Summary};
 use crate::config::keys::Action;
@@ -40,6 +41,8 @@ pub struct Finding {
     pub(in crate::diagnosis) folds: Folds,
     pub(in crate::diagnosis) rows: Rows,
     pub(in crate::diagnosis) leads_to: LeadsTo,
+    /// The best comes first, and giving up last.
+    pub(crate) remedies: &'static [Remedy],
     /// Markdown with placeholders.
     pub runbook: &'static str,
 }
@@ -101,7 +104,7 @@ pub(in crate::diagnosis) enum Rows {
 
 pub(in crate::diagnosis) type StartOf<'a> = &'a dyn Fn(&[Culprit]) -> Since;
 
-/// Where the key of a finding's row leads, unless the row has a better step.
+/// Where the key of a finding's row leads, unless the row has a safe remedy.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::diagnosis) enum LeadsTo {
     Jobs,

@@ -10,6 +10,7 @@ pub mod figures;
 pub(super) mod finding;
 pub(super) mod policy;
 pub(super) mod range;
+pub(super) mod remedy;
 pub(super) mod since;
 pub(super) mod summary;
 mod waiting_jobs;

@@ -3,7 +3,9 @@
 use chrono::{DateTime, Utc};
 
 use super::culprit::Culprit;
+use super::remedy::Remedy;
 use super::since::Since;
+use crate::config::keys::Action;
 use crate::diagnosis::state::facts::Facts;
 use crate::model::{Holder, JobAction, JobMatch};
 
@@ -28,25 +30,18 @@ pub(crate) struct Summary {
     pub failed_jobs: u64,
     /// Whether the set is most of a very large backlog.
     pub is_flood: bool,
-    pub step: Step,
+    /// Those of its finding that fit this row, the best first.
+    pub remedies: Vec<Remedy>,
+    /// Whether the failed jobs needn't wait for a fix.
+    pub may_retry: bool,
+    /// The pid of the culprit, if that's idle in a transaction.
+    pub idle_session: Option<i32>,
+    /// The jobs to retry or to run, so that those behind a key move again.
+    pub unblocking: Option<JobMatch>,
+    /// The job to give up if the whole set is running. Such jobs are given up one by one.
+    pub running_job: Option<String>,
     /// Whether it keeps the level of its finding, although another row of that explains a harm.
     pub is_harmless: bool,
-}
-
-/// The safe next step.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum Step {
-    /// Go to the list that the finding names.
-    #[default]
-    Show,
-    /// Look at the stuck jobs. Their worker may be alive.
-    Look,
-    Release,
-    Retry,
-    /// End the session with this pid. It blocks the queue, and does nothing.
-    EndSession(i32),
-    StartWorker,
-    Wake,
 }
 
 #[derive(Clone, Debug)]
@@ -88,16 +83,64 @@ pub(in crate::diagnosis) fn offer_to_end(facts: Facts<'_>, mut row: Summary) -> 
         && let Some(session) = sessions.iter().find(|session| session.pid == *pid)
         && session.state.as_deref().is_some_and(|state| state.starts_with("idle in transaction"))
     {
-        row.step = Step::EndSession(*pid);
+        row.idle_session = Some(*pid);
     }
     vec![row]
 }
 
 impl Summary {
+    #[must_use]
+    pub(in crate::diagnosis) fn without(mut self, remedy: Remedy) -> Self {
+        self.remedies.retain(|other| *other != remedy);
+        self
+    }
+
+    /// Drops the remedies that would find nothing to change.
+    pub(in crate::diagnosis) fn drop_idle_remedies(&mut self) {
+        self.remedies = self.remedies.iter().copied().filter(|remedy| self.has_target(*remedy)).collect();
+    }
+
+    fn has_target(&self, remedy: Remedy) -> bool {
+        match remedy.key() {
+            Action::Terminate => self.idle_session.is_some(),
+            // No hint suggests giving up all jobs of the queue, as if that cured a dead worker.
+            Action::Job(JobAction::GiveUp) => self.jobs_for(JobAction::GiveUp).is_some_and(|set| {
+                set.job_type.is_some() || set.ids.is_some() || set.has_failed || set.is_unclaimable
+            }),
+            Action::Job(action) => self.jobs_for(action).is_some(),
+            _ => true,
+        }
+    }
+
+    /// Whether a person can take the remedy without a closer look. Only such a key is in the headline.
+    pub(crate) fn is_safe(&self, remedy: Remedy) -> bool {
+        match remedy {
+            Remedy::Release => self.stuck.as_ref().is_some_and(|stuck| stuck.are_abandoned),
+            Remedy::Retry => self.may_retry,
+            Remedy::GiveUp => self.is_flood,
+            Remedy::EndSession | Remedy::StartWorker | Remedy::Wake | Remedy::Pause | Remedy::RunNow => {
+                true
+            }
+        }
+    }
+
+    pub(crate) fn offers(&self, key: Action) -> bool {
+        self.remedies.iter().any(|remedy| remedy.key() == key)
+    }
+
+    pub(crate) fn recommends(&self, key: Action) -> bool {
+        self.remedies.iter().any(|remedy| remedy.key() == key && self.is_safe(*remedy))
+    }
+
     /// What the key of an action offers on this row.
     pub(crate) fn jobs_for(&self, action: JobAction) -> Option<JobMatch> {
         match action {
             JobAction::Release => Some(self.stuck.as_ref()?.to_match()),
+            JobAction::Retry | JobAction::RunNow
+                if self.unblocking.is_some() && self.offers(Action::Job(action)) =>
+            {
+                self.unblocking.clone()
+            }
             JobAction::Retry if self.failed_jobs == 0 => None,
             _ => self.set.as_ref()?.for_action(action),
         }

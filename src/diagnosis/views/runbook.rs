@@ -7,6 +7,7 @@ use crate::config::Keymap;
 use crate::config::keys::{Action, Binding, KEYS};
 use crate::diagnosis::findings::FINDINGS;
 use crate::diagnosis::rule::finding::Finding;
+use crate::diagnosis::rule::remedy::Remedy;
 
 fn action(name: &str) -> Option<Action> {
     // Each frame asks for these.
@@ -23,7 +24,23 @@ impl Finding {
 
     /// Renders the runbook, with keys such as `` `K` (terminate) ``. An unbound action appears as its palette command.
     pub fn markdown(&self, keys: &Keymap) -> String {
-        let mut parts = self.runbook.split("{key:");
+        self.markdown_with(keys, self.remedies)
+    }
+
+    /// The runbook, whose steps begin with the keys of these remedies.
+    pub(crate) fn markdown_with(&self, keys: &Keymap, remedies: &[Remedy]) -> String {
+        let named: Vec<String> =
+            remedies.iter().map(|remedy| format!("{{key:{}}}", remedy.key().name())).collect();
+        let line = match named.as_slice() {
+            [] => String::new(),
+            [only] => format!("On the problem's row, {only} may help.\n\n"),
+            _ => format!(
+                "On the problem's row, these keys may help, the best first: {}.\n\n",
+                named.join(", ")
+            ),
+        };
+        let text = self.runbook.replace("## Steps\n", &format!("## Steps\n{line}"));
+        let mut parts = text.split("{key:");
         let mut out = parts.next().unwrap_or_default().to_owned();
         for (name, rest) in parts.filter_map(|part| part.split_once('}')) {
             let _ = match action(name).map(|a| keys.key_text(a)).filter(|key| !key.is_empty()) {
@@ -77,6 +94,36 @@ mod tests {
             assert_eq!(heads[1..], ["## What it means", "## Steps"], "{}", alert.name);
             assert!(alert.actions().count() >= 1, "{} names no key", alert.name);
             assert_eq!(alert.actions().count(), alert.runbook.matches('{').count(), "{}", alert.name);
+        }
+    }
+
+    #[test]
+    fn giving_up_comes_last_and_the_steps_change_jobs_only_by_a_remedy() {
+        for finding in FINDINGS {
+            assert!(
+                !finding.remedies.iter().rev().skip(1).any(|it| *it == Remedy::GiveUp),
+                "{}",
+                finding.name
+            );
+            for key in finding.actions().filter(|key| matches!(key, Action::Job(_) | Action::Pause)) {
+                assert!(
+                    finding.remedies.iter().any(|remedy| remedy.key() == key),
+                    "{}: {key:?}",
+                    finding.name
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_test_presses_the_first_key_of_each_finding() {
+        let tests =
+            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/dashboard/first_keys.rs"))
+                .unwrap();
+        for finding in FINDINGS.iter().filter(|finding| !finding.remedies.is_empty()) {
+            let name = format!("{}_is_helped_by_{}(", finding.name, finding.remedies[0].key().name())
+                .replace('-', "_");
+            assert!(tests.contains(&name), "first_keys.rs lacks the test {name})");
         }
     }
 

@@ -113,7 +113,8 @@ fn explain_scheduled(job: &JobFacts, facts: Facts<'_>) -> Why {
     let text = match job.row.due.map(|due| (due - facts.sample.taken_at).as_seconds_f64()) {
         Some(left) if scheduled_overdue::is_late(facts, -left) => {
             let text = format!("it's {} overdue · {}", age(-left), facts.about_mover());
-            return because(scheduled_overdue::FINDING.name, text);
+            let why = because(scheduled_overdue::FINDING.name, text);
+            return if facts.can_run_overdue() { why.helps(JobAction::RunNow) } else { why };
         }
         Some(left) => format!("it's due in {}", age(left)),
         None => "it's put off forever".to_owned(),
@@ -129,7 +130,9 @@ fn explain_hindrance(job: &JobFacts, facts: Facts<'_>) -> Option<Why> {
         Hindrance::Blocked(by) => {
             let cause =
                 if jobs_blocked::is_dead(facts, by) { jobs_blocked::FINDING.name } else { "blocked" };
-            because(cause, format!("it's blocked: it waits for {}", jobs_blocked::describe(facts, by)))
+            let why =
+                because(cause, format!("it's blocked: it waits for {}", jobs_blocked::describe(facts, by)));
+            if jobs_blocked::is_free(by) { why.helps(JobAction::RunNow) } else { why }
         }
     })
 }

@@ -8,7 +8,7 @@ mod weeks;
 mod world;
 
 use crate::diagnosis::Diagnosis;
-use crate::diagnosis::{Level, Step};
+use crate::diagnosis::Level;
 use crate::sets::{Set, in_two_sets};
 use model::{Model, Watcher};
 use reads::at;
@@ -193,7 +193,7 @@ fn no_fault_offers_a_release_as_the_cure_for_waiting_jobs() {
             run(&mut model, 360, ANY);
             let verdict = run(&mut model, 120, &[Level::Critical]);
             assert!(verdict.name.starts_with("nothing-"), "{fault:?}, {:?}: {verdict:?}", model.setting);
-            assert_ne!(model.watcher.offered_step(), Some(Step::Release), "{fault:?}, {:?}", model.setting);
+            assert!(!model.watcher.leads_with_release(), "{fault:?}, {:?}", model.setting);
         }
     }
 }

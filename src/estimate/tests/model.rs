@@ -7,7 +7,7 @@ use super::reads::at;
 use super::world::{Setting, World};
 use crate::config::Thresholds;
 use crate::diagnosis::Diagnosis;
-use crate::diagnosis::{Level, Step, Watch};
+use crate::diagnosis::{Level, Remedy, Watch};
 use crate::estimate::{Counted, Estimator, Followed};
 use crate::model::{Reading, Sample, Trouble};
 
@@ -89,9 +89,11 @@ impl Watcher {
         verdict
     }
 
-    /// The key of the first problem.
-    pub(super) fn offered_step(&self) -> Option<Step> {
-        Some(self.watch.problem_rows(&self.sample).first()?.summary.step)
+    /// Whether the key of the first problem is a release.
+    pub(super) fn leads_with_release(&self) -> bool {
+        self.watch.problem_rows(&self.sample).first().is_some_and(|row| {
+            row.summary.remedies.first() == Some(&Remedy::Release) && row.summary.is_safe(Remedy::Release)
+        })
     }
 
     pub(super) fn pages(&self) -> bool {

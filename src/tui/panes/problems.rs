@@ -5,11 +5,11 @@ use std::collections::HashSet;
 use super::page::{Page, without_error};
 use crate::config::keys::Action;
 use crate::diagnosis::views::work::describe_work;
-use crate::diagnosis::{Problem, ShownFacts, Step, StuckJobs};
-use crate::model::{Holder, JobAction};
+use crate::diagnosis::{Problem, Remedy, ShownFacts, StuckJobs};
+use crate::model::Holder;
 use crate::text::{age, counted};
 use crate::tui::Role;
-use crate::tui::hints::{is_allowed, key_label, would_help};
+use crate::tui::hints::{is_allowed, key_label, usable, would_help};
 use crate::tui::widgets::rows::key_hints;
 
 const MOST_JOBS: usize = 50;
@@ -22,25 +22,14 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
         format!("{}{}", app.short_clock(since.at, now), if since.or_earlier { " or earlier" } else { "" })
     });
     page.text(&without_error(&summary.evidence, summary.error.as_ref()), Role::Title);
-    match summary.step {
-        Step::StartWorker if !app.live().worker.is_on() => {
-            offer(page, Action::Worker, Some("start a worker here"))
-        }
-        Step::EndSession(pid) => offer(page, Action::Terminate, Some(&format!("end session {pid}"))),
-        Step::Wake => offer(page, Action::Wake, None),
-        _ => {}
-    }
-    if summary.step == Step::Retry {
-        offer(page, Action::Job(JobAction::Retry), Some("retry these jobs, a few first"));
-    }
-    if let Some(stuck) = &summary.stuck {
-        let condition = if stuck.are_abandoned { "" } else { ", if the worker has ended" };
-        let words = format!("release {}{condition}", counted(stuck.jobs, "job"));
-        offer(page, Action::Job(JobAction::Release), Some(&words));
+    let (last, first): (Vec<Remedy>, Vec<Remedy>) =
+        usable(page.ui, &summary.remedies).into_iter().partition(|remedy| *remedy == Remedy::GiveUp);
+    for remedy in first {
+        offer(page, remedy.key(), describe(row, remedy).as_deref());
     }
     offer(page, row.finding.key(), None);
-    if app.problem_for(JobAction::GiveUp).is_some_and(|target| target.is_same(row)) {
-        offer(page, Action::Job(JobAction::GiveUp), Some("give up the waiting jobs of this problem"));
+    for remedy in last {
+        offer(page, remedy.key(), describe(row, remedy).as_deref());
     }
     page.gap();
     if summary.stuck.is_none() {
@@ -94,6 +83,31 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
         work(page);
     }
     summary.title.clone()
+}
+
+/// `None` if the key's own help says it.
+fn describe(row: &Problem, remedy: Remedy) -> Option<String> {
+    let summary = &row.summary;
+    Some(match remedy {
+        Remedy::Wake => return None,
+        Remedy::StartWorker => "start a worker here".to_owned(),
+        Remedy::EndSession => format!("end session {}", summary.idle_session?),
+        Remedy::Pause => "pause these jobs until the fix".to_owned(),
+        Remedy::Release => {
+            let condition = if summary.is_safe(remedy) { "" } else { ", if the worker has ended" };
+            format!("release {}{condition}", counted(summary.stuck.as_ref()?.jobs, "job"))
+        }
+        Remedy::Retry if summary.unblocking.is_some() => {
+            "retry the failed jobs that are in the way".to_owned()
+        }
+        Remedy::Retry if summary.is_safe(remedy) => "retry these jobs, a few first".to_owned(),
+        Remedy::Retry => "retry the failed jobs, after the fix".to_owned(),
+        Remedy::RunNow => "run these jobs now".to_owned(),
+        Remedy::GiveUp => match &summary.running_job {
+            Some(id) => format!("give up job {id}"),
+            None => "give up the waiting jobs of this problem".to_owned(),
+        },
+    })
 }
 
 /// The figures that decide whether the jobs are worth a page.

@@ -1,17 +1,14 @@
 //! The one key of a problem's row, and the hints below the rows.
 
 use crate::config::keys::{Action, Scope};
-use crate::diagnosis::{Problem, Stage, Step};
-use crate::model::{JobAction, Screen};
-use crate::tui::hints::{is_allowed, is_here, key_label, would_help};
+use crate::diagnosis::{Problem, Remedy, Stage};
+use crate::model::Screen;
+use crate::tui::hints::{is_allowed, is_here, key_label, usable, would_help};
 use crate::tui::paint::Piece;
+use crate::tui::state::aim_of;
 use crate::tui::state::lists::List;
 use crate::tui::state::table::Row;
-use crate::tui::state::{aim_of, can_work_here};
 use crate::tui::{Role, Ui};
-
-const RELEASE: Action = Action::Job(JobAction::Release);
-const GIVE_UP: Action = Action::Job(JobAction::GiveUp);
 
 #[derive(Clone, Copy)]
 pub(super) struct Offer {
@@ -19,13 +16,22 @@ pub(super) struct Offer {
     word: &'static str,
     /// Whether the key works only after its row has been selected.
     pub needs_cursor: bool,
-    /// The row also has abandoned jobs, and the key that releases them.
-    with_release: bool,
+    /// A second key that the row shows.
+    next: Option<Action>,
 }
 
 impl Offer {
     pub(super) fn new(action: Action, word: &'static str) -> Self {
-        Self { action, word, needs_cursor: false, with_release: false }
+        Self { action, word, needs_cursor: false, next: None }
+    }
+
+    fn of_key(ui: Ui<'_>, action: Action) -> Option<Self> {
+        let word = match action {
+            Action::Causes => "why",
+            Action::Job(action) => action.word(),
+            _ => ui.app.keys().binding(action)?.short,
+        };
+        Some(Self::new(action, word))
     }
 
     /// An action without a key appears as its command in the palette.
@@ -34,9 +40,9 @@ impl Offer {
         let key = key.map_or_else(|| format!(":{}", self.action.name()), key_label);
         let role = if self.needs_cursor { Role::Dim } else { Role::Key };
         let mut pieces = vec![ui.piece(key, role), ui.piece(format!(" {}", self.word), Role::Dim)];
-        if self.with_release {
+        if let Some(next) = self.next.and_then(|action| Self::of_key(ui, action)) {
             pieces.push(ui.piece("  ", Role::Dim));
-            pieces.extend(Self::new(RELEASE, JobAction::Release.word()).pieces(ui));
+            pieces.extend(next.pieces(ui));
         }
         pieces
     }
@@ -51,84 +57,74 @@ pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Option<Off
     if row.stage == Stage::Recovering {
         return None;
     }
-    let is_target = ui.app.problem_for(JobAction::GiveUp).is_some_and(|target| target.key() == row.key());
-    if row.summary.step == Step::Show && is_target && row.summary.is_flood && works_here(ui, GIVE_UP) {
-        return Some(Offer::new(GIVE_UP, JobAction::GiveUp.word()));
-    }
+    let mut safe = safe_remedies(ui, row);
     if ui.app.list() != List::Problems {
-        return from_anywhere(ui, row).or_else(|| toward_culprit(ui, row));
+        // The keys of the top row work from other lists, unless their selected row takes them.
+        return match safe.first() {
+            Some(Remedy::StartWorker | Remedy::Wake) | None => toward_culprit(ui, row),
+            Some(best) if reaches(ui, row, *best, false) => Offer::of_key(ui, best.key()),
+            Some(_) => toward_culprit(ui, row),
+        };
     }
-    let look = Offer { needs_cursor: !is_selected, ..Offer::new(Action::Open, "look") };
-    let action = match row.summary.step {
-        Step::Show => return toward_culprit(ui, row),
-        Step::Look => return Some(look),
-        Step::Release => JobAction::Release,
-        Step::Retry => JobAction::Retry,
-        Step::EndSession(_) | Step::StartWorker | Step::Wake => {
-            let with_release = row.summary.step == Step::StartWorker
-                && is_selected
-                && row.summary.stuck.as_ref().is_some_and(|stuck| stuck.are_abandoned)
-                && works_here(ui, RELEASE);
-            return match remedy(ui, row.summary.step, is_selected) {
-                Some(offer) => Some(Offer { with_release, ..offer }),
-                None if with_release => Some(Offer::new(RELEASE, JobAction::Release.word())),
-                None if row.summary.stuck.is_some() => Some(look),
-                None => toward_culprit(ui, row),
-            };
+    safe.retain(|remedy| {
+        reaches(ui, row, *remedy, is_selected)
+            || matches!(remedy, Remedy::Release | Remedy::Retry | Remedy::RunNow)
+    });
+    let Some(&best) = safe.first() else {
+        if row.summary.stuck.is_some() || row.summary.may_retry {
+            return Some(Offer { needs_cursor: !is_selected, ..Offer::new(Action::Open, "look") });
         }
+        return toward_culprit(ui, row);
     };
-    if !works_here(ui, Action::Job(action)) {
-        return Some(look);
+    let next = match best {
+        Remedy::StartWorker if is_selected => safe.get(1).map(|remedy| remedy.key()),
+        // A pause only stops the damage.
+        Remedy::Pause => Some(row.finding.key()),
+        _ => None,
+    };
+    Some(Offer {
+        needs_cursor: !reaches(ui, row, best, is_selected),
+        next,
+        ..Offer::of_key(ui, best.key())?
+    })
+}
+
+fn safe_remedies(ui: Ui<'_>, row: &Problem) -> Vec<Remedy> {
+    let mut remedies = usable(ui, &row.summary.remedies);
+    // The remedy of a consequence doesn't help while the cause lasts.
+    remedies.retain(|remedy| row.summary.is_safe(*remedy) && row.finding.remedies.contains(remedy));
+    remedies
+}
+
+/// Whether the remedy's key would act on this row, from where the cursor is.
+fn reaches(ui: Ui<'_>, row: &Problem, remedy: Remedy, is_selected: bool) -> bool {
+    match remedy.key() {
+        Action::Job(action) => ui.app.problem_for(action).is_some_and(|target| target.key() == row.key()),
+        Action::Terminate => {
+            let session = ui.app.session_of_problem().and_then(|line| line.session());
+            session.is_some_and(|session| Some(session.pid) == row.summary.idle_session)
+        }
+        Action::Pause => is_selected,
+        _ => true,
     }
-    let needs_cursor = ui.app.problem_for(action).is_none_or(|target| target.key() != row.key());
-    Some(Offer { needs_cursor, ..Offer::new(Action::Job(action), action.word()) })
 }
 
-/// The key of the top row, which works from other lists unless their selected row takes it.
-fn from_anywhere(ui: Ui<'_>, row: &Problem) -> Option<Offer> {
-    let is_target = |action| ui.app.problem_for(action).is_some_and(|target| target.key() == row.key());
-    let action = match row.summary.step {
-        Step::Release if is_target(JobAction::Release) => RELEASE,
-        Step::Retry if is_target(JobAction::Retry) => Action::Job(JobAction::Retry),
-        Step::EndSession(pid) => {
-            let session = ui.app.session_of_problem()?.session()?;
-            return remedy(ui, row.summary.step, session.pid == pid);
-        }
-        _ => return None,
-    };
-    Some(Offer::new(action, ui.app.keys().binding(action)?.short)).filter(|_| works_here(ui, action))
-}
-
-/// The key of a step that changes no job, if it works on this queue.
-fn remedy(ui: Ui<'_>, step: Step, is_selected: bool) -> Option<Offer> {
-    let action = match step {
-        Step::EndSession(_) if is_selected => Action::Terminate,
-        // The same key stops a worker that runs. Without a command, it says how to give one.
-        Step::StartWorker if !ui.app.live().worker.is_on() && can_work_here(ui.app) => Action::Worker,
-        Step::Wake => Action::Wake,
-        _ => return None,
-    };
-    let word = ui.app.keys().binding(action)?.short;
-    works_here(ui, action).then(|| Offer::new(action, word))
-}
-
-/// The key that selects the culprit. Once the cursor is there, the key that the runbook has for it.
+/// The key that selects the culprit. Once the cursor is there, the key that acts on it.
 fn toward_culprit(ui: Ui<'_>, row: &Problem) -> Option<Offer> {
     let app = ui.app;
     let show = row.finding.key();
     let action = match aim_of(app, &row.summary.culprits, show) {
         Some(aim) if app.list() == aim.list && app.table(aim.list).selection.is_on(&aim.key) => {
-            let retry = (row.summary.step == Step::Retry).then_some(Action::Job(JobAction::Retry));
-            row.finding
-                .actions()
-                .chain(retry)
-                .find(|action| action.is_about_a_row() && works_here(ui, *action))?
+            // Stopping a busy session is no remedy, but a last resort for a person who has looked at it.
+            let last_resorts =
+                row.finding.actions().filter(|key| matches!(key, Action::CancelQuery | Action::Terminate));
+            let mut keys = safe_remedies(ui, row).into_iter().map(Remedy::key).chain(last_resorts);
+            keys.find(|action| action.is_about_a_row() && works_here(ui, *action))?
         }
         None if show.screen() == Some(app.screen()) => return None,
         _ => show,
     };
-    let word = if action == Action::Causes { "why" } else { app.keys().binding(action)?.short };
-    Some(Offer::new(action, word))
+    Offer::of_key(ui, action)
 }
 
 /// The key that resumes the selected type if it's paused, or that leads to it.

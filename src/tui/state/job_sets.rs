@@ -104,6 +104,11 @@ fn of_problem(app: &App, action: JobAction) -> Chosen {
         return Err("other workers may run these jobs by now; return to the present first".to_owned());
     }
     let row = app.problem_for(action).or(app.selected_problem());
+    if action == JobAction::GiveUp
+        && let Some(id) = row.and_then(|row| row.summary.running_job.clone())
+    {
+        return Ok(Which::Job(id));
+    }
     let only = row.and_then(|row| row.summary.jobs_for(action));
     only.map(Which::All).ok_or_else(|| format!("the selected problem has no jobs to {}", action.word()))
 }

@@ -8,7 +8,7 @@ use super::listing::sessions::SessionLine;
 use super::listing::table::Row;
 use super::{App, Screen, culprit};
 use crate::config::keys::Action;
-use crate::diagnosis::{Problem, Stage, Step};
+use crate::diagnosis::{Finding, Problem, Stage};
 use crate::model::{JobAction, LinkState, Now};
 use crate::tui::state::QueueState;
 
@@ -39,11 +39,12 @@ impl App {
 
     /// Whether the key of `action` changes the jobs of the top problem, because the selected row has none for it.
     pub(crate) fn goes_to_top_problem(&self, action: JobAction) -> bool {
+        let key = Action::Job(action);
         let offers = |row: &Problem| match action {
-            JobAction::Release => row.summary.stuck.is_some() && !row.is_quiet(),
-            JobAction::Retry => row.summary.step == Step::Retry,
-            JobAction::GiveUp => self.screen == Screen::Overview && row.summary.is_flood,
-            JobAction::RunNow => false,
+            JobAction::Release => row.summary.offers(key) && !row.is_quiet(),
+            JobAction::Retry => row.summary.recommends(key),
+            JobAction::GiveUp => self.screen == Screen::Overview && row.summary.recommends(key),
+            JobAction::RunNow => self.list() != List::Jobs && row.summary.recommends(key),
         };
         self.top_problem().is_some_and(offers) && !self.row_has(action)
     }
@@ -55,7 +56,7 @@ impl App {
             List::Sessions => return None,
             _ => self.top_problem()?,
         };
-        let Step::EndSession(pid) = row.summary.step else { return None };
+        let pid = row.summary.idle_session?;
         self.sessions.iter().find(|line| line.session().is_some_and(|session| session.pid == pid))
     }
 
@@ -65,22 +66,32 @@ impl App {
             return self.top_problem().filter(|_| self.goes_to_top_problem(action));
         }
         let selected = self.selected_problem()?;
-        let step = match action {
-            JobAction::Release if selected.summary.stuck.is_some() => return Some(selected),
-            JobAction::Retry if selected.summary.failed_jobs > 0 => return Some(selected),
-            JobAction::Release => Step::Release,
-            JobAction::Retry => Step::Retry,
-            JobAction::GiveUp => {
-                // No hint suggests giving up all jobs of the queue, as if that cured a dead worker.
-                let is_narrow = selected.summary.jobs_for(action).is_some_and(|set| {
-                    set.job_type.is_some() || set.ids.is_some() || set.has_failed || set.is_unclaimable
-                });
-                return Some(selected).filter(|row| !row.is_quiet() && is_narrow);
-            }
-            JobAction::RunNow => return None,
-        };
-        self.problem_lines.iter().find(|row| row.summary.step == step)
+        let key = Action::Job(action);
+        if selected.summary.offers(key) {
+            return Some(selected);
+        }
+        if action == JobAction::GiveUp {
+            return None;
+        }
+        self.problem_lines.iter().find(|row| row.summary.recommends(key))
     }
+
+    /// The row that a finding's runbook is about: the selected one, or else its worst.
+    pub(crate) fn problem_of(&self, finding: &Finding) -> Option<&Problem> {
+        let mut rows = self.selected_problem().into_iter().chain(self.problem_lines.iter());
+        rows.find(|row| row.with_consequences().any(|it| it.finding == finding))
+    }
+}
+
+/// Puts the cursor on the finding's row, if that offers this key.
+pub(super) fn select_for_remedy(app: &mut App, finding: &Finding, key: Action) -> bool {
+    let Some(row) = app.problem_of(finding).filter(|row| row.summary.offers(key)).map(Row::key) else {
+        return false;
+    };
+    super::navigation::show_screen(app, Screen::Overview);
+    app.table_mut(List::Problems).selection.aim_at(row);
+    arrange(app, List::Problems);
+    true
 }
 
 pub(super) fn refresh(app: &mut App, now: Now) {

@@ -32,6 +32,7 @@ use super::{
     problems,
 };
 use crate::config::keys::{Action, Key, Scope};
+use crate::diagnosis::FINDINGS;
 use crate::model::{
     ActionEvent, Embedded, Ending, Event, Fault, Intent, JobAction, Link, Now, Operation, TableIntent,
 };
@@ -539,6 +540,12 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
 fn run_item(app: &mut App, item: Item, now: Now) -> Option<Intent> {
     match item {
         Item::Action(action) => return on_action_key(app, action, now),
+        Item::Step { alert, action: action @ (Action::Job(_) | Action::Pause) } => {
+            if problems::select_for_remedy(app, FINDINGS.get(alert)?, action) {
+                return on_action_key(app, action, now);
+            }
+            notice(app, "this alert has no jobs for that key now", now);
+        }
         Item::Step { alert, action } => {
             let intent = on_action_key(app, action, now);
             culprit::select_for_alert(app, alert, action, now);

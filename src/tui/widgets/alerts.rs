@@ -6,6 +6,7 @@ use super::reading::whole_seconds;
 use super::rows::{Rows, key_hints, push_wrapped, scroll};
 use crate::diagnosis::{FINDINGS, Facts, Finding, Judged, Level, Phase, State, Verdict, is_server_wide};
 use crate::text::{ago, counted, fit, hang, width, wrap};
+use crate::tui::hints::usable;
 use crate::tui::paint::{Piece, level_symbol};
 use crate::tui::state::{AlertList, FOLD, QueueState};
 use crate::tui::{Role, Ui};
@@ -164,8 +165,9 @@ pub(in crate::tui) fn runbook_rows(ui: Ui<'_>, alert: &Finding, cells: usize) ->
     if let Some(judged) = judged.filter(|judged| judged.verdict == Verdict::Bad) {
         push_wrapped(ui, &mut rows, &judged.detail, Role::Text, cells);
     }
+    let remedies = ui.app.problem_of(alert).map_or(alert.remedies, |row| &row.summary.remedies);
     // the frame shows the title
-    for paragraph in paragraphs(&alert.markdown(ui.app.keys())).iter().skip(1) {
+    for paragraph in paragraphs(&alert.markdown_with(ui.app.keys(), &usable(ui, remedies))).iter().skip(1) {
         if let Some(title) = paragraph.strip_prefix("## ") {
             rows.push(Vec::new());
             push_wrapped(ui, &mut rows, title, Role::Title, cells);

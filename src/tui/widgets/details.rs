@@ -3,8 +3,9 @@
 use super::rows::{Rows, field, field_text, key_hints, push_field, push_wrapped, scroll};
 use crate::config::keys::Action;
 use crate::diagnosis::views::why_job_waits::{explain, history};
-use crate::model::{JobAction, JobDetail, JobFacts, JobState};
+use crate::model::{Hindrance, JobAction, JobDetail, JobFacts, JobState};
 use crate::text::bytes_count;
+use crate::tui::hints::is_refused;
 use crate::tui::paint::Piece;
 use crate::tui::screens::job_list;
 use crate::tui::state::dialog::JobView;
@@ -72,17 +73,33 @@ fn push_job(ui: Ui<'_>, rows: &mut Rows, view: &JobView, detail: &JobDetail, f: 
     push_field(ui, rows, "payload", &text, if view.payload { Role::Text } else { Role::Dim }, cells);
 }
 
+fn would_work(ui: Ui<'_>, view: &JobView, job: &JobFacts, action: JobAction) -> bool {
+    let state = job.row.state;
+    if action.unblocks(state) {
+        return matches!(&job.held_back, Some(Hindrance::Blocked(by)) if by.is_free);
+    }
+    let sample = ui.app.sample().filter(|sample| sample.queue == view.queue);
+    let is_refused = sample.is_some_and(|sample| match (action, state) {
+        (JobAction::GiveUp, Some(JobState::Running)) => sample.ways.refuses_running_give_up,
+        // A library may revive cancelled jobs even though it can't retry failed ones.
+        (JobAction::Retry, Some(JobState::Cancelled)) => false,
+        _ => is_refused(sample, Action::Job(action)),
+    });
+    action.applies_by_id(state) && !is_refused
+}
+
 /// Keys for the details of a job: the payload, and the actions that fit its state.
 fn job_keys(ui: Ui<'_>, view: &JobView, payload: &str) -> Vec<Piece> {
     let facts = view.detail.as_ref().and_then(|d| d.found.value()).and_then(Option::as_ref);
-    let state = facts.and_then(|f| f.row.state);
     let key = |action| ui.app.keys().key_text(action);
     let mut list: Vec<(String, &str)> = Vec::new();
     if facts.is_some() {
         list.push((key(Action::Payload), payload));
     }
     if ui.app.read_only().is_none() {
-        let fit = JobAction::ALL.into_iter().filter(|action| action.applies_by_id(state));
+        let fit = JobAction::ALL
+            .into_iter()
+            .filter(|action| facts.is_some_and(|facts| would_work(ui, view, facts, *action)));
         list.extend(fit.map(|action| (key(Action::Job(action)), action.word())));
     }
     list.extend([("j k".to_owned(), "scroll"), ("Esc".to_owned(), "back")]);

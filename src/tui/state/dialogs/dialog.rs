@@ -145,7 +145,9 @@ impl Dialog {
             Self::Worker(_) => close_on_any_leave(key),
             Self::Details { .. } => match keys.lookup(key, |scope| scope != Scope::Replay) {
                 Some(Action::Details) => Outcome::Close,
-                Some(Action::Show(_) | Action::Causes) => Outcome::CloseAndHandle,
+                Some(Action::Show(_) | Action::Causes | Action::Worker | Action::Wake) => {
+                    Outcome::CloseAndHandle
+                }
                 Some(action) if action.is_about_a_row() || action == Action::Copy => {
                     Outcome::CloseAndHandle
                 }
@@ -246,6 +248,9 @@ fn runbook_key(alert: usize, key: Key, keys: &Keymap) -> Outcome {
         }
         Some(Action::CancelQuery | Action::Terminate) => step(Action::Show(Screen::Sessions)),
         Some(action) => step(action),
-        None => close_on_any_leave(key),
+        None => match FINDINGS[alert].remedies.iter().find(|remedy| Some(remedy.key()) == action) {
+            Some(remedy) => step(remedy.key()),
+            None => close_on_any_leave(key),
+        },
     }
 }

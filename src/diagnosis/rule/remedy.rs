@@ -1,0 +1,47 @@
+//! The changes that may end a problem. A finding lists its own, and a row keeps those that its evidence supports.
+
+use crate::config::keys::Action;
+use crate::diagnosis::state::facts::Facts;
+use crate::model::JobAction;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Remedy {
+    /// End the session that blocks the queue, and does nothing.
+    EndSession,
+    StartWorker,
+    Wake,
+    Pause,
+    Release,
+    Retry,
+    RunNow,
+    GiveUp,
+}
+
+impl Remedy {
+    pub(crate) fn key(self) -> Action {
+        match self {
+            Self::EndSession => Action::Terminate,
+            Self::StartWorker => Action::Worker,
+            Self::Wake => Action::Wake,
+            Self::Pause => Action::Pause,
+            Self::Release => Action::Job(JobAction::Release),
+            Self::Retry => Action::Job(JobAction::Retry),
+            Self::RunNow => Action::Job(JobAction::RunNow),
+            Self::GiveUp => Action::Job(JobAction::GiveUp),
+        }
+    }
+}
+
+impl Facts<'_> {
+    pub(in crate::diagnosis) fn can_pause(&self) -> bool {
+        !self.sample.ways.refuses_pause
+    }
+
+    pub(in crate::diagnosis) fn can_give_up_running(&self) -> bool {
+        !self.sample.ways.refuses_running_give_up
+    }
+
+    pub(in crate::diagnosis) fn can_run_overdue(&self) -> bool {
+        self.sample.ways.run_now_moves
+    }
+}
