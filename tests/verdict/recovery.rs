@@ -17,7 +17,7 @@ async fn a_timer_that_cancels_waiting_jobs_does_not_hide_that_work_has_stopped()
     let own =
         table(&[done("2 h", "1 s"), cancelled("t + interval '3 min'"), waiting(3, "mail", "2 min")]).await;
     let queue = own.queue(&TABLE);
-    assert_eq!(queue["diagnosis"]["level_reason"], "stopped", "{}", queue["diagnosis"]);
+    assert_eq!(queue["diagnosis"]["level_reason"], "work-stopped", "{}", queue["diagnosis"]);
     assert_eq!(queue["work"]["queue"]["owed_because"], "cancelled-jobs");
     assert_eq!(queue["work"]["queue"]["owed_for_seconds"].as_f64().unwrap().round(), 119.0 * 60.0);
 
@@ -48,7 +48,7 @@ async fn a_resume_pages_neither_for_old_failures_nor_for_the_wait_during_the_pau
     )
     .await;
     let reason = || own.queue(&["--queue", "jobs"])["diagnosis"]["level_reason"].clone();
-    assert_eq!(reason(), "broken");
+    assert_eq!(reason(), "jobs-broken");
     own.ok(&["job", "pause", "--queue", "jobs", "--yes", "charge"]);
     own.execute(
         "insert into pgwake.jobs (job_type, created_at, run_at)
@@ -58,5 +58,5 @@ async fn a_resume_pages_neither_for_old_failures_nor_for_the_wait_during_the_pau
     own.ok(&["job", "resume", "--queue", "jobs", "--yes", "charge"]);
     assert_eq!(reason(), "no-harm-yet");
     own.execute(&ended("charge", "failed", "0", "0")).await;
-    assert_eq!(reason(), "broken");
+    assert_eq!(reason(), "jobs-broken");
 }

@@ -57,9 +57,12 @@ fn every_reason_for_a_page_can_come_about() {
     let lost =
         LinkState::Down { loss: ErrorDetails::new(None, "gone"), since: Duration::ZERO, retry_at: None };
     let pages = [
-        ("stopped", of(waiting(301.0, |_| ()))),
-        ("very-late", of(waiting(601.0, |s| s.activity.pace.as_mut().unwrap().last_progress = Some(AT)))),
-        ("broken", of(waiting(1.0, all_fail))),
+        ("work-stopped", of(waiting(301.0, |_| ()))),
+        (
+            "jobs-very-late",
+            of(waiting(601.0, |s| s.activity.pace.as_mut().unwrap().last_progress = Some(AT))),
+        ),
+        ("jobs-broken", of(waiting(1.0, all_fail))),
         ("critical-by-itself", of(waiting(1.0, |s| s.evidence.read_only = Reading::exact(true, AT)))),
         ("never-had-worker", of(waiting(20.0, |s| s.activity.pace.as_mut().unwrap().had_worker = false))),
         ("broken-for", verdict(own_limit, &[waiting(20.0, |_| ())])),

@@ -59,9 +59,9 @@ text_enum! {
     /// Why a verdict has its level.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub enum Reason {
-        Stopped = "stopped",
-        VeryLate = "very-late",
-        Broken = "broken",
+        Stopped = "work-stopped",
+        VeryLate = "jobs-very-late",
+        Broken = "jobs-broken",
         CriticalByItself = "critical-by-itself",
         NeverHadWorker = "never-had-worker",
         BrokenFor = "broken-for",
