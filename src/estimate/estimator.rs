@@ -82,7 +82,10 @@ impl Estimator {
     pub(crate) fn add_deed(&mut self, own: &OwnDeed, now: DateTime<Utc>) {
         let Some(at) = seconds_before(now, own.ago_s) else { return };
         match &own.deed {
-            Deed::Released => self.runs.add_release(at),
+            Deed::Released => {
+                self.runs.add_release(at);
+                self.retries.add_release();
+            }
             Deed::Resumed(name) => self.resumes.add_earlier(name, at),
         }
     }

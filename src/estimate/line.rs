@@ -53,6 +53,8 @@ pub(super) struct LineWatch {
     skips_forgotten: bool,
     /// About the last id that had left the queue in the pass before.
     last_gone: Option<i64>,
+    /// A new job that was due before this time hasn't joined at the end of the line.
+    last_front: DateTime<Utc>,
 }
 
 impl LineWatch {
@@ -110,7 +112,11 @@ impl LineWatch {
                     job: job.clone(),
                     is_replaced: false,
                     is_overtaken: false,
-                    joined_after: self.last_gone,
+                    joined_after: if (self.last_front - job.due).as_seconds_f64() <= WAITS_S {
+                        self.last_gone
+                    } else {
+                        None
+                    },
                 });
             }
         }
@@ -182,6 +188,7 @@ impl LineWatch {
         }
         let not_run = sample.counts.open().zip(given_up).map(|(open, given_up)| open + given_up as i64);
         let before_gap = newest.zip(not_run).map(|(id, jobs)| id.saturating_sub(jobs + gap));
+        self.last_front = self.first_due().unwrap_or(sample.taken_at);
         self.last_gone = before_gap.map(|id| id.saturating_add(gap));
         for known in &mut self.waiting {
             let due = known.job.due;

@@ -1,4 +1,4 @@
-//! Since when have jobs waited that a person has retried?
+//! Since when have jobs waited that a person has retried or released?
 //!
 //! Some tables keep a job's old due time. It then seems to have waited for hours, while all others passed it by. But if
 //! failed jobs have just become fewer, a job that the last read would have shown, and didn't, has only now come back.
@@ -14,6 +14,8 @@ use crate::model::constants::{MOST_LEFTOVERS, WAITS_S};
 pub(super) struct Retries {
     last_read: Option<LastRead>,
     retry: Option<Retry>,
+    /// The reads that may still be the first to show released jobs.
+    reads_after_release: u8,
 }
 
 struct LastRead {
@@ -32,12 +34,19 @@ struct Retry {
 }
 
 impl Retries {
+    /// The pass that learns of a release may have read the jobs just before it.
+    pub(super) fn add_release(&mut self) {
+        self.reads_after_release = 2;
+    }
+
     /// Makes retried jobs due at their retry. Returns whether there are any.
     pub(super) fn redate(&mut self, read: &mut FirstJobs, sample: &Sample) -> bool {
         let now = sample.taken_at;
         let failed_jobs = sample.counts.failed.exact_value().copied();
+        let is_after_release = self.reads_after_release > 0;
+        self.reads_after_release = self.reads_after_release.saturating_sub(1);
         if let Some(before) = self.last_read.take()
-            && before.failed_jobs.zip(failed_jobs).is_some_and(|(was, is)| is < was)
+            && (is_after_release || before.failed_jobs.zip(failed_jobs).is_some_and(|(was, is)| is < was))
         {
             // Jobs of an earlier retry that still wait keep their time.
             let still_wait = |earlier: &&Retry| read.jobs.iter().any(|job| earlier.ids.contains(&job.id));
@@ -104,9 +113,12 @@ mod tests {
     }
 
     #[test]
-    fn a_job_that_comes_back_from_a_run_keeps_its_wait() {
+    fn a_job_that_comes_back_from_a_run_keeps_its_wait_unless_a_person_released_it() {
         let mut retries = Retries::default();
         look(&mut retries, 1000, 9, &[]);
         assert_eq!(look(&mut retries, 1001, 9, &[10]), [991]);
+        look(&mut retries, 1002, 9, &[]);
+        retries.add_release();
+        assert_eq!(look(&mut retries, 1003, 9, &[10]), [0]);
     }
 }
