@@ -2,9 +2,8 @@
 //!
 //! Many containers can't write to `TMPDIR`. On Linux, the file is then one that exists only in memory.
 
-use std::fs::File;
 use std::io::{self, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use tempfile::{Builder, TempPath};
 
@@ -18,7 +17,11 @@ tokio::task_local! {
 /// Only this user can read it. Dropping it removes it.
 pub(super) enum RowFile {
     OnDisk(TempPath),
-    InMemory { path: PathBuf, _open: File },
+    #[cfg(target_os = "linux")]
+    InMemory {
+        path: std::path::PathBuf,
+        _open: std::fs::File,
+    },
 }
 
 impl RowFile {
@@ -38,6 +41,7 @@ impl RowFile {
 
     #[cfg(target_os = "linux")]
     fn in_memory(row: &str) -> io::Result<Self> {
+        use std::fs::File;
         use std::os::fd::AsRawFd;
 
         let mut file = File::from(rustix::fs::memfd_create("pgwake-row", rustix::fs::MemfdFlags::CLOEXEC)?);
@@ -57,6 +61,7 @@ impl RowFile {
     pub(super) fn path(&self) -> &Path {
         match self {
             Self::OnDisk(path) => path,
+            #[cfg(target_os = "linux")]
             Self::InMemory { path, .. } => path,
         }
     }
