@@ -20,6 +20,16 @@ jobs:
       - uses: actions/checkout@v6
       - run: rustup update stable && ./setup --ci
       - run: .ci/package --debug && .ci/try-packages
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup update stable && ./setup
+      - run: cargo build --locked
+        env:
+          RUSTFLAGS: -D warnings
+      - run: .ci/demo
   statements:
     runs-on: ubuntu-latest
     timeout-minutes: 30
