@@ -38,7 +38,7 @@ while (($#)); do
 done
 if [[ -z $pgwake ]]; then
     echo "building pgwake" >&2
-    cargo build --release --quiet --locked --manifest-path "$root/Cargo.toml" --bin pgwake --target-dir "$target"
+    cargo build --release --quiet --locked --manifest-path "$root/Cargo.toml" --bin pgwake --example rust_handler --target-dir "$target"
     pgwake=$target/release/pgwake
 fi
 [[ -x $pgwake ]] || {
@@ -51,7 +51,9 @@ mkdir -p "$cache"
 cache=$(cd "$cache" && pwd)
 
 echo "installing the peers below $cache" >&2
-cargo build --release --quiet --locked --manifest-path "$here/graphile_worker/Cargo.toml" --target-dir "$cache/cargo"
+if [[ ${words[*]-} != *--wake-ups* ]]; then
+    cargo build --release --quiet --locked --manifest-path "$here/graphile_worker/Cargo.toml" --target-dir "$cache/cargo"
+fi
 
 mkdir -p "$cache/node"
 cp "$here"/node/*.mjs "$here"/node/package.json "$here"/node/package-lock.json "$here"/node/.npmrc "$cache/node/"

@@ -58,6 +58,11 @@ def contenders(site: Site, peers: list[Peer], pipe: Path) -> list[Contender]:
             telling = replace(peer, settings={**peer.settings, "tell": 1})
             found.append(Contender(f"{peer.name} {peer.version}", peer, site.command(telling)))
             continue
+        in_rust = site.pgwake.parent / "examples/rust_handler"
+        if in_rust.exists():
+            found.append(Contender("pgwake, eager, with a Rust handler", peer, [str(in_rust)]))
+        else:
+            print(f"no row for a Rust handler, because {in_rust} is missing")
         handler = ["--handler", "exec", "--", "sh", "-c", 'echo started >"$0"', str(pipe)]
         for options in ([], ["--eager"]):
             found.append(Contender(" ".join(["pgwake", *options]), peer, [str(site.pgwake), "work", *options, *handler]))
