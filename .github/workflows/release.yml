@@ -87,17 +87,18 @@ jobs:
         run: gh release download "$GITHUB_REF_NAME" --pattern '*.whl' --dir dist
       - if: matrix.registry == 'wheels'
         uses: pypa/gh-action-pypi-publish@release/v1
+      - if: matrix.registry == 'npm'
+        uses: actions/setup-node@v6
+        with:
+          # Its npm can publish as a trusted publisher, without a token.
+          node-version: 24
       - name: Publish the programs for npm before the package that depends on them
         if: matrix.registry == 'npm'
         run: |
           gh release download "$GITHUB_REF_NAME" --pattern '*.tgz' --dir dist
-          registry=$(npm config get registry)
-          npm config set "${registry#https:}:_authToken" "$NPM_TOKEN"
           for package in dist/pgwake-{linux,darwin}-*.tgz "dist/pgwake-${GITHUB_REF_NAME#v}.tgz"; do
             npm publish "./$package"
           done
-        env:
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
       - if: matrix.registry == 'crate'
         run: rustup update stable && cargo publish --locked
         env:
