@@ -6,9 +6,9 @@ use ratatui::layout::Rect;
 use crate::text::count;
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::events::{Line, Tone};
-use crate::tui::state::lists::List;
+use crate::tui::state::lists::{ColumnName, EventColumn, List};
 use crate::tui::state::table::Row;
-use crate::tui::widgets::grid::{Grid, Look, Wrapped, filter_title};
+use crate::tui::widgets::grid::{Grid, Look, Widths, Wrapped, filter_title};
 use crate::tui::{Role, Ui};
 
 pub(in crate::tui) fn tone_style(tone: Tone) -> (&'static str, Role) {
@@ -40,14 +40,16 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Focus);
     let empty = ("no events yet".to_owned(), Role::Dim);
     let grid = Grid { list: List::Events, columns: Line::COLUMNS, rows: ui.app.events(), empty };
-    let wrapped = Some(Wrapped { column: 1, text: |line: &Line| &line.text, indent: 2 });
-    grid.draw_as(ui, buf, inner, Look { mark: None, wrapped }, |line, _| {
-        let mut pieces = pieces(ui, line, &line.text);
-        // the grid adds its own gap after the time
-        pieces[0].0 = ui.app.clock(line.wall);
-        let event = pieces.split_off(1);
-        vec![pieces, event]
-    });
+    let wrapped =
+        Some(Wrapped { column: EventColumn::Event.index(), text: |line: &Line| &line.text, indent: 2 });
+    grid.draw_as(ui, buf, inner, Look { mark: None, wrapped }, |line, w| row(ui, line, w));
+}
+
+fn row(ui: Ui<'_>, line: &Line, w: Widths<'_, EventColumn>) -> Vec<Vec<Piece>> {
+    w.row(|column, _| match column {
+        EventColumn::Time => vec![ui.piece(ui.app.clock(line.wall), Role::Dim)],
+        EventColumn::Event => pieces(ui, line, &line.text).split_off(1),
+    })
 }
 
 pub(in crate::tui) fn pieces(ui: Ui<'_>, line: &Line, text: &str) -> Vec<Piece> {

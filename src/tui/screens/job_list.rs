@@ -10,9 +10,9 @@ use crate::model::{Holder, JobList, JobRow, JobState, SearchProgress};
 use crate::text::{age, ago, clean, counted, fit, width, wrap};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::JobsView;
-use crate::tui::state::lists::List;
+use crate::tui::state::lists::{ColumnName, JobColumn, List};
 use crate::tui::state::table::Row;
-use crate::tui::widgets::grid::{self, Grid, Look, Wrapped, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Look, Widths, Wrapped, filter_title};
 use crate::tui::widgets::reading::{empty_list, whole_seconds};
 use crate::tui::{Role, Ui};
 
@@ -64,7 +64,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
     let look = Look {
         mark: Some(&|job| ui.app.job_mark(job)),
         wrapped: Some(Wrapped {
-            column: JobRow::COLUMNS.len() - 1,
+            column: JobColumn::Error.index(),
             text: |job| job.error.as_deref().unwrap_or(""),
             indent: 0,
         }),
@@ -218,7 +218,7 @@ pub(in crate::tui) fn state_cell(ui: Ui<'_>, job: &JobRow, is_expired: bool) -> 
     ui.piece(format!("{mark} {word}"), role)
 }
 
-fn row(ui: Ui<'_>, job: &JobRow, w: &[usize]) -> Vec<Vec<Piece>> {
+fn row(ui: Ui<'_>, job: &JobRow, w: Widths<'_, JobColumn>) -> Vec<Vec<Piece>> {
     let running = job.state == Some(JobState::Running);
     // Workers renew leases, so compare expiries with the time the list was read, not with the current time.
     let read_at = ui.app.jobs_view().and_then(|view| view.list.as_ref()).map(|(list, _)| list.taken_at);
@@ -247,15 +247,17 @@ fn row(ui: Ui<'_>, job: &JobRow, w: &[usize]) -> Vec<Vec<Piece>> {
     };
     let holder = job.holder.as_deref().filter(|name| Holder::is_name(name)).unwrap_or("");
     let error = job.error.as_deref().unwrap_or("");
-    vec![
-        grid::text_cell(ui, &job.id, w[0], grid::marked_role(ui, ui.app.job_mark(job), Role::Text)),
-        grid::text_cell(ui, &job.job_type, w[1], Role::Text),
-        vec![state_cell(ui, job, running && left.is_some_and(|s| s <= 0.0))],
-        grid::right_cell(ui, &due, w[3], Role::Text),
-        grid::right_cell(ui, &ended, w[4], Role::Text),
-        grid::right_cell(ui, &job.ran_s.map(age).unwrap_or_default(), w[5], Role::Text),
-        grid::right_cell(ui, &job.runs_text(), w[6], Role::Text),
-        grid::text_cell(ui, holder, w[7], Role::Text),
-        vec![ui.piece(fit(error, w[8]), Role::Dim)],
-    ]
+    w.row(|column, cells| match column {
+        JobColumn::Id => {
+            grid::text_cell(ui, &job.id, cells, grid::marked_role(ui, ui.app.job_mark(job), Role::Text))
+        }
+        JobColumn::Type => grid::text_cell(ui, &job.job_type, cells, Role::Text),
+        JobColumn::State => vec![state_cell(ui, job, running && left.is_some_and(|s| s <= 0.0))],
+        JobColumn::Due => grid::right_cell(ui, &due, cells, Role::Text),
+        JobColumn::Ended => grid::right_cell(ui, &ended, cells, Role::Text),
+        JobColumn::Ran => grid::right_cell(ui, &job.ran_s.map(age).unwrap_or_default(), cells, Role::Text),
+        JobColumn::Attempts => grid::right_cell(ui, &job.runs_text(), cells, Role::Text),
+        JobColumn::Worker => grid::text_cell(ui, holder, cells, Role::Text),
+        JobColumn::Error => vec![ui.piece(fit(error, cells), Role::Dim)],
+    })
 }

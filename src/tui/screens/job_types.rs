@@ -9,9 +9,9 @@ use crate::model::{Backlog, JobState, Quality, TableFacts, kind_within};
 use crate::text::{age, ago, bytes_count, count, counted, millis, percent, rate, width};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::Screen;
-use crate::tui::state::lists::{COUNTED, List, TypeLine};
-use crate::tui::state::table::{Column, DAY, LAST_SUCCESS, Row};
-use crate::tui::widgets::grid::{self, Grid, filter_title};
+use crate::tui::state::lists::{COUNTED, ColumnName, List, TypeColumn, TypeLine};
+use crate::tui::state::table::{Column, Row};
+use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
 use crate::tui::widgets::reading::{empty_list, format_cap, row_role, with_quality};
 use crate::tui::{Role, Ui};
 
@@ -53,16 +53,17 @@ pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
 /// Long names may take a third of the width, before the columns that matter least.
 fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<TypeLine>> {
     let mut columns: Vec<_> = TypeLine::COLUMNS.iter().map(|it| Column { ..*it }).collect();
-    let longest = ui.app.table(List::Types).widest.first().copied().unwrap_or(0);
-    columns[0].cells = columns[0].cells.max(longest.min(usize::from(room / 3)));
+    let longest = ui.app.table(List::Types).widest.get(TypeColumn::Name.index()).copied().unwrap_or(0);
+    let names = &mut columns[TypeColumn::Name.index()];
+    names.cells = names.cells.max(longest.min(usize::from(room / 3)));
     // The Overview has the present, so a narrow Jobs screen has what the table remembers.
     if ui.app.screen() == Screen::Jobs {
-        for column in &mut columns {
-            column.rank = match column.head {
-                LAST_SUCCESS | "run p50" => 1,
-                head if DAY.contains(&head) => 3,
-                "done/s" | "fail/s" | "wait p95" | "run p95" => 4,
-                "last 5 min" => 6,
+        for (column, name) in columns.iter_mut().zip(TypeColumn::ALL) {
+            column.rank = match name {
+                TypeColumn::LastDone | TypeColumn::RunP50 => 1,
+                TypeColumn::DoneInDay | TypeColumn::FailedInDay => 3,
+                TypeColumn::DoneRate | TypeColumn::FailRate | TypeColumn::WaitP95 | TypeColumn::RunP95 => 4,
+                TypeColumn::Trend => 6,
                 _ => column.rank,
             };
         }
@@ -158,7 +159,7 @@ fn types_title(ui: Ui<'_>) -> Vec<Piece> {
     let table = ui.app.table(List::Types);
     let unread = COUNTED
         .into_iter()
-        .filter(|s| table.shows_column(s.word()))
+        .filter(|s| !table.hidden.contains(&s.word()))
         .chain(optional)
         .filter_map(|s| Some((s, b.jobs_in(s).trouble()?)));
     let mut problems: Vec<String> = unread.map(|(s, why)| format!("{}: {why}", s.word())).collect();
@@ -217,7 +218,7 @@ fn table_problems(b: &Backlog) -> Vec<String> {
     out
 }
 
-fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Piece>> {
+fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: Widths<'_, TypeColumn>) -> Vec<Vec<Piece>> {
     let is_old = backlog_age(ui).is_some_and(|(_, is_old)| is_old);
     let role = if is_old { Role::Dim } else { Role::Text };
     let jobs = |state, found, cells| count_cell(ui, b, line, state, found, cells);
@@ -225,7 +226,7 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Pi
         grid::right_cell(ui, &millis(ms), cells, if ms.is_some() { role } else { Role::Unknown })
     };
     let queue = line.named_queue.as_deref();
-    let shown_queue = if w[1] > 0 { queue } else { None };
+    let shown_queue = if w.of(TypeColumn::Queue) > 0 { queue } else { None };
     let kind = kind_within(&line.job_type, shown_queue);
     let mark = b.ready.value().map_or("", |ready| ready.quality_of_ages().mark());
     let (oldest, oldest_role) = match line.oldest {
@@ -240,38 +241,40 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: &[usize]) -> Vec<Vec<Pi
         Some(s) => (format!("{mark}{}", age(s)), role),
     };
     let day = line.record.as_ref().map(|record| record.last_day).unwrap_or_default();
-    vec![
-        grid::text_cell(
+    w.row(|column, cells| match column {
+        TypeColumn::Name => grid::text_cell(
             ui,
             if kind.is_empty() { "(no type)" } else { kind },
-            w[0],
+            cells,
             grid::marked_role(ui, ui.app.type_mark(&line.job_type), role),
         ),
-        grid::text_cell(ui, queue.unwrap_or("—"), w[1], role),
-        jobs(JobState::Ready, line.jobs[0], w[2]),
-        grid::right_cell(ui, &oldest, w[3], oldest_role),
-        jobs(JobState::Running, line.jobs[2], w[4]),
-        rate_cell(ui, line.rates.and_then(|rates| rates.done), w[5], Role::Text),
-        rate_cell(ui, line.rates.map(|rates| rates.failed), w[6], Role::Failed),
-        jobs(JobState::Failed, line.jobs[3], w[7]),
-        given_up_cell(ui, b, line, w[8]),
-        jobs(JobState::Scheduled, line.jobs[1], w[9]),
-        jobs(JobState::Blocked, line.blocked, w[10]),
-        jobs(JobState::Cancelled, line.cancelled, w[11]),
-        time(line.times.wait.p50, w[12]),
-        time(line.times.wait.p95, w[13]),
-        time(line.run_ms(), w[14]),
-        time(line.times.run.p95, w[15]),
-        known_cell(ui, &time_ago(line.last_success, ui.app.server_now(ui.now)), w[16], role),
-        known_cell(ui, &ended_jobs(day.successes, day), w[17], role),
-        known_cell(
+        TypeColumn::Queue => grid::text_cell(ui, queue.unwrap_or("—"), cells, role),
+        TypeColumn::Ready => jobs(JobState::Ready, line.jobs[0], cells),
+        TypeColumn::Oldest => grid::right_cell(ui, &oldest, cells, oldest_role),
+        TypeColumn::Running => jobs(JobState::Running, line.jobs[2], cells),
+        TypeColumn::DoneRate => rate_cell(ui, line.rates.and_then(|rates| rates.done), cells, Role::Text),
+        TypeColumn::FailRate => rate_cell(ui, line.rates.map(|rates| rates.failed), cells, Role::Failed),
+        TypeColumn::Failed => jobs(JobState::Failed, line.jobs[3], cells),
+        TypeColumn::GivenUp => given_up_cell(ui, b, line, cells),
+        TypeColumn::Scheduled => jobs(JobState::Scheduled, line.jobs[1], cells),
+        TypeColumn::Blocked => jobs(JobState::Blocked, line.blocked, cells),
+        TypeColumn::Cancelled => jobs(JobState::Cancelled, line.cancelled, cells),
+        TypeColumn::WaitP50 => time(line.times.wait.p50, cells),
+        TypeColumn::WaitP95 => time(line.times.wait.p95, cells),
+        TypeColumn::RunP50 => time(line.run_ms(), cells),
+        TypeColumn::RunP95 => time(line.times.run.p95, cells),
+        TypeColumn::LastDone => {
+            known_cell(ui, &time_ago(line.last_success, ui.app.server_now(ui.now)), cells, role)
+        }
+        TypeColumn::DoneInDay => known_cell(ui, &ended_jobs(day.successes, day), cells, role),
+        TypeColumn::FailedInDay => known_cell(
             ui,
             &ended_jobs(day.deaths, day),
-            w[18],
+            cells,
             if day.deaths == Some(0) { Role::Dim } else { Role::Warn },
         ),
-        trend_cell(ui, &line.job_type, w[19]),
-    ]
+        TypeColumn::Trend => trend_cell(ui, &line.job_type, cells),
+    })
 }
 
 fn known_cell(ui: Ui<'_>, text: &str, cells: usize, role: Role) -> Vec<Piece> {

@@ -9,9 +9,9 @@ use crate::diagnosis::views::why_job_waits::is_growing;
 use crate::model::{Cause, Quality, Reading};
 use crate::text::{ago, count, counted, fit_apart};
 use crate::tui::paint::{self, Piece};
-use crate::tui::state::lists::List;
+use crate::tui::state::lists::{CauseColumn, ColumnName, List};
 use crate::tui::state::table::Row;
-use crate::tui::widgets::grid::{self, Grid, Look, Wrapped, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Look, Widths, Wrapped, filter_title};
 use crate::tui::widgets::reading::{cause_jobs, empty_list, format_cap, format_reading, title_note};
 use crate::tui::{Role, Ui};
 
@@ -104,7 +104,11 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let grid = Grid { list: List::Causes, columns: Cause::COLUMNS, rows: ui.app.causes(), empty };
     let look = Look {
         mark: Some(&|cause| ui.app.cause_mark(cause)),
-        wrapped: Some(Wrapped { column: 1, text: |cause| &cause.cause, indent: 0 }),
+        wrapped: Some(Wrapped {
+            column: CauseColumn::Cause.index(),
+            text: |cause| &cause.cause,
+            indent: 0,
+        }),
     };
     grid.draw_as(ui, buf, inner, look, |cause, w| cause_row(ui, cause, all, w));
 }
@@ -139,7 +143,7 @@ fn failed_title(ui: Ui<'_>, failed: &Reading<u64>, causes: &[Cause]) -> Vec<Piec
     pieces
 }
 
-fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: &[usize]) -> Vec<Vec<Piece>> {
+fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: Widths<'_, CauseColumn>) -> Vec<Vec<Piece>> {
     let now = ui.app.server_now(ui.now);
     let types = if cause.types == 1 { cause.job_type.clone() } else { counted(cause.types, "type") };
     let since = cause.first.map_or_else(
@@ -152,11 +156,13 @@ fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: &[usize]) -> Vec<Vec<P
         Some(at) => ui.piece(ago((now - at).as_seconds_f64()), Role::Dim),
     };
     let text = if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause };
-    vec![
-        grid::right_cell(ui, &cause_jobs(ui, cause), w[0], Role::Warn),
-        vec![ui.piece(fit_apart(text, all.iter().map(|other| other.cause.as_str()), w[1]), Role::Text)],
-        grid::text_cell(ui, &types, w[2], Role::Text),
-        vec![ui.piece(since, Role::Dim)],
-        vec![last],
-    ]
+    w.row(|column, cells| match column {
+        CauseColumn::Jobs => grid::right_cell(ui, &cause_jobs(ui, cause), cells, Role::Warn),
+        CauseColumn::Cause => {
+            vec![ui.piece(fit_apart(text, all.iter().map(|other| other.cause.as_str()), cells), Role::Text)]
+        }
+        CauseColumn::Type => grid::text_cell(ui, &types, cells, Role::Text),
+        CauseColumn::Since => vec![ui.piece(&since, Role::Dim)],
+        CauseColumn::Last => vec![last.clone()],
+    })
 }

@@ -6,9 +6,9 @@ use ratatui::layout::Rect;
 use crate::model::{Lease, RowLocks, Sample, kind_within};
 use crate::text::{count, counted, wrap};
 use crate::tui::paint::{self, Piece, shorten_middle};
-use crate::tui::state::lists::{List, holder_title};
+use crate::tui::state::lists::{LeaseColumn, List, holder_title};
 use crate::tui::state::table::Row;
-use crate::tui::widgets::grid::{self, Grid, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
 use crate::tui::widgets::lease::{expiry_bar, held_text, worker_state};
 use crate::tui::widgets::reading::{empty_list, format_count, format_reading, row_role, title_note};
 use crate::tui::{Role, Ui};
@@ -99,13 +99,13 @@ pub(in crate::tui) fn held_and_expired(ui: Ui<'_>, s: &Sample) -> Vec<Piece> {
     pieces
 }
 
-fn row(ui: Ui<'_>, lease: &Lease, w: &[usize]) -> Vec<Vec<Piece>> {
+fn row(ui: Ui<'_>, lease: &Lease, w: Widths<'_, LeaseColumn>) -> Vec<Vec<Piece>> {
     let now = ui.app.server_now(ui.now);
     let mark = ui.app.lease_mark(lease);
     let role = grid::marked_role(ui, mark, row_role(ui, Sample::shown_leases));
     let holder = ui.app.worker_named(&lease.holder);
     let queue = lease.named_queue.as_deref();
-    let kind = kind_within(&lease.job_type, queue.filter(|_| w[2] > 0));
+    let kind = kind_within(&lease.job_type, queue.filter(|_| w.of(LeaseColumn::Queue) > 0));
     let held = held_text(lease.known_start(), lease.is_start_known(), now);
     let reports = holder.filter(|line| line.has_heartbeats());
     let backend = match ui.app.sample().and_then(|s| s.locker_of(&lease.id)) {
@@ -113,15 +113,17 @@ fn row(ui: Ui<'_>, lease: &Lease, w: &[usize]) -> Vec<Vec<Piece>> {
         None => holder.and_then(|line| line.holder.as_ref()?.backend),
     };
     let backend = backend.map_or_else(|| "—".to_owned(), |p| p.to_string());
-    vec![
-        grid::text_cell(ui, &lease.id, w[0], role),
-        grid::text_cell(ui, kind, w[1], role),
-        grid::text_cell(ui, queue.unwrap_or("—"), w[2], role),
-        grid::text_cell(ui, &holder_title(&lease.holder), w[3], role),
-        expiry_bar(ui, &lease.holder, lease.expires, mark),
-        grid::right_cell(ui, &held, w[5], role),
-        grid::right_cell(ui, &lease.runs_text(), w[6], role),
-        vec![reports.map_or_else(|| ui.piece("—", Role::Unknown), |line| worker_state(ui, line))],
-        grid::right_cell(ui, &backend, w[8], Role::Dim),
-    ]
+    w.row(|column, cells| match column {
+        LeaseColumn::Job => grid::text_cell(ui, &lease.id, cells, role),
+        LeaseColumn::Type => grid::text_cell(ui, kind, cells, role),
+        LeaseColumn::Queue => grid::text_cell(ui, queue.unwrap_or("—"), cells, role),
+        LeaseColumn::Worker => grid::text_cell(ui, &holder_title(&lease.holder), cells, role),
+        LeaseColumn::Expiry => expiry_bar(ui, &lease.holder, lease.expires, mark),
+        LeaseColumn::Held => grid::right_cell(ui, &held, cells, role),
+        LeaseColumn::Attempts => grid::right_cell(ui, &lease.runs_text(), cells, role),
+        LeaseColumn::Heartbeat => {
+            vec![reports.map_or_else(|| ui.piece("—", Role::Unknown), |line| worker_state(ui, line))]
+        }
+        LeaseColumn::Backend => grid::right_cell(ui, &backend, cells, Role::Dim),
+    })
 }

@@ -8,10 +8,10 @@ use crate::diagnosis::views::queue_row::{QueueRow, RowKind, count_levels};
 use crate::model::Reading;
 use crate::text::{age, rate, width};
 use crate::tui::paint::{self, Badge, Piece, level_symbol, shorten};
-use crate::tui::state::lists::List;
+use crate::tui::state::lists::{ColumnName, List, QueueColumn};
 use crate::tui::state::table::{Column, Row};
 use crate::tui::state::{Board, QueueLine};
-use crate::tui::widgets::grid::{self, Grid, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
 use crate::tui::widgets::reading::{format_count, with_quality};
 use crate::tui::{Role, Ui, panes};
 
@@ -21,7 +21,6 @@ const VERDICT_ROWS: u16 = 3;
 const DETAIL_FROM: usize = 44;
 /// From this width, the table has the column "done/s".
 const RATES_FROM: u16 = 110;
-const RATE_COLUMN: usize = 7;
 /// Cells of the level's symbol before a name.
 const MARK: usize = 2;
 
@@ -57,17 +56,17 @@ fn columns(board: &Board, room: u16) -> Vec<Column<QueueLine>> {
     let longest = board.rows.iter().map(|row| width(&row.name)).max().unwrap_or(0) + MARK;
     let mut columns: Vec<Column<QueueLine>> =
         QueueLine::COLUMNS.iter().map(|it| Column { ..*it }).collect();
-    let names = &mut columns[0];
+    let names = &mut columns[QueueColumn::Name.index()];
     names.most = longest.clamp(10, names.most.max(usize::from(room / 2)));
     names.cells = names.cells.min(names.most);
     // A narrow table needs its room for the verdicts.
     if room < RATES_FROM {
-        columns[RATE_COLUMN].cells = usize::from(room);
+        columns[QueueColumn::DoneRate.index()].cells = usize::from(room);
     }
     columns
 }
 
-fn cells(ui: Ui<'_>, row: &QueueRow, board: &Board, w: &[usize]) -> Vec<Vec<Piece>> {
+fn cells(ui: Ui<'_>, row: &QueueRow, board: &Board, w: Widths<'_, QueueColumn>) -> Vec<Vec<Piece>> {
     let badge = Badge::of(row.level(), row.verdict.is_pending);
     let level = badge.role;
     let verdict = &row.verdict;
@@ -83,15 +82,18 @@ fn cells(ui: Ui<'_>, row: &QueueRow, board: &Board, w: &[usize]) -> Vec<Vec<Piec
     let bar = ui.theme.bar(row.bar.as_deref());
     let mark = ui.piece(format!("{} ", badge.symbol), level);
     let mut name = vec![mark];
-    let room = w[0].saturating_sub(MARK);
+    let room = w.of(QueueColumn::Name).saturating_sub(MARK);
     name.extend(grid::text_cell(ui, &compact(&row.name, room), room, Role::Text));
     // Without room for the label, the target's colour takes the gap after the symbol.
-    if let Some(bar) = bar.filter(|_| w[1] == 0 || row.label.is_none()) {
+    if let Some(bar) = bar.filter(|_| w.of(QueueColumn::Label) == 0 || row.label.is_none()) {
         name.splice(..1, [ui.piece(badge.symbol, level), (" ".to_owned(), bar)]);
     }
-    let label = row.label.iter().map(|label| (shorten(label, w[1]), bar.unwrap_or(ui.style(Role::Label))));
+    let label = row
+        .label
+        .iter()
+        .map(|label| (shorten(label, w.of(QueueColumn::Label)), bar.unwrap_or(ui.style(Role::Label))));
     let mut why = vec![ui.piece(&verdict.headline, level)];
-    if w[2] >= DETAIL_FROM && !verdict.detail.is_empty() {
+    if w.of(QueueColumn::Why) >= DETAIL_FROM && !verdict.detail.is_empty() {
         why.push(ui.piece(format!(" · {}", verdict.detail), Role::Dim));
     }
     let figures = row.figures.as_ref();
@@ -99,17 +101,17 @@ fn cells(ui: Ui<'_>, row: &QueueRow, board: &Board, w: &[usize]) -> Vec<Vec<Piec
         figure(ui, row, reading, |n| reading.map(|it| format_count(it)(n)).unwrap_or_default(), cells)
     };
     let oldest = |oldest: &Option<f64>| oldest.map_or_else(|| "none".to_owned(), age);
-    vec![
-        name,
-        label.collect(),
-        why,
-        figure(ui, row, figures.map(|it| &it.oldest), oldest, w[3]),
-        jobs(figures.map(|it| &it.ready), w[4]),
-        jobs(figures.map(|it| &it.failed), w[5]),
-        jobs(figures.map(|it| &it.workers), w[6]),
-        rate_cell(ui, row, w[RATE_COLUMN]),
-        age_cell(ui, row, w[8]),
-    ]
+    w.row(|column, cells| match column {
+        QueueColumn::Name => name.clone(),
+        QueueColumn::Label => label.clone().collect(),
+        QueueColumn::Why => why.clone(),
+        QueueColumn::Oldest => figure(ui, row, figures.map(|it| &it.oldest), oldest, cells),
+        QueueColumn::Ready => jobs(figures.map(|it| &it.ready), cells),
+        QueueColumn::Failed => jobs(figures.map(|it| &it.failed), cells),
+        QueueColumn::Workers => jobs(figures.map(|it| &it.workers), cells),
+        QueueColumn::DoneRate => rate_cell(ui, row, cells),
+        QueueColumn::Age => age_cell(ui, row, cells),
+    })
 }
 
 /// Leaves out what doesn't tell rows apart, if the name is too long. The rows below the table have all of

@@ -6,9 +6,9 @@ use ratatui::layout::Rect;
 use crate::diagnosis::views::remembered::{cut_of_schedules, time_ago};
 use crate::diagnosis::{Level, Schedule, Timing};
 use crate::tui::paint::{self, Piece};
-use crate::tui::state::lists::List;
+use crate::tui::state::lists::{List, ScheduleColumn};
 use crate::tui::state::table::Row;
-use crate::tui::widgets::grid::{self, Grid, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
 use crate::tui::{Role, Ui};
 
 pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
@@ -29,10 +29,10 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         empty: (String::new(), Role::Dim),
     };
     let mark = |of: &Schedule| (of.is_overdue() || of.has_failed()).then_some(Level::Warn);
-    grid.draw_marked(ui, buf, inner, mark, |of, widths| row(ui, of, widths));
+    grid.draw_marked(ui, buf, inner, mark, |of, w| row(ui, of, w));
 }
 
-fn row(ui: Ui<'_>, of: &Schedule, widths: &[usize]) -> Vec<Vec<Piece>> {
+fn row(ui: Ui<'_>, of: &Schedule, w: Widths<'_, ScheduleColumn>) -> Vec<Vec<Piece>> {
     let now = ui.app.server_now(ui.now);
     let name = if of.job.name.is_empty() { "(no type)" } else { &of.job.name };
     let result = if of.has_failed() { Role::Warn } else { Role::Dim };
@@ -42,11 +42,11 @@ fn row(ui: Ui<'_>, of: &Schedule, widths: &[usize]) -> Vec<Vec<Piece>> {
         Timing::OnTime => Role::Text,
         Timing::Unknown => Role::Unknown,
     };
-    vec![
-        grid::text_cell(ui, name, widths[0], Role::Text),
-        grid::text_cell(ui, &of.rule(), widths[1], Role::Dim),
-        grid::right_cell(ui, &time_ago(of.job.last_run, now), widths[2], Role::Text),
-        grid::text_cell(ui, of.result(), widths[3], result),
-        grid::right_cell(ui, &of.next(now), widths[4], next),
-    ]
+    w.row(|column, cells| match column {
+        ScheduleColumn::Name => grid::text_cell(ui, name, cells, Role::Text),
+        ScheduleColumn::Rule => grid::text_cell(ui, &of.rule(), cells, Role::Dim),
+        ScheduleColumn::LastRun => grid::right_cell(ui, &time_ago(of.job.last_run, now), cells, Role::Text),
+        ScheduleColumn::Result => grid::text_cell(ui, of.result(), cells, result),
+        ScheduleColumn::NextRun => grid::right_cell(ui, &of.next(now), cells, next),
+    })
 }

@@ -7,10 +7,10 @@ use crate::diagnosis::describe_notify_lock;
 use crate::model::{Quality, Sample, Session, SessionMark, Trouble, VacuumBlocker, VacuumBlockerKind};
 use crate::text::{age, bytes_count, count, counted, fit, millis, percent};
 use crate::tui::paint::{self, Piece};
-use crate::tui::state::lists::List;
+use crate::tui::state::lists::{List, SessionColumn};
 use crate::tui::state::sessions::{Held, SessionLine};
 use crate::tui::state::table::Row;
-use crate::tui::widgets::grid::{self, Grid, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
 use crate::tui::widgets::reading::{empty_list, format_reading, row_role, title_note};
 use crate::tui::{Role, Ui};
 
@@ -197,7 +197,7 @@ fn tree_indent(ui: Ui<'_>, line: &SessionLine) -> String {
     }
 }
 
-fn row(ui: Ui<'_>, line: &SessionLine, w: &[usize]) -> Vec<Vec<Piece>> {
+fn row(ui: Ui<'_>, line: &SessionLine, w: Widths<'_, SessionColumn>) -> Vec<Vec<Piece>> {
     let role = row_role(ui, |s| &s.sessions);
     let (why, why_role) = reason(line);
     let why = vec![ui.piece(why, if role == Role::Dim { Role::Dim } else { why_role })];
@@ -212,16 +212,16 @@ fn row(ui: Ui<'_>, line: &SessionLine, w: &[usize]) -> Vec<Vec<Piece>> {
                 p.retained.map(|n| format!("keeps {} of WAL", bytes_count(n))),
             ];
             let keeps = keeps.into_iter().flatten().collect::<Vec<_>>().join(", ");
-            return vec![
-                grid::right_cell(ui, &pid, w[0], Role::Dim),
-                why,
-                grid::right_cell(ui, &lasted, w[2], role),
-                grid::text_cell(ui, &p.name, w[3], role),
-                grid::text_cell(ui, &p.about, w[4], role),
-                Vec::new(),
-                grid::text_cell(ui, "", w[6], role),
-                vec![ui.piece(fit(&keeps, w[7]), Role::Dim)],
-            ];
+            return w.row(|column, cells| match column {
+                SessionColumn::Pid => grid::right_cell(ui, &pid, cells, Role::Dim),
+                SessionColumn::Why => why.clone(),
+                SessionColumn::Transaction => grid::right_cell(ui, &lasted, cells, role),
+                SessionColumn::Application => grid::text_cell(ui, &p.name, cells, role),
+                SessionColumn::State => grid::text_cell(ui, &p.about, cells, role),
+                SessionColumn::User => Vec::new(),
+                SessionColumn::Wait => grid::text_cell(ui, "", cells, role),
+                SessionColumn::Query => vec![ui.piece(fit(&keeps, cells), Role::Dim)],
+            });
         }
     };
     let none = if s.hidden { "—" } else { "none" };
@@ -231,14 +231,14 @@ fn row(ui: Ui<'_>, line: &SessionLine, w: &[usize]) -> Vec<Vec<Piece>> {
         Some(other) => format!("{}@{other}", s.user),
         None => s.user.clone(),
     };
-    vec![
-        grid::right_cell(ui, &s.pid.to_string(), w[0], role),
-        why,
-        grid::right_cell(ui, &lasted, w[2], role),
-        grid::text_cell(ui, &program, w[3], role),
-        grid::text_cell(ui, &hidden(s.state.as_ref()), w[4], role),
-        grid::text_cell(ui, &user, w[5], role),
-        grid::text_cell(ui, &waits_for(s), w[6], role),
-        vec![ui.piece(fit(&hidden(s.query.as_ref()), w[7]), Role::Dim)],
-    ]
+    w.row(|column, cells| match column {
+        SessionColumn::Pid => grid::right_cell(ui, &s.pid.to_string(), cells, role),
+        SessionColumn::Why => why.clone(),
+        SessionColumn::Transaction => grid::right_cell(ui, &lasted, cells, role),
+        SessionColumn::Application => grid::text_cell(ui, &program, cells, role),
+        SessionColumn::State => grid::text_cell(ui, &hidden(s.state.as_ref()), cells, role),
+        SessionColumn::User => grid::text_cell(ui, &user, cells, role),
+        SessionColumn::Wait => grid::text_cell(ui, &waits_for(s), cells, role),
+        SessionColumn::Query => vec![ui.piece(fit(&hidden(s.query.as_ref()), cells), Role::Dim)],
+    })
 }

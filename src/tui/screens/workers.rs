@@ -4,19 +4,19 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::leases::{NO_LOCK, held_and_expired};
-use crate::model::{BudgetState, Holder, Quality, Sample, Trouble, WorkerRow};
+use crate::model::{BudgetState, Holder, Quality, Sample, Trouble};
 use crate::text::{count, millis, percent};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::Screen;
-use crate::tui::state::lists::{List, WorkerLine};
+use crate::tui::state::lists::{ColumnName, List, WorkerColumn, WorkerLine};
 use crate::tui::state::table::Row;
-use crate::tui::widgets::grid::{self, Grid, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
 use crate::tui::widgets::lease::{expiry_bar, held_text, last_claim_text, worker_state};
 use crate::tui::widgets::reading::{empty_list, row_role, title_note};
 use crate::tui::{Role, Ui};
 
 /// The columns that any queue can fill come first. In a panel narrower than [`WIDE`], the Overview shows only these.
-const HOLDER_COLUMNS: usize = 6;
+const LAST_OF_HOLDERS: WorkerColumn = WorkerColumn::Expiry;
 const WIDE: u16 = 110;
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
@@ -43,7 +43,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         },
     };
     let columns = if ui.app.screen() == Screen::Overview && area.width < WIDE {
-        &WorkerLine::COLUMNS[..HOLDER_COLUMNS]
+        &WorkerLine::COLUMNS[..=LAST_OF_HOLDERS.index()]
     } else {
         WorkerLine::COLUMNS
     };
@@ -107,7 +107,7 @@ fn held_cell(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Vec<Piece> {
     }
 }
 
-fn row(ui: Ui<'_>, line: &WorkerLine, w: &[usize]) -> Vec<Vec<Piece>> {
+fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerColumn>) -> Vec<Vec<Piece>> {
     let role = match line.of_library {
         Some(_) => row_role(ui, |s| &s.library_workers),
         None if line.row.is_none() => row_role(ui, Sample::shown_holders),
@@ -120,54 +120,48 @@ fn row(ui: Ui<'_>, line: &WorkerLine, w: &[usize]) -> Vec<Vec<Piece>> {
     } else {
         String::new()
     };
-    let mut cells = vec![
-        grid::text_cell(ui, &line.title, w[0], grid::marked_role(ui, ui.app.worker_mark(&line.name), role)),
-        vec![worker_state(ui, line)],
-        held_cell(ui, line, w[2]),
-        grid::right_cell(ui, &longest, w[3], grid::marked_role(ui, mark, role)),
-        grid::right_cell(ui, &last_claim_text(ui, line), w[4], role),
-        line.holder.as_ref().map_or_else(Vec::new, |h| expiry_bar(ui, &line.name, h.next_expiry, mark)),
-    ];
-    let Some(r) = &line.row else {
-        let rest = WorkerLine::COLUMNS.iter().zip(w).skip(cells.len());
-        cells.extend(rest.map(|(column, w)| match column.right {
-            true => grid::right_cell(ui, "—", *w, Role::Dim),
-            false => grid::text_cell(ui, "—", *w, Role::Dim),
-        }));
-        if let Some(host) = line.host()
-            && let Some((cell, w)) = cells.iter_mut().zip(w).nth(WorkerLine::COLUMNS.len() - 1)
-        {
-            *cell = grid::text_cell(ui, host, *w, Role::Dim);
-        }
-        return cells;
-    };
-    if w.len() > cells.len() {
-        cells.extend(report_cells(ui, r, &w[cells.len()..], role));
-    }
-    cells
-}
-
-fn report_cells(ui: Ui<'_>, r: &WorkerRow, w: &[usize], role: Role) -> [Vec<Piece>; 8] {
     let limits = &ui.app.setup().thresholds;
-    let success = r.counters.claim_success();
-    let low = success.is_some_and(|s| s < limits.claim_success);
-    let by_timer = r.counters.fallback_share();
-    let slow = r.claim.p99.is_some_and(|ms| ms > limits.claim_p99_ms);
+    let report = line.row.as_ref();
+    let success = report.and_then(|r| r.counters.claim_success());
+    let is_low = success.is_some_and(|share| share < limits.claim_success);
+    let is_slow = report.and_then(|r| r.claim.p99).is_some_and(|ms| ms > limits.claim_p99_ms);
     let warn_if = |is: bool| if is && role == Role::Text { Role::Warn } else { role };
-    let budget = match r.budget {
-        BudgetState::Waiting => ui.piece("▲ yes", warn_if(true)),
-        BudgetState::Open | BudgetState::Renewed => ui.piece("no", Role::Dim),
-    };
-    let jobs = count(u64::try_from(r.counters.jobs_done).unwrap_or(0));
-    let reconnects = count(u64::try_from(r.reconnects).unwrap_or(0));
-    [
-        grid::right_cell(ui, &success.map_or_else(|| "—".to_owned(), percent), w[0], warn_if(low)),
-        grid::right_cell(ui, &jobs, w[1], role),
-        grid::right_cell(ui, &millis(r.wake_latency.p95), w[2], role),
-        grid::right_cell(ui, &millis(r.claim.p95), w[3], warn_if(slow)),
-        grid::right_cell(ui, &by_timer.map_or_else(|| "—".to_owned(), percent), w[4], role),
-        vec![budget],
-        grid::right_cell(ui, &reconnects, w[6], warn_if(r.reconnects > 0 && low)),
-        grid::text_cell(ui, &r.host, w[7], Role::Dim),
-    ]
+    let share = |share: Option<f64>| share.map_or_else(|| "—".to_owned(), percent);
+    w.row(|column, cells| {
+        let figure = |text: &str, role| grid::right_cell(ui, text, cells, role);
+        match (column, report) {
+            (WorkerColumn::Name, _) => grid::text_cell(
+                ui,
+                &line.title,
+                cells,
+                grid::marked_role(ui, ui.app.worker_mark(&line.name), role),
+            ),
+            (WorkerColumn::State, _) => vec![worker_state(ui, line)],
+            (WorkerColumn::Held, _) => held_cell(ui, line, cells),
+            (WorkerColumn::Longest, _) => figure(&longest, grid::marked_role(ui, mark, role)),
+            (WorkerColumn::LastClaim, _) => figure(&last_claim_text(ui, line), role),
+            (WorkerColumn::Expiry, _) => line
+                .holder
+                .as_ref()
+                .map_or_else(Vec::new, |h| expiry_bar(ui, &line.name, h.next_expiry, mark)),
+            (WorkerColumn::Host, _) => grid::text_cell(ui, line.host().unwrap_or("—"), cells, Role::Dim),
+            (WorkerColumn::Throttled, None) => grid::text_cell(ui, "—", cells, Role::Dim),
+            (_, None) => figure("—", Role::Dim),
+            (WorkerColumn::ClaimsOk, Some(_)) => figure(&share(success), warn_if(is_low)),
+            (WorkerColumn::Done, Some(r)) => {
+                figure(&count(u64::try_from(r.counters.jobs_done).unwrap_or(0)), role)
+            }
+            (WorkerColumn::WakeP95, Some(r)) => figure(&millis(r.wake_latency.p95), role),
+            (WorkerColumn::ClaimP95, Some(r)) => figure(&millis(r.claim.p95), warn_if(is_slow)),
+            (WorkerColumn::ByTimer, Some(r)) => figure(&share(r.counters.fallback_share()), role),
+            (WorkerColumn::Throttled, Some(r)) => match r.budget {
+                BudgetState::Waiting => vec![ui.piece("▲ yes", warn_if(true))],
+                BudgetState::Open | BudgetState::Renewed => vec![ui.piece("no", Role::Dim)],
+            },
+            (WorkerColumn::Reconnects, Some(r)) => figure(
+                &count(u64::try_from(r.reconnects).unwrap_or(0)),
+                warn_if(r.reconnects > 0 && is_low),
+            ),
+        }
+    })
 }

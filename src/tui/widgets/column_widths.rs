@@ -77,7 +77,7 @@ const BEFORE_GAPS: u8 = 2;
 pub(super) fn lay_out<R>(columns: &[Column<R>], table: &Table, room: usize) -> Layout {
     let with_gap = |gap: u16| {
         let room = (room, usize::from(gap));
-        let mut widths = column_widths(columns, room, table.sort, |column| table.shows_column(column.head));
+        let mut widths = column_widths(columns, room, table.sort, |column| table.shows_column(column));
         widen_cut_columns(columns, &table.widest, &mut widths, room);
         Layout { widths, gap }
     };

@@ -2,6 +2,8 @@
 //! ratatui's `Table` isn't used because it can't drop the least useful columns in a narrow terminal,
 //! shorten text in the middle, or mark where a removed row was.
 
+use std::marker::PhantomData;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::symbols::scrollbar::Set;
@@ -12,10 +14,33 @@ use crate::diagnosis::Level;
 use crate::text::{count, fit_middle, pad_left, width, wrap};
 use crate::tui::paint::{self, Piece, level_symbol, shorten};
 use crate::tui::state::Msg;
-use crate::tui::state::lists::List;
+use crate::tui::state::lists::{ColumnName, List};
 use crate::tui::state::selection::Selection;
 use crate::tui::state::table::{Column, Row, Table};
 use crate::tui::{Role, Ui};
+
+/// The cells that each column has got.
+#[derive(Clone, Copy)]
+pub(in crate::tui) struct Widths<'a, C> {
+    cells: &'a [usize],
+    names: PhantomData<C>,
+}
+
+impl<C: ColumnName> Widths<'_, C> {
+    /// 0 for a hidden column.
+    pub(in crate::tui) fn of(self, column: C) -> usize {
+        self.cells.get(column.index()).copied().unwrap_or(0)
+    }
+
+    /// Builds a row. `cell` gets each visible column with its width.
+    pub(in crate::tui) fn row(self, cell: impl Fn(C, usize) -> Vec<Piece>) -> Vec<Vec<Piece>> {
+        let visible_cell = |column: &C| match self.of(*column) {
+            0 => Vec::new(),
+            cells => cell(*column, cells),
+        };
+        C::ALL.iter().map(visible_cell).collect()
+    }
+}
 
 /// A column whose text goes on in further lines, as long as the list has rows to spare.
 pub(in crate::tui) struct Wrapped<R> {
@@ -66,35 +91,35 @@ pub(in crate::tui) struct Grid<'a, R: 'static> {
 
 impl<R: Row> Grid<'_, R> {
     /// Draws the headers and the visible rows. `cells` builds a row's cells for the given column widths.
-    pub(in crate::tui) fn draw(
+    pub(in crate::tui) fn draw<C: ColumnName<Row = R>>(
         self,
         ui: Ui<'_>,
         buf: &mut Buffer,
         inner: Rect,
-        cells: impl Fn(&R, &[usize]) -> Vec<Vec<Piece>>,
+        cells: impl Fn(&R, Widths<'_, C>) -> Vec<Vec<Piece>>,
     ) {
         self.draw_as(ui, buf, inner, Look { mark: None, wrapped: None }, cells);
     }
 
     /// Draws the list with a mark before each sick row.
-    pub(in crate::tui) fn draw_marked(
+    pub(in crate::tui) fn draw_marked<C: ColumnName<Row = R>>(
         self,
         ui: Ui<'_>,
         buf: &mut Buffer,
         inner: Rect,
         mark: impl Fn(&R) -> Option<Level>,
-        cells: impl Fn(&R, &[usize]) -> Vec<Vec<Piece>>,
+        cells: impl Fn(&R, Widths<'_, C>) -> Vec<Vec<Piece>>,
     ) {
         self.draw_as(ui, buf, inner, Look { mark: Some(&mark), wrapped: None }, cells);
     }
 
-    pub(in crate::tui) fn draw_as(
+    pub(in crate::tui) fn draw_as<C: ColumnName<Row = R>>(
         self,
         ui: Ui<'_>,
         buf: &mut Buffer,
         inner: Rect,
         Look { mark: mark_of, wrapped }: Look<'_, R>,
-        cells: impl Fn(&R, &[usize]) -> Vec<Vec<Piece>>,
+        cells: impl Fn(&R, Widths<'_, C>) -> Vec<Vec<Piece>>,
     ) {
         if inner.height < 2 || inner.width < 4 {
             return;
@@ -146,7 +171,7 @@ impl<R: Row> Grid<'_, R> {
                 paint::draw_text(buf, body.x, y, 1, level_symbol(level), style);
             }
             let mut x = body.x + CURSOR;
-            let cells = cells(row, &widths);
+            let cells = cells(row, Widths { cells: &widths, names: PhantomData });
             // a single cell spans all columns
             let whole = [usize::from(inner.width)];
             for (at, (cell, w)) in

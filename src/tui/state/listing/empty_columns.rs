@@ -1,19 +1,32 @@
 //! The columns that a queue can never fill.
 
-use super::table::TREND;
+use super::column_names::ColumnName;
+use super::rows::{CauseColumn, JobColumn, LeaseColumn, TypeColumn, WorkerColumn};
 use crate::model::{JobRow, JobState, Reading, Sample, Trouble};
 use crate::tui::state::App;
 
-const TIMES: [&str; 4] = ["wait p50", "wait p95", "run p50", "run p95"];
+const TIMES: [TypeColumn; 4] =
+    [TypeColumn::WaitP50, TypeColumn::WaitP95, TypeColumn::RunP50, TypeColumn::RunP95];
 /// Only pgwake's own workers report these.
-const REPORTED: [&str; 7] =
-    ["claims ok", "done", "wake p95", "claim p95", "by timer", "throttled", "reconnects"];
+const REPORTED: [WorkerColumn; 7] = [
+    WorkerColumn::ClaimsOk,
+    WorkerColumn::Done,
+    WorkerColumn::WakeP95,
+    WorkerColumn::ClaimP95,
+    WorkerColumn::ByTimer,
+    WorkerColumn::Throttled,
+    WorkerColumn::Reconnects,
+];
 
 type Heads = Vec<&'static str>;
 
-/// The heads whose condition holds.
-fn heads(all: &[(bool, &[&'static str])]) -> Heads {
-    all.iter().filter(|(is_empty, _)| *is_empty).flat_map(|(_, heads)| heads.iter().copied()).collect()
+/// The heads of the columns whose condition holds.
+fn heads<C: ColumnName>(all: &[(bool, &[C])]) -> Heads {
+    all.iter()
+        .filter(|(is_empty, _)| *is_empty)
+        .flat_map(|(_, columns)| *columns)
+        .map(|column| column.head())
+        .collect()
 }
 
 fn is_unrecorded<T>(reading: &Reading<T>) -> bool {
@@ -34,13 +47,16 @@ pub(super) fn of_types(app: &App) -> Heads {
     let unrecorded = sample.ways.unrecorded;
     let has_times = app.types.iter().any(|line| line.times.wait.p50.or(line.run_ms()).is_some());
     heads(&[
-        (sample.ways.lacks_due_times && sample.pauses.value().is_none_or(Vec::is_empty), &["oldest"]),
-        (is_unrecorded(&sample.counts.running) || app.holds_by_lock(), &["running"]),
-        (unrecorded.failed_jobs || is_unrecorded(&sample.counts.failed), &["failed"]),
-        (unrecorded.scheduled_jobs || is_unrecorded(&sample.counts.scheduled), &["scheduled"]),
+        (
+            sample.ways.lacks_due_times && sample.pauses.value().is_none_or(Vec::is_empty),
+            &[TypeColumn::Oldest],
+        ),
+        (is_unrecorded(&sample.counts.running) || app.holds_by_lock(), &[TypeColumn::Running]),
+        (unrecorded.failed_jobs || is_unrecorded(&sample.counts.failed), &[TypeColumn::Failed]),
+        (unrecorded.scheduled_jobs || is_unrecorded(&sample.counts.scheduled), &[TypeColumn::Scheduled]),
         (unrecorded.times && !has_times, &TIMES),
-        (!queue.type_trends.has_successes, &["done/s"]),
-        (!queue.type_trends.has_attempts, &["fail/s", TREND]),
+        (!queue.type_trends.has_successes, &[TypeColumn::DoneRate]),
+        (!queue.type_trends.has_attempts, &[TypeColumn::FailRate, TypeColumn::Trend]),
     ])
 }
 
@@ -50,8 +66,8 @@ pub(super) fn of_causes(app: &App) -> Heads {
     let is_undated =
         !causes.is_empty() && causes.iter().all(|cause| cause.first.or(cause.newest()).is_none());
     heads(&[
-        (app.sample().is_some_and(|sample| sample.ways.unrecorded.types), &["type"]),
-        (is_undated, &["since", "last"]),
+        (app.sample().is_some_and(|sample| sample.ways.unrecorded.types), &[CauseColumn::Type]),
+        (is_undated, &[CauseColumn::Since, CauseColumn::Last]),
     ])
 }
 
@@ -63,33 +79,33 @@ pub(super) fn of_jobs(app: &App) -> Heads {
     let is_of_one_type = app.jobs.as_ref().is_some_and(|view| view.query.key.is_some());
     let are_all_finished = none(|job| !job.state.is_some_and(JobState::is_finished));
     heads(&[
-        (ways.unrecorded.types || is_of_one_type, &["type"]),
-        (none(|job| job.ended.is_some()), &["ended"]),
-        (none(|job| job.ran_s.is_some()), &["ran"]),
-        (are_all_finished || ways.lacks_due_times && ways.lacks_lease_ends, &["due"]),
-        (ways.unrecorded.attempts, &["attempts"]),
-        (ways.unrecorded.errors && !has_errors, &["error"]),
-        (app.names_no_workers(), &["worker"]),
+        (ways.unrecorded.types || is_of_one_type, &[JobColumn::Type]),
+        (none(|job| job.ended.is_some()), &[JobColumn::Ended]),
+        (none(|job| job.ran_s.is_some()), &[JobColumn::Ran]),
+        (are_all_finished || ways.lacks_due_times && ways.lacks_lease_ends, &[JobColumn::Due]),
+        (ways.unrecorded.attempts, &[JobColumn::Attempts]),
+        (ways.unrecorded.errors && !has_errors, &[JobColumn::Error]),
+        (app.names_no_workers(), &[JobColumn::Worker]),
     ])
 }
 
 pub(super) fn of_leases(app: &App) -> Heads {
     let Some(sample) = app.sample() else { return Heads::new() };
     heads(&[
-        (sample.ways.unrecorded.types, &["type"]),
-        (sample.ways.unrecorded.attempts || app.holds_by_lock(), &["attempts"]),
-        (sample.ways.lacks_lease_ends, &["expiry"]),
-        (app.names_no_workers(), &["worker", "heartbeat"]),
-        (lacks_heartbeats(sample), &["heartbeat"]),
-        (lacks_reports(sample), &["backend"]),
+        (sample.ways.unrecorded.types, &[LeaseColumn::Type]),
+        (sample.ways.unrecorded.attempts || app.holds_by_lock(), &[LeaseColumn::Attempts]),
+        (sample.ways.lacks_lease_ends, &[LeaseColumn::Expiry]),
+        (app.names_no_workers(), &[LeaseColumn::Worker, LeaseColumn::Heartbeat]),
+        (lacks_heartbeats(sample), &[LeaseColumn::Heartbeat]),
+        (lacks_reports(sample), &[LeaseColumn::Backend]),
     ])
 }
 
 pub(super) fn of_workers(app: &App) -> Heads {
     let Some(sample) = app.sample() else { return Heads::new() };
     heads(&[
-        (sample.ways.lacks_lease_ends, &["expiry"]),
-        (lacks_heartbeats(sample), &["state", "host"]),
+        (sample.ways.lacks_lease_ends, &[WorkerColumn::Expiry]),
+        (lacks_heartbeats(sample), &[WorkerColumn::State, WorkerColumn::Host]),
         (lacks_reports(sample), &REPORTED),
     ])
 }

@@ -2,6 +2,12 @@
 
 use std::cmp::Reverse;
 
+pub(crate) use super::column_names::ColumnName;
+pub(crate) use super::queue_lines::QueueColumn;
+pub(crate) use super::rows::{
+    CauseColumn, EventColumn, JobColumn, LeaseColumn, ScheduleColumn, SessionColumn, TypeColumn,
+    WorkerColumn,
+};
 use super::sessions::{self, SessionLine};
 use super::table::{Row, Table};
 use super::tiles::{self, Tile};

@@ -2,6 +2,7 @@
 
 pub(super) mod alert_list;
 pub(super) mod board;
+mod column_names;
 mod empty_columns;
 pub mod lists;
 pub(super) mod marks;

@@ -3,8 +3,9 @@
 
 use std::collections::{HashMap, HashSet};
 
+use super::column_names::{ColumnName, columns};
 use super::selection::RowKey;
-use super::table::{Column, LABEL, Row, Value, fixed, growing};
+use super::table::{Column, Row, Value, fixed, growing};
 use crate::diagnosis::Level;
 use crate::diagnosis::views::queue_row::{QueueRow, RowKind, sum_up};
 use crate::model::Reading;
@@ -52,18 +53,20 @@ fn key_of(row: &QueueRow) -> RowKey {
     RowKey { id: name.to_owned(), token: problem.to_owned() }
 }
 
+columns!(QueueColumn of QueueLine {
+    Name => growing("queue", 19, 56, 0).by(|line| Some(Value::Text(line.row.name.clone()))),
+    Label => growing("label", 6, 12, 2).on_demand().by(|line| line.row.label.clone().map(Value::Text)),
+    Why => growing("why", 22, 400, 0).by(|line| Some(Value::Text(line.ranked.headline.clone()))),
+    Oldest => fixed("oldest", 6, true, 0).by(|line| line.ranked.oldest.map(Value::Number)),
+    Ready => fixed("ready", 6, true, 1).by(|line| line.ranked.ready.map(Value::Number)),
+    Failed => fixed("failed", 6, true, 1).by(|line| line.ranked.failed.map(Value::Number)),
+    Workers => fixed("workers", 7, true, 1).by(|line| line.ranked.workers.map(Value::Number)),
+    DoneRate => fixed("done/s", 6, true, 3).by(|line| line.ranked.done.map(Value::Number)),
+    Age => fixed("age", 4, true, 0).by(|line| line.ranked.age.map(Value::Number)),
+});
+
 impl Row for QueueLine {
-    const COLUMNS: &'static [Column<Self>] = &[
-        growing("queue", 19, 56, 0).by(|line| Some(Value::Text(line.row.name.clone()))),
-        growing(LABEL, 6, 12, 2).by(|line| line.row.label.clone().map(Value::Text)),
-        growing("why", 22, 400, 0).by(|line| Some(Value::Text(line.ranked.headline.clone()))),
-        fixed("oldest", 6, true, 0).by(|line| line.ranked.oldest.map(Value::Number)),
-        fixed("ready", 6, true, 1).by(|line| line.ranked.ready.map(Value::Number)),
-        fixed("failed", 6, true, 1).by(|line| line.ranked.failed.map(Value::Number)),
-        fixed("workers", 7, true, 1).by(|line| line.ranked.workers.map(Value::Number)),
-        fixed("done/s", 6, true, 3).by(|line| line.ranked.done.map(Value::Number)),
-        fixed("age", 4, true, 0).by(|line| line.ranked.age.map(Value::Number)),
-    ];
+    const COLUMNS: &'static [Column<Self>] = QueueColumn::COLUMNS;
 
     fn key(&self) -> RowKey {
         key_of(&self.row)

@@ -32,13 +32,6 @@ fn compare_texts(a: &str, b: &str) -> Ordering {
 
 /// Column that only exists if the table contains several named queues.
 pub const QUEUE: &str = "queue";
-pub(super) const LABEL: &str = "label";
-pub(super) const TREND: &str = "last 5 min";
-pub(crate) const LAST_SUCCESS: &str = "last done";
-pub(crate) const DAY: [&str; 2] = ["done 24h", "died 24h"];
-/// Headers of the columns that are shown only while a row has a value for them.
-const ON_DEMAND: [&str; 8] =
-    [QUEUE, LABEL, "blocked", "cancelled", "given up", LAST_SUCCESS, DAY[0], DAY[1]];
 
 /// A column of a list with rows of type `R`.
 pub struct Column<R: 'static> {
@@ -52,21 +45,27 @@ pub struct Column<R: 'static> {
     pub value: Option<fn(&R) -> Option<Value>>,
     /// The text whose length decides how much room the column needs.
     pub text: Option<fn(&R) -> &str>,
+    /// Whether it's shown only while a row has a value for it.
+    pub(crate) is_on_demand: bool,
 }
 
 pub const fn fixed<R>(head: &'static str, cells: usize, right: bool, rank: u8) -> Column<R> {
-    Column { head, cells, most: cells, right, rank, value: None, text: None }
+    Column { head, cells, most: cells, right, rank, value: None, text: None, is_on_demand: false }
 }
 
 /// A column of text that shares the remaining width.
 pub const fn growing<R>(head: &'static str, cells: usize, most: usize, rank: u8) -> Column<R> {
-    Column { head, cells, most, right: false, rank, value: None, text: None }
+    Column { head, cells, most, right: false, rank, value: None, text: None, is_on_demand: false }
 }
 
 impl<R> Column<R> {
     /// Lets the column take free room while `text` is cut, and give up room that `text` doesn't need.
     pub(crate) const fn fitting(self, text: fn(&R) -> &str) -> Self {
         Self { text: Some(text), ..self }
+    }
+
+    pub(crate) const fn on_demand(self) -> Self {
+        Self { is_on_demand: true, ..self }
     }
 
     /// Makes the column sortable by `value`.
@@ -110,8 +109,9 @@ impl Table {
         self.arrange_indexed(rows.enumerate().filter(|(_, row)| keep(row)).collect());
     }
 
-    pub(crate) fn shows_column(&self, head: &'static str) -> bool {
-        !self.hidden.contains(&head) && (!ON_DEMAND.contains(&head) || self.heads.contains(&Some(head)))
+    pub(crate) fn shows_column<R>(&self, column: &Column<R>) -> bool {
+        !self.hidden.contains(&column.head)
+            && (!column.is_on_demand || self.heads.contains(&Some(column.head)))
     }
 
     fn measure<R: Row>(&mut self, rows: &[(usize, &R)]) {
@@ -137,7 +137,7 @@ impl Table {
         let head = |column: &Column<R>| {
             column
                 .value
-                .filter(|value| !ON_DEMAND.contains(&column.head) || is_used(value))
+                .filter(|value| !column.is_on_demand || is_used(value))
                 .map(|_| column.head)
                 .filter(|head| !self.hidden.contains(head))
         };
