@@ -31,7 +31,8 @@ pub(crate) fn text(watch: &Watch) -> String {
         let now = sample.taken_at;
         let note = reach(&sample.activity.past, now).map_or_else(String::new, |text| format!(" ({text})"));
         let _ = writeln!(out, "{}{}: types{note}", if out.is_empty() { "" } else { "\n" }, sample.queue);
-        let heads = ["type", "last success", "last death", "done 24h", "died 24h", "run", "usually"];
+        let heads =
+            ["type", "last success", "last failed for good", "done 24h", "failed 24h", "run", "usually"];
         let mut rows = vec![heads.map(str::to_owned).to_vec()];
         for of in records(sample) {
             let seconds = |time: Option<f64>| time.map_or_else(|| "—".to_owned(), age);

@@ -49,7 +49,7 @@ async fn a_rare_type_that_keeps_dying_warns_unless_its_successes_may_be_pruned()
     add_ended(&table, "report", "discarded", "generate_series(60, 240, 60)").await;
     add_ended(&table, "mail", "completed", "generate_series(0, 30, 0.02)").await;
     let ran = table.run(Whole, &["check"]);
-    assert!(ran.code == 1 && ran.out.contains("the last 4 default/report jobs died"), "{ran:?}");
+    assert!(ran.code == 1 && ran.out.contains("the last 4 default/report jobs failed for good"), "{ran:?}");
     table.sql("delete from oban_jobs where completed_at < now() - interval '40 min'").await;
     let ran = table.run(Whole, &["check"]);
     assert_eq!(ran.code, 0, "{ran:?}");
@@ -61,10 +61,13 @@ async fn a_steady_loss_warns_and_a_healthy_line_names_a_few_deaths() {
     add_ended(&table, "mail", "completed", "generate_series(0, 180, 0.5)").await;
     add_ended(&table, "mail", "discarded", "generate_series(20, 40, 10)").await;
     let ran = table.run(Whole, &["status"]);
-    assert!(ran.out.contains("HEALTHY") && ran.out.contains("3 died in the last hour"), "{ran:?}");
+    assert!(
+        ran.out.contains("HEALTHY") && ran.out.contains("3 failed for good in the last hour"),
+        "{ran:?}"
+    );
     add_ended(&table, "mail", "discarded", "generate_series(0.25, 100, 1)").await;
     let ran = table.run(Whole, &["check"]);
-    assert!(ran.code == 1 && ran.out.contains("jobs died"), "{ran:?}");
+    assert!(ran.code == 1 && ran.out.contains("jobs failed for good"), "{ran:?}");
 }
 
 #[tokio::test]
@@ -78,7 +81,7 @@ async fn a_loss_that_is_spread_over_many_types_warns() {
         )
         .await;
     let ran = table.run(Whole, &["check"]);
-    assert!(ran.code == 1 && ran.out.contains("jobs died"), "{ran:?}");
+    assert!(ran.code == 1 && ran.out.contains("jobs failed for good"), "{ran:?}");
 }
 
 #[tokio::test]

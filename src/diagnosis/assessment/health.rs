@@ -259,7 +259,9 @@ fn succeeds(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
     if attempts.is_some_and(|attempts| attempts.has_successes) {
         return match recorded.succeeded + failed {
             0 => Answer::Idle,
-            all => Answer::Yes(format!("{} of {} succeeded", count(recorded.succeeded), count(all))),
+            all => {
+                Answer::Yes(format!("{} of {} succeeded in 1 min", count(recorded.succeeded), count(all)))
+            }
         };
     }
     if failed > 0 {

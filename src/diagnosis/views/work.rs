@@ -58,10 +58,10 @@ fn describe(name: &str, work: &WorkState) -> String {
         parts.push(format!("last failure {}", ago(seconds)));
     }
     if let Some(jobs) = work.deaths_in_a_row {
-        parts.push(format!("{} died since the last success", counted(jobs, "job")));
+        parts.push(format!("{} failed for good since the last success", counted(jobs, "job")));
     }
     if let Some(share) = work.death_share_of_hour {
-        parts.push(format!("{:.0} % died in the last hour", share * 100.0));
+        parts.push(format!("{:.0} % failed for good in the last hour", share * 100.0));
     }
     if work.is_paused {
         parts.push("paused".to_owned());

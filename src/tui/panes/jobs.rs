@@ -35,7 +35,13 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
     if let Some(record) = &line.record {
         let now = ui.app.server_now(ui.now);
         page.fields([
-            ("died", record.last_death.map(|at| time_ago(Some(at), now)).unwrap_or_default()),
+            (
+                "last failed",
+                record
+                    .last_death
+                    .map(|at| format!("{}, for good", time_ago(Some(at), now)))
+                    .unwrap_or_default(),
+            ),
             ("last hour", describe_ends(record.last_hour)),
             ("last day", describe_ends(record.last_day)),
             (
@@ -230,10 +236,10 @@ pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
     "Job".to_owned()
 }
 
-/// `120 done, 3 died`. A figure that's unknown is left out.
+/// `120 done, 3 failed for good`. A figure that's unknown is left out.
 fn describe_ends(span: EndedJobs) -> String {
     let mut parts = Vec::new();
-    for (jobs, word) in [(span.successes, "done"), (span.deaths, "died")] {
+    for (jobs, word) in [(span.successes, "done"), (span.deaths, "failed for good")] {
         let figure = ended_jobs(jobs, span);
         if figure != UNKNOWN {
             parts.push(format!("{figure} {word}"));

@@ -31,7 +31,10 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> u16 {
         shown.len() > usize::from(LINES) || elsewhere.is_some() || shown.len() == 1 && !offers.is_empty();
     let lines = usize::from(LINES) - usize::from(needs_last_line);
     let hidden = hide_overflow(&mut shown, lines);
-    let y = draw_entries(ui, buf, area, &shown, lines);
+    // A lesson needs the lines more than the evidence of health does.
+    let has_lesson = ui.app.world().guide.as_ref().is_some_and(|(guide, _)| guide.lesson.is_some());
+    let is_brief = has_lesson && shown.iter().all(|entry| entry.level == Some(Level::Ok));
+    let y = draw_entries(ui, buf, area, &shown, if is_brief { shown.len() } else { lines });
     if y == area.bottom() {
         return LINES;
     }

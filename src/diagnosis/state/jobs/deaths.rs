@@ -68,7 +68,7 @@ impl<'a> Facts<'a> {
         (attempts.only_last_runs && runs.since_s > STOPPED_AFTER_S).then_some(runs.failed)
     }
 
-    /// `3 died in the last hour`.
+    /// `3 failed for good in the last hour`.
     pub(in crate::diagnosis) fn about_deaths(&self) -> Option<String> {
         let records = self.type_records();
         let jobs: u64 = records.iter().filter_map(|of| of.last_hour.deaths).sum();
@@ -77,9 +77,11 @@ impl<'a> Facts<'a> {
         let has_undated = records.iter().any(|of| of.undated_deaths > 0);
         let lacks_types = self.sample.activity.past.current().is_some_and(|past| past.lacks_types);
         match jobs {
-            0 if lacks_types => Some("can't see the deaths of all types".to_owned()),
-            0 => has_undated.then(|| "can't see when jobs died".to_owned()),
-            _ => Some(format!("{} died in the last hour", Quality::of_list(is_bound).count(jobs))),
+            0 if lacks_types => Some("can't see the failed jobs of all types".to_owned()),
+            0 => has_undated.then(|| "can't see when jobs failed for good".to_owned()),
+            _ => {
+                Some(format!("{} failed for good in the last hour", Quality::of_list(is_bound).count(jobs)))
+            }
         }
     }
 

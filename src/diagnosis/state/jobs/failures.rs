@@ -125,7 +125,8 @@ impl<'a> Facts<'a> {
         else {
             return Some(self.describe_loss(job_type, self.steady_deaths(record)?, weight));
         };
-        let mut evidence = format!("the last {} {}jobs died", count(deaths.jobs), kind(job_type));
+        let mut evidence =
+            format!("the last {} {}jobs failed for good", count(deaths.jobs), kind(job_type));
         if let Some(at) = record.last_success {
             evidence += &format!(", last success {}", ago(self.ago_s(at)));
         }
@@ -137,7 +138,11 @@ impl<'a> Facts<'a> {
         Failures {
             job_type,
             weight,
-            evidence: format!("{} of the last {all} {}jobs died", count(deaths.jobs), kind(job_type)),
+            evidence: format!(
+                "{} of the last {all} {}jobs failed for good",
+                count(deaths.jobs),
+                kind(job_type)
+            ),
             since_s: self.ago_s(deaths.since),
             or_earlier: deaths.or_earlier,
             does_none_succeed: false,

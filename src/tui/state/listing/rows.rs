@@ -44,7 +44,7 @@ columns!(TypeColumn of TypeLine {
     RunP95 => fixed("run p95", 8, true, 3).by(|t| number(t.times.run.p95?)),
     LastDone => fixed("last done", 9, true, 6).on_demand().by(|t| time(t.last_success?)),
     DoneInDay => fixed("done 24h", 8, true, 6).on_demand().by(|t| number(t.record.as_ref()?.last_day.successes? as f64)),
-    FailedInDay => fixed("died 24h", 8, true, 6).on_demand().by(|t| number(t.record.as_ref()?.last_day.deaths? as f64)),
+    FailedInDay => fixed("failed 24h", 10, true, 6).on_demand().by(|t| number(t.record.as_ref()?.last_day.deaths? as f64)),
     // Any text that is cut comes before a longer trend.
     Trend => growing("last 5 min", 10, 60, 2).fitting(|_| ""),
 });
