@@ -87,9 +87,9 @@ impl Report<'_> {
             let _ = writeln!(out, "\nHealthy: {}.", counted(healthy.len() as u64, "other queue"));
         }
         if !self.happened.is_empty() {
-            write_entries(&mut out, "What happened", &self.happened, LINES);
+            write_entries(&mut out, "What happened", &self.happened, LINES, self.written_at);
         }
-        write_entries(&mut out, "What was done", &self.done, ACTIONS);
+        write_entries(&mut out, "What was done", &self.done, ACTIONS, self.written_at);
         match (self.done.is_empty(), self.has_audit) {
             (true, true) => out.push_str("- Nothing is on record for the last hour.\n"),
             (_, false) => out.push_str("- What people did from other machines isn't on record here.\n"),
@@ -99,7 +99,7 @@ impl Report<'_> {
     }
 }
 
-fn write_entries(out: &mut String, title: &str, entries: &[Entry], most: usize) {
+fn write_entries(out: &mut String, title: &str, entries: &[Entry], most: usize, now: DateTime<Utc>) {
     let _ = writeln!(out, "\n**{title}** (UTC)\n");
     let mut entries: Vec<&Entry> = entries.iter().collect();
     entries.sort_by_key(|entry| entry.at);
@@ -108,7 +108,9 @@ fn write_entries(out: &mut String, title: &str, entries: &[Entry], most: usize) 
         let _ = writeln!(out, "- {} left out", counted(left_out as u64, "earlier event"));
     }
     for entry in &entries[left_out..] {
-        let _ = writeln!(out, "- {} {}", entry.at.format("%H:%M:%S"), quoted(&entry.text));
+        let format =
+            if entry.at.date_naive() == now.date_naive() { "%H:%M:%S" } else { "%Y-%m-%d %H:%M:%S" };
+        let _ = writeln!(out, "- {} {}", entry.at.format(format), quoted(&entry.text));
     }
 }
 
@@ -167,7 +169,8 @@ impl QueueReport<'_> {
                 write_problem(out, "Over", row, now);
             }
         }
-        let left_out = self.problems.len().saturating_sub(LINES) + self.solved.len().saturating_sub(LINES);
+        let left_out = self.problems.len().saturating_sub(LINES)
+            + self.solved.len().saturating_sub(LINES);
         if left_out > 0 {
             let _ = writeln!(out, "- {} left out", counted(left_out as u64, "more problem"));
         }

@@ -30,9 +30,13 @@ pub(super) fn add_facts(preview: &mut Preview, jobs: &[Matched], only: &JobMatch
     preview.facts.extend(added.map(|added| ("added".to_owned(), added)));
 }
 
-/// By this machine's clock, with the date unless it's recent.
+/// By this machine's clock, with the date unless that's today.
 pub(super) fn clock(at: DateTime<Utc>, now: DateTime<Utc>) -> String {
-    let format = if (now - at).abs() < TimeDelta::hours(20) { "%H:%M:%S" } else { "%Y-%m-%d %H:%M:%S" };
+    let format = if at.with_timezone(&Local).date_naive() == now.with_timezone(&Local).date_naive() {
+        "%H:%M:%S"
+    } else {
+        "%Y-%m-%d %H:%M:%S"
+    };
     at.with_timezone(&Local).format(format).to_string()
 }
 

@@ -118,7 +118,7 @@ fn parts(ui: Ui<'_>, room: usize) -> Vec<Part> {
         out.push(part(if is_standby { 3 } else { 7 }, false, version_and_role(ui, server)));
     }
     if let Some(lasted) = app.frozen_for(ui.now) {
-        let at = app.clock(app.shown_now(ui.now).wall);
+        let at = ui.clock(app.shown_now(ui.now).wall);
         let text = match lasted.as_secs() {
             0 => format!(" FROZEN {at} "),
             s => format!(" FROZEN {at}, {} ", ago(s as f64)),
@@ -150,10 +150,10 @@ fn parts(ui: Ui<'_>, room: usize) -> Vec<Part> {
 
 /// The local time, plus the server's if it differs, because jobs, leases and samples use the server's clock.
 fn clock(ui: Ui<'_>) -> Vec<Piece> {
-    let mut out = vec![ui.piece(ui.app.clock(ui.now.wall), Role::Text)];
+    let mut out = vec![ui.piece(ui.clock(ui.now.wall), Role::Text)];
     let server = ui.app.server_now(ui.now);
     if (server - ui.app.shown_now(ui.now).wall).abs() >= CLOCKS_APART {
-        out.push(ui.piece(format!(" (server {})", ui.app.clock(server)), Role::Warn));
+        out.push(ui.piece(format!(" (server {})", ui.clock(server)), Role::Warn));
     }
     out
 }

@@ -20,6 +20,7 @@ pub use theme::{Role, Theme, ThemeError, Themes};
 
 use std::cell::RefCell;
 
+use chrono::{DateTime, Utc};
 use ratatui::Frame;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -42,6 +43,11 @@ struct Ui<'a> {
 impl Ui<'_> {
     fn style(&self, role: Role) -> Style {
         self.theme.style(role)
+    }
+
+    /// The time of day, after its day unless that's today.
+    fn clock(&self, at: DateTime<Utc>) -> String {
+        self.app.dated_clock(at, self.now.wall)
     }
 
     fn piece(&self, text: impl Into<String>, role: Role) -> paint::Piece {

@@ -2,6 +2,7 @@
 
 use pgwake::model::*;
 use pgwake::tui::state::App;
+use pgwake::tui::{Theme, screenshot};
 
 use super::fixtures::*;
 use super::view::{assert_shows, keys, rows, text};
@@ -177,4 +178,20 @@ fn a_release_says_how_long_the_job_is_held_and_what_is_usual() {
     let preview = preview(asked(&keys(&mut app, "3r")), "the job", None, 1);
     send(&mut app, END as f64, Event::Action(ActionEvent::Preview(Box::new(preview))));
     assert_shows(&app, SMALL, &["held        for 12m00s, usually up to 12.0s"]);
+}
+
+#[test]
+fn a_time_has_its_day_as_soon_as_midnight_has_passed() {
+    let mut app = empty();
+    let at = |text: &str| text.parse::<chrono::DateTime<chrono::Utc>>().unwrap();
+    let now = at("2026-03-10T00:05:00Z");
+    assert_eq!(app.dated_clock(at("2026-03-10T00:01:00Z"), now), "00:01:00");
+    assert_eq!(app.dated_clock(at("2026-03-09T23:59:00Z"), now), "Mar 9 23:59:00");
+    assert_eq!(app.short_clock(at("2026-03-11T03:00:00Z"), now), "Mar 11 03:00");
+    assert_eq!(app.short_clock(at("2025-03-10T03:00:00Z"), now), "2025-03-10 03:00");
+    keys(&mut app, "7");
+    let tomorrow = Now { wall: end().wall + chrono::TimeDelta::days(1), ..end() };
+    let screen = screenshot::screen(&mut app, SMALL, tomorrow, &Theme::load("dark").unwrap());
+    let shown: String = screen.content().iter().map(|cell| cell.symbol()).collect();
+    assert!(shown.contains(&app.events()[0].wall.format("%b %-d %H:%M:%S").to_string()), "{shown}");
 }

@@ -18,7 +18,7 @@ pub(super) fn event(page: &mut Page<'_>, line: &Line) -> String {
     page.gap();
     let since = (ui.app.shown_now(ui.now).wall - line.wall).as_seconds_f64();
     page.fields([
-        ("time", format!("{}, {}", ui.app.clock(line.wall), ago(since))),
+        ("time", format!("{}, {}", ui.clock(line.wall), ago(since))),
         ("job", line.job.as_ref().map(|(queue, id)| format!("{id} of {queue}")).unwrap_or_default()),
     ]);
     if let Some((_, alert)) = line.alert.and_then(find) {

@@ -154,7 +154,7 @@ fn causes(ui: Ui<'_>) -> &[Cause] {
 pub(super) fn cause(page: &mut Page<'_>, cause: &Cause) -> String {
     let ui = page.ui;
     let now = ui.app.server_now(ui.now);
-    let when = |at| format!("{}, {}", ui.app.clock(at), ago((now - at).as_seconds_f64()));
+    let when = |at| format!("{}, {}", ui.clock(at), ago((now - at).as_seconds_f64()));
     if cause.example.as_ref().is_none_or(|example| !example.contains(&cause.cause)) {
         page.text(
             if cause.cause.is_empty() { "(no error was recorded)" } else { &cause.cause },
@@ -192,7 +192,7 @@ fn add_example(page: &mut Page<'_>, cause: &Cause, title: &str) {
 pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
     let ui = page.ui;
     let facts = ui.app.facts_of_job(job);
-    let clock = |at: Option<_>| at.map(|at| ui.app.clock(at)).unwrap_or_default();
+    let clock = |at: Option<_>| at.map(|at| ui.clock(at)).unwrap_or_default();
     let is_running = job.state == Some(JobState::Running);
     let read_at = ui.app.jobs_view().and_then(|view| view.list.as_ref()).map(|(list, _)| list.taken_at);
     let is_expired = is_running && job.due.zip(read_at).is_some_and(|(due, at)| due <= at);

@@ -166,7 +166,7 @@ fn claims(page: &mut Page<'_>, facts: Facts<'_>) {
 
 fn reconnects(page: &mut Page<'_>, sample: &Sample, all: &Reconnects) {
     let app = page.ui.app;
-    let since = app.clock(all.since.unwrap_or(sample.taken_at));
+    let since = page.ui.clock(all.since.unwrap_or(sample.taken_at));
     let mut total = count(all.total());
     let mut of_workers = counted(all.of_workers, "reconnect");
     if all.uncertain > 0 {
@@ -213,7 +213,10 @@ fn reconnects(page: &mut Page<'_>, sample: &Sample, all: &Reconnects) {
             ReconnectOf::Pgwake => "pgwake reconnected".to_owned(),
             ReconnectOf::Worker(event) => reconnect_text(event),
         };
-        push_field(page.ui, &mut page.rows, &app.clock(one.at), &text, Role::Text, page.cells);
+        let day = app.day_prefix(one.at, page.ui.now.wall);
+        let time = app.clock(one.at);
+        let (label, text) = if day.is_empty() { (time, text) } else { (day, format!("{time} {text}")) };
+        push_field(page.ui, &mut page.rows, &label, &text, Role::Text, page.cells);
     }
     point_to(page, Screen::Events, "all events");
 }

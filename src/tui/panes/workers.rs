@@ -31,7 +31,7 @@ pub(super) fn lease(page: &mut Page<'_>, lease: &Lease) -> String {
         ("job", lease.id.clone()),
         ("type", lease.job_type.clone()),
         ("attempts", lease.runs_explained()),
-        ("held since", lease.since.map(|at| ui.app.clock(at)).unwrap_or_default()),
+        ("held since", lease.since.map(|at| ui.clock(at)).unwrap_or_default()),
         ("held", held.unwrap_or_default()),
     ]);
     page.rows.push(field(

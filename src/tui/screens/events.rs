@@ -3,12 +3,11 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::text::count;
+use crate::text::{count, width};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::events::{Line, Tone};
 use crate::tui::state::lists::{ColumnName, EventColumn, List};
-use crate::tui::state::table::Row;
-use crate::tui::widgets::grid::{Grid, Look, Widths, Wrapped, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Look, Widths, Wrapped, filter_title};
 use crate::tui::{Role, Ui};
 
 pub(in crate::tui) fn tone_style(tone: Tone) -> (&'static str, Role) {
@@ -23,7 +22,9 @@ pub(in crate::tui) fn tone_style(tone: Tone) -> (&'static str, Role) {
 }
 
 /// Cells before the text of an event: clock, symbol and gaps.
-const INDENT: usize = 11;
+fn indent(ui: Ui<'_>, line: &Line) -> usize {
+    width(&ui.clock(line.wall)) + 3
+}
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let mut title = vec![
@@ -39,7 +40,9 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     }
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Focus);
     let empty = ("no events yet".to_owned(), Role::Dim);
-    let grid = Grid { list: List::Events, columns: Line::COLUMNS, rows: ui.app.events(), empty };
+    let events = ui.app.events();
+    let columns = grid::columns_fitting(EventColumn::Time, events.iter().map(|line| ui.clock(line.wall)));
+    let grid = Grid { list: List::Events, columns: &columns, rows: events, empty };
     let wrapped =
         Some(Wrapped { column: EventColumn::Event.index(), text: |line: &Line| &line.text, indent: 2 });
     grid.draw_as(ui, buf, inner, Look { mark: None, wrapped }, |line, w| row(ui, line, w));
@@ -47,7 +50,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
 
 fn row(ui: Ui<'_>, line: &Line, w: Widths<'_, EventColumn>) -> Vec<Vec<Piece>> {
     w.row(|column, _| match column {
-        EventColumn::Time => vec![ui.piece(ui.app.clock(line.wall), Role::Dim)],
+        EventColumn::Time => vec![ui.piece(ui.clock(line.wall), Role::Dim)],
         EventColumn::Event => pieces(ui, line, &line.text).split_off(1),
     })
 }
@@ -56,7 +59,7 @@ pub(in crate::tui) fn pieces(ui: Ui<'_>, line: &Line, text: &str) -> Vec<Piece> 
     let (symbol, role) = tone_style(line.tone);
     let loud = matches!(line.tone, Tone::Warn | Tone::Bad);
     vec![
-        ui.piece(format!("{} ", ui.app.clock(line.wall)), Role::Dim),
+        ui.piece(format!("{} ", ui.clock(line.wall)), Role::Dim),
         ui.piece(format!("{symbol} "), role),
         ui.piece(text, if loud { role } else { Role::Text }),
     ]
@@ -66,9 +69,9 @@ pub(in crate::tui) fn draw_panel(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let title = [ui.piece("Events", Role::Title)];
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
     let height = usize::from(inner.height);
-    let cells = usize::from(inner.width).saturating_sub(INDENT).max(8);
+    let cells = |line| usize::from(inner.width).saturating_sub(indent(ui, line)).max(8);
     let newest = ui.app.world().log.newest().take(height);
-    let lines: Vec<(&Line, Vec<String>)> = newest.map(|l| (l, paint::wrap(&l.text, cells))).collect();
+    let lines: Vec<(&Line, Vec<String>)> = newest.map(|l| (l, paint::wrap(&l.text, cells(l)))).collect();
     // at most two rows per event, unless everything fits; the Events screen has the full text
     let all: usize = lines.iter().map(|(_, wrapped)| wrapped.len()).sum();
     let most = if all <= height { usize::MAX } else { 2 };
@@ -79,7 +82,7 @@ pub(in crate::tui) fn draw_panel(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
             let text = format!("{part}{}", if is_cut { "…" } else { "" });
             let mut row = pieces(ui, line, &text);
             if i > 0 {
-                row.splice(..2, [ui.piece(" ".repeat(INDENT), Role::Text)]);
+                row.splice(..2, [ui.piece(" ".repeat(indent(ui, line)), Role::Text)]);
             }
             rows.push(row);
         }

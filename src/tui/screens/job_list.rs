@@ -1,6 +1,5 @@
 //! Lists of single jobs: those of a type, a cause or a search, and the latest of the selected type. They never show payloads.
 
-use chrono::{DateTime, TimeDelta, Utc};
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
@@ -11,14 +10,11 @@ use crate::text::{age, ago, clean, counted, fit, width, wrap};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::JobsView;
 use crate::tui::state::lists::{ColumnName, JobColumn, List};
-use crate::tui::state::table::Row;
 use crate::tui::widgets::grid::{self, Grid, Look, Widths, Wrapped, filter_title};
 use crate::tui::widgets::reading::{empty_list, whole_seconds};
 use crate::tui::{Role, Ui};
 
 const BAR: usize = 20;
-/// An older end is shown by its age.
-const CLOCK_WITHIN: TimeDelta = TimeDelta::hours(20);
 
 pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
     let name = if view.title.is_empty() { "(no type)" } else { &view.title };
@@ -60,7 +56,9 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
         paint::draw_line(buf, inner.x + 1, inner.y, inner.width.saturating_sub(1), note);
         inner = Rect { y: inner.y + 1, height: inner.height - 1, ..inner };
     }
-    let grid = Grid { list: List::Jobs, columns: JobRow::COLUMNS, rows: ui.app.jobs(), empty };
+    let ends = ui.app.jobs().into_iter().filter_map(|job| job.ended);
+    let columns = grid::columns_fitting(JobColumn::Ended, ends.map(|at| ui.clock(at)));
+    let grid = Grid { list: List::Jobs, columns: &columns, rows: ui.app.jobs(), empty };
     let look = Look {
         mark: Some(&|job| ui.app.job_mark(job)),
         wrapped: Some(Wrapped {
@@ -135,10 +133,7 @@ fn understood(ui: Ui<'_>, list: &JobList) -> Option<String> {
         }
         (None, None) => {}
     }
-    let clock = |at: DateTime<Utc>| match ui.app.live_server_now(ui.now) - at {
-        since if since > CLOCK_WITHIN => format!("{} ({})", ui.app.clock(at), ago(since.as_seconds_f64())),
-        _ => ui.app.clock(at),
-    };
+    let clock = |at| ui.clock(at);
     parts.extend(match (query.ended_since.map(clock), query.ended_before.map(clock)) {
         (Some(since), Some(before)) => Some(format!("ended from {since} to {before}")),
         (Some(since), None) => Some(format!("ended since {since}")),
@@ -240,11 +235,7 @@ fn row(ui: Ui<'_>, job: &JobRow, w: Widths<'_, JobColumn>) -> Vec<Vec<Piece>> {
         (_, Some(s)) if s > 0.0 => format!("in {}", whole_seconds(s)),
         (_, Some(s)) => ago(-s),
     };
-    let ended = match job.ended {
-        Some(at) if now - at > CLOCK_WITHIN => ago((now - at).as_seconds_f64()),
-        Some(at) => ui.app.clock(at),
-        None => String::new(),
-    };
+    let ended = job.ended.map(|at| ui.clock(at)).unwrap_or_default();
     let holder = job.holder.as_deref().filter(|name| Holder::is_name(name)).unwrap_or("");
     let error = job.error.as_deref().unwrap_or("");
     w.row(|column, cells| match column {

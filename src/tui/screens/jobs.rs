@@ -10,7 +10,6 @@ use crate::model::{Cause, Quality, Reading};
 use crate::text::{ago, count, counted, fit_apart};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::{CauseColumn, ColumnName, List};
-use crate::tui::state::table::Row;
 use crate::tui::widgets::grid::{self, Grid, Look, Widths, Wrapped, filter_title};
 use crate::tui::widgets::reading::{cause_jobs, empty_list, format_cap, format_reading, title_note};
 use crate::tui::{Role, Ui};
@@ -101,7 +100,8 @@ pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         }
         _ => empty_list(causes, none),
     };
-    let grid = Grid { list: List::Causes, columns: Cause::COLUMNS, rows: ui.app.causes(), empty };
+    let columns = grid::columns_fitting(CauseColumn::Since, all.iter().map(|cause| since_text(ui, cause)));
+    let grid = Grid { list: List::Causes, columns: &columns, rows: ui.app.causes(), empty };
     let look = Look {
         mark: Some(&|cause| ui.app.cause_mark(cause)),
         wrapped: Some(Wrapped {
@@ -143,13 +143,14 @@ fn failed_title(ui: Ui<'_>, failed: &Reading<u64>, causes: &[Cause]) -> Vec<Piec
     pieces
 }
 
+fn since_text(ui: Ui<'_>, cause: &Cause) -> String {
+    let Some(at) = cause.first else { return "—".to_owned() };
+    format!("{}{}", if cause.began_earlier { "≤" } else { "" }, ui.clock(at))
+}
+
 fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: Widths<'_, CauseColumn>) -> Vec<Vec<Piece>> {
     let now = ui.app.server_now(ui.now);
     let types = if cause.types == 1 { cause.job_type.clone() } else { counted(cause.types, "type") };
-    let since = cause.first.map_or_else(
-        || "—".to_owned(),
-        |at| format!("{}{}", if cause.began_earlier { "≤" } else { "" }, ui.app.clock(at)),
-    );
     let last = match cause.newest() {
         None => ui.piece("—", Role::Unknown),
         Some(_) if is_growing(cause, now) && !cause.is_given_up() => ui.piece("still growing", Role::Warn),
@@ -162,7 +163,7 @@ fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: Widths<'_, CauseColumn
             vec![ui.piece(fit_apart(text, all.iter().map(|other| other.cause.as_str()), cells), Role::Text)]
         }
         CauseColumn::Type => grid::text_cell(ui, &types, cells, Role::Text),
-        CauseColumn::Since => vec![ui.piece(&since, Role::Dim)],
+        CauseColumn::Since => vec![ui.piece(since_text(ui, cause), Role::Dim)],
         CauseColumn::Last => vec![last.clone()],
     })
 }

@@ -388,11 +388,28 @@ impl App {
         )
     }
 
-    /// `03:07`, or the date if that was long ago.
-    pub(crate) fn short_clock(&self, at: DateTime<Utc>, server_now: DateTime<Utc>) -> String {
-        let local = at + TimeDelta::seconds(i64::from(self.setup.utc_offset_s));
-        let format = if server_now - at < TimeDelta::hours(20) { "%H:%M" } else { "%b %-d" };
-        local.format(format).to_string()
+    /// `03:07`, or `Dec 30 03:07` if that isn't today.
+    pub(crate) fn short_clock(&self, at: DateTime<Utc>, now: DateTime<Utc>) -> String {
+        format!("{}{}", self.day_prefix(at, now), self.local(at).format("%H:%M"))
+    }
+
+    /// `03:07:12`, or `Dec 30 03:07:12` if that isn't today.
+    pub(crate) fn dated_clock(&self, at: DateTime<Utc>, now: DateTime<Utc>) -> String {
+        format!("{}{}", self.day_prefix(at, now), self.clock(at))
+    }
+
+    /// Empty for today. A day that's more than half a year away has its year.
+    pub(crate) fn day_prefix(&self, at: DateTime<Utc>, now: DateTime<Utc>) -> String {
+        let day = self.local(at).date_naive();
+        match (day - self.local(now).date_naive()).num_days().abs() {
+            0 => String::new(),
+            1..=182 => day.format("%b %-d ").to_string(),
+            _ => day.format("%Y-%m-%d ").to_string(),
+        }
+    }
+
+    fn local(&self, at: DateTime<Utc>) -> DateTime<Utc> {
+        at.checked_add_signed(TimeDelta::seconds(self.setup.utc_offset_s.into())).unwrap_or(at)
     }
 
     fn diagnosis_of(&self, queue: &QueueState, now: Now) -> Diagnosis {
@@ -419,7 +436,7 @@ impl App {
     }
 
     pub fn clock(&self, at: DateTime<Utc>) -> String {
-        (at + TimeDelta::seconds(i64::from(self.setup.utc_offset_s))).format("%H:%M:%S").to_string()
+        self.local(at).format("%H:%M:%S").to_string()
     }
 }
 

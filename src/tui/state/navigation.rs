@@ -167,7 +167,7 @@ pub(super) fn open_selected(app: &mut App, now: Now) -> Option<Intent> {
             app.dialog = match alert {
                 Some((alert, _)) => Some(Dialog::Runbook { alert, top: 0, listed: false }),
                 None => line.map(|l| Dialog::Text {
-                    title: format!("Event at {}", app.clock(l.wall)),
+                    title: format!("Event at {}", app.dated_clock(l.wall, now.wall)),
                     lines: vec![l.text.clone()],
                     intent: None,
                 }),

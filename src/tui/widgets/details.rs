@@ -52,7 +52,7 @@ fn push_job(ui: Ui<'_>, rows: &mut Rows, view: &JobView, detail: &JobDetail, f: 
     let stored = ui.piece(stored, Role::Dim);
     rows.push(field(ui, "type", field_text(ui, &f.row.job_type, cells)));
     rows.push(field(ui, "state", vec![job_list::state_cell(ui, &f.row, expired), stored]));
-    for (name, value) in history(f, detail, |at| ui.app.clock(at)) {
+    for (name, value) in history(f, detail, |at| ui.clock(at)) {
         push_field(ui, rows, name, &value, Role::Text, cells);
     }
     if let Some(error) = f.error.as_ref().filter(|error| !why.ends_with(*error)) {

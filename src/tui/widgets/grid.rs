@@ -267,3 +267,14 @@ pub(in crate::tui) fn text_cell(ui: Ui<'_>, text: &str, cells: usize, role: Role
 pub(in crate::tui) fn right_cell(ui: Ui<'_>, text: &str, cells: usize, role: Role) -> Vec<Piece> {
     vec![ui.piece(pad_left(&shorten(text, cells), cells), role)]
 }
+
+/// The columns of a list, in which `name` is at least as wide as each of `texts`.
+pub(in crate::tui) fn columns_fitting<C: ColumnName>(
+    name: C,
+    texts: impl Iterator<Item = String>,
+) -> Vec<Column<C::Row>> {
+    let mut columns = C::columns();
+    let column = &mut columns[name.index()];
+    column.cells = texts.map(|text| width(&text)).fold(column.cells, usize::max);
+    columns
+}

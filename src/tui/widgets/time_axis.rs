@@ -57,9 +57,9 @@ fn labels(ui: Ui<'_>, width: usize, span: Duration) -> Vec<(usize, String)> {
     let end = (ui.app.shown_now(ui.now).wall + offset).timestamp();
     let start = end - span.as_secs().cast_signed();
     let label = |time: i64| {
-        let text =
-            DateTime::from_timestamp(time, 0)?.format(if step < 60 { "└%H:%M:%S " } else { "└%H:%M " });
-        Some((((time - start) as f64 / column_s) as usize, text.to_string()))
+        let at = DateTime::from_timestamp(time, 0)? - offset;
+        let text = if step < 60 { ui.clock(at) } else { ui.app.short_clock(at, ui.now.wall) };
+        Some((((time - start) as f64 / column_s) as usize, format!("└{text} ")))
     };
     (start.div_euclid(step) + 1..=end.div_euclid(step)).filter_map(|n| label(n * step)).collect()
 }

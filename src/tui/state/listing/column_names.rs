@@ -1,6 +1,6 @@
 //! Each list has an enum that names its columns.
 
-use super::table::Row;
+use super::table::{Column, Row};
 
 pub(crate) trait ColumnName: Copy + 'static {
     type Row: Row;
@@ -9,6 +9,11 @@ pub(crate) trait ColumnName: Copy + 'static {
 
     /// Its place in [`Row::COLUMNS`].
     fn index(self) -> usize;
+
+    /// A copy that a screen can adapt.
+    fn columns() -> Vec<Column<Self::Row>> {
+        Self::Row::COLUMNS.iter().map(|it| Column { ..*it }).collect()
+    }
 
     fn head(self) -> &'static str {
         Self::Row::COLUMNS[self.index()].head

@@ -149,7 +149,7 @@ pub(in crate::tui::state) fn step_in_time(app: &mut App, action: Action, now: No
             notice(app, "back to the newest sample", now);
         }
         None => {
-            let first = history.first().map(|f| app.clock(f.1)).unwrap_or_default();
+            let first = history.first().map(|f| app.dated_clock(f.1, now.wall)).unwrap_or_default();
             notice(app, format!("this is the oldest sample, from {first}"), now);
         }
     }

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use chrono::{DateTime, TimeDelta, Utc};
-
 use crate::diagnosis::figures::{CLAIM_SUCCESS, OLDEST, QUEUE_USAGE};
 use crate::diagnosis::series::Curve;
 use crate::diagnosis::{Facts, Level, Verdict};
@@ -242,16 +240,12 @@ fn reconnects(ui: Ui<'_>, sample: &Sample) -> [Line; 2] {
         _ => Line::new([format!("at least {total}"), format!("≥{total}")], Role::Text),
     };
     if let Some(last) = all.and_then(|all| all.last_at()) {
-        let time = time_or_day(ui, last, sample);
-        return [first, Line::new([format!("the last at {time}"), format!("at {time}")], Role::Dim)];
+        let time = ui.app.short_clock(last, sample.taken_at);
+        return [first, Line::new([format!("the last at {time}"), format!("at {time}"), time], Role::Dim)];
     }
-    let time = time_or_day(ui, all.and_then(|all| all.since).unwrap_or(sample.taken_at), sample);
-    [first, Line::new([format!("since {time}"), format!("from {time}")], Role::Dim)]
-}
-
-fn time_or_day(ui: Ui<'_>, at: DateTime<Utc>, sample: &Sample) -> String {
-    let format = if sample.taken_at - at < TimeDelta::hours(20) { "%H:%M" } else { "%b %-d" };
-    (at + TimeDelta::seconds(ui.app.setup().utc_offset_s.into())).format(format).to_string()
+    let time =
+        ui.app.short_clock(all.and_then(|all| all.since).unwrap_or(sample.taken_at), sample.taken_at);
+    [first, Line::new([format!("since {time}"), format!("from {time}"), time], Role::Dim)]
 }
 
 /// The reason takes both lines.
