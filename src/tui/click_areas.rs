@@ -1,9 +1,9 @@
-//! Clickable areas of a frame, and how far its popup scrolls.
+//! Clickable areas of a frame, the columns that it left out, and how far its popup scrolls.
 
 use ratatui::layout::{Position, Rect};
 
-use super::state::Msg;
 use super::state::lists::List;
+use super::state::{App, Msg};
 
 #[derive(Clone, Debug, Default)]
 pub struct Zones {
@@ -11,6 +11,8 @@ pub struct Zones {
     lists: Vec<(List, Rect, usize, usize)>,
     /// Column headers, key hints and tabs.
     spots: Vec<(Rect, Msg)>,
+    /// Indexes of the columns that each list left out.
+    pub(super) undrawn: Vec<(List, Vec<usize>)>,
     /// The open popup's maximum scroll offset, in rows.
     pub last_top: usize,
 }
@@ -26,6 +28,14 @@ impl Zones {
 
     pub(super) fn without_clicks(self) -> Self {
         Self { last_top: self.last_top, ..Self::default() }
+    }
+
+    /// Tells the state what only drawing finds out.
+    pub(crate) fn report_to(&self, app: &mut App) {
+        app.limit_scrolling(self.last_top);
+        for (list, columns) in &self.undrawn {
+            app.note_undrawn(*list, columns.clone());
+        }
     }
 
     pub fn click(&self, column: u16, row: u16) -> Option<Msg> {

@@ -195,3 +195,16 @@ fn a_time_has_its_day_as_soon_as_midnight_has_passed() {
     let shown: String = screen.content().iter().map(|cell| cell.symbol()).collect();
     assert!(shown.contains(&app.events()[0].wall.format("%b %-d %H:%M:%S").to_string()), "{shown}");
 }
+
+#[test]
+fn the_sort_key_goes_through_the_columns_on_the_screen_and_no_others() {
+    let mut app = empty();
+    show(&mut app, 200, library(200, Vec::new()));
+    screenshot::screen(&mut app, SMALL, end(), &Theme::load("dark").unwrap());
+    for head in ["type", "ready", "oldest", "running", "done/s", "fail/s", "failed"] {
+        keys(&mut app, "s");
+        assert_shows(&app, SMALL, &[&format!("sorted by {head}")]);
+    }
+    keys(&mut app, "s");
+    assert_shows(&app, SMALL, &["default order"]);
+}

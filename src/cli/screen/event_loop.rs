@@ -272,7 +272,7 @@ impl EventLoop<'_> {
         let now = self.now();
         let theme = &themes[self.app.theme % themes.len()];
         guard.draw(|frame| self.zones = tui::draw_zones(frame, self.app, now, theme))?;
-        self.app.limit_scrolling(self.zones.last_top);
+        self.zones.report_to(self.app);
         self.pace.drawn(self.start.elapsed());
         Ok(())
     }

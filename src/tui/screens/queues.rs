@@ -9,7 +9,7 @@ use crate::model::Reading;
 use crate::text::{age, rate, width};
 use crate::tui::paint::{self, Badge, Piece, level_symbol, shorten};
 use crate::tui::state::lists::{ColumnName, List, QueueColumn};
-use crate::tui::state::table::{Column, Row};
+use crate::tui::state::table::Column;
 use crate::tui::state::{Board, QueueLine};
 use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
 use crate::tui::widgets::reading::{format_count, with_quality};
@@ -27,7 +27,7 @@ const MARK: usize = 2;
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, board: &Board) {
     paint::draw_line(buf, area.x + 1, area.y, area.width - 1, &counts(ui, board));
     let rule = area.bottom() - VERDICT_ROWS - 1;
-    let columns = columns(board, area.width);
+    let columns = columns(ui, board, area.width);
     let empty = match &board.fleet {
         Some(fleet) if fleet.awaited == 0 => ("no database has a job queue".to_owned(), Role::Unknown),
         _ => ("no data yet".to_owned(), Role::Unknown),
@@ -52,15 +52,14 @@ fn counts(ui: Ui<'_>, board: &Board) -> Vec<Piece> {
 }
 
 /// The names get no more room than the longest needs.
-fn columns(board: &Board, room: u16) -> Vec<Column<QueueLine>> {
+fn columns(ui: Ui<'_>, board: &Board, room: u16) -> Vec<Column<QueueLine>> {
     let longest = board.rows.iter().map(|row| width(&row.name)).max().unwrap_or(0) + MARK;
-    let mut columns: Vec<Column<QueueLine>> =
-        QueueLine::COLUMNS.iter().map(|it| Column { ..*it }).collect();
+    let mut columns = QueueColumn::columns();
     let names = &mut columns[QueueColumn::Name.index()];
     names.most = longest.clamp(10, names.most.max(usize::from(room / 2)));
     names.cells = names.cells.min(names.most);
     // A narrow table needs its room for the verdicts.
-    if room < RATES_FROM {
+    if room < RATES_FROM && ui.app.table(List::Queues).sort != Some(QueueColumn::DoneRate.index()) {
         columns[QueueColumn::DoneRate.index()].cells = usize::from(room);
     }
     columns

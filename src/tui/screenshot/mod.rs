@@ -42,7 +42,7 @@ type Layers = BTreeMap<(Ink, Brush), String>;
 pub fn screen(app: &mut App, size: (u16, u16), now: Now, theme: &Theme) -> Buffer {
     update(app, Msg::Resize(size.0, size.1), now);
     let Ok(mut terminal) = Terminal::new(TestBackend::new(size.0, size.1));
-    let Ok(drawn) = terminal.draw(|frame| super::draw(frame, app, now, theme));
+    let Ok(drawn) = terminal.draw(|frame| super::draw_zones(frame, app, now, theme).report_to(app));
     drawn.buffer.clone()
 }
 

@@ -107,7 +107,8 @@ pub(super) fn sort_list(app: &mut App, now: Now) {
     let list = app.list();
     let table = app.table_mut(list);
     let next = table.sort.map_or(0, |column| column + 1);
-    let next = (next..table.heads.len()).find(|at| table.heads[*at].is_some());
+    let next =
+        (next..table.heads.len()).find(|at| table.heads[*at].is_some() && !table.undrawn.contains(at));
     (table.sort, table.reverse) = (next, false);
     arrange(app, list);
     show_order(app, list, now);

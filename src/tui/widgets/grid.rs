@@ -128,6 +128,8 @@ impl<R: Row> Grid<'_, R> {
         let indent = u16::from(mark_of.is_some());
         let body = Rect { x: inner.x + indent, width: inner.width - indent, ..inner };
         let Layout { widths, gap } = lay_out(self.columns, table, body.width.into());
+        let undrawn = (0..R::COLUMNS.len()).filter(|at| widths.get(*at).is_none_or(|cells| *cells == 0));
+        ui.zones.borrow_mut().undrawn.push((self.list, undrawn.collect()));
         self.draw_heads(ui, buf, body, &widths, gap);
         if self.rows.is_empty() {
             let (text, role) = match ui.app.table(self.list).filter.as_str() {

@@ -133,6 +133,10 @@ impl App {
         &mut self.lists[list as usize]
     }
 
+    pub(crate) fn note_undrawn(&mut self, list: List, columns: Vec<usize>) {
+        self.table_mut(list).undrawn = columns;
+    }
+
     pub fn is_typing(&self) -> bool {
         self.typing
     }

@@ -100,6 +100,8 @@ pub struct Table {
     pub hidden: Vec<&'static str>,
     /// The widest text that each column has had. It never shrinks, so that columns don't move as rows come and go.
     pub widest: Vec<usize>,
+    /// Indexes of the columns that the last frame left out.
+    pub(crate) undrawn: Vec<usize>,
 }
 
 impl Table {
