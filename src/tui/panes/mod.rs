@@ -12,6 +12,8 @@ mod workers;
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
+use super::screens::crowding::is_crowded;
+use super::state::PANE_FROM;
 use super::state::lists::List;
 use super::widgets::flow;
 use super::widgets::rows::Rows;
@@ -37,14 +39,15 @@ pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     lists
 }
 
-/// The pane's share of this many columns.
-pub(super) fn width(columns: u16) -> u16 {
-    (columns / 5 * 2).min(124)
+/// The pane's share of this many columns. It gives way to text that the lists would cut.
+pub(super) fn width(ui: Ui<'_>, columns: u16) -> u16 {
+    let usual = (columns / 5 * 2).min(124);
+    if columns >= PANE_FROM && is_crowded(ui, columns - usual) { usual.min(columns / 3) } else { usual }
 }
 
 /// Draws the pane on the right of `area`, and returns the rest.
 pub(super) fn draw_beside(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
-    let width = width(area.width);
+    let width = width(ui, area.width);
     let pane = Rect { x: area.right() - width, width, ..area };
     let room = usize::from(pane.height.saturating_sub(2));
     let (title, mut rows) = describe(Page::new(ui, usize::from(width - 4), room));

@@ -10,6 +10,7 @@ use crate::text::{age, ago, clean, counted, fit, width, wrap};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::JobsView;
 use crate::tui::state::lists::{ColumnName, JobColumn, List};
+use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::grid::{self, Grid, Look, Widths, Wrapped, filter_title};
 use crate::tui::widgets::reading::{empty_list, whole_seconds};
 use crate::tui::{Role, Ui};
@@ -57,7 +58,11 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
         inner = Rect { y: inner.y + 1, height: inner.height - 1, ..inner };
     }
     let ends = ui.app.jobs().into_iter().filter_map(|job| job.ended);
-    let columns = grid::columns_fitting(JobColumn::Ended, ends.map(|at| ui.clock(at)));
+    let mut columns = grid::columns_fitting(JobColumn::Ended, ends.map(|at| ui.clock(at)));
+    // The pane has the figures that give way, but only one job's error.
+    if ui.app.has_pane(buf.area.width) {
+        favour(&mut columns, JobColumn::Error, inner.width / 3, ui.app.table(List::Jobs), inner.width);
+    }
     let grid = Grid { list: List::Jobs, columns: &columns, rows: ui.app.jobs(), empty };
     let look = Look {
         mark: Some(&|job| ui.app.job_mark(job)),
@@ -159,7 +164,8 @@ pub(super) fn draw_latest(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsV
     let room = usize::from(inner.height);
     let open_jobs = jobs.iter().take_while(|job| !job.state.is_some_and(JobState::is_finished)).count();
     jobs.drain(open_jobs.min((room / 2).max(room.saturating_sub(jobs.len() - open_jobs)))..open_jobs);
-    let id_width = jobs.iter().map(|job| width(&job.id)).max().unwrap_or(0).min(36);
+    let id_width =
+        jobs.iter().map(|job| width(&job.id)).max().unwrap_or(0).min(usize::from(inner.width / 6).max(12));
     let mut lines: Vec<Vec<Piece>> = jobs.iter().map(|job| latest_line(ui, job, id_width)).collect();
     if lines.is_empty() {
         let none = match list.map(|list| &list.progress) {
@@ -190,7 +196,7 @@ fn latest_line(ui: Ui<'_>, job: &JobRow, id_width: usize) -> Vec<Piece> {
     };
     let ran = job.ran_s.map_or_else(String::new, |seconds| format!("ran {}", age(seconds)));
     vec![
-        ui.piece(format!("{}  ", fit(&job.id, id_width)), Role::Text),
+        ui.piece(format!("{}  ", grid::fit_id(&job.id, &job.job_type, id_width)), Role::Text),
         (fit(&state, 13), style),
         ui.piece(format!("{}{}", fit(&when, 15), fit(&ran, 12)), Role::Text),
         ui.piece(job.error.clone().unwrap_or_default(), Role::Dim),
@@ -239,9 +245,12 @@ fn row(ui: Ui<'_>, job: &JobRow, w: Widths<'_, JobColumn>) -> Vec<Vec<Piece>> {
     let holder = job.holder.as_deref().filter(|name| Holder::is_name(name)).unwrap_or("");
     let error = job.error.as_deref().unwrap_or("");
     w.row(|column, cells| match column {
-        JobColumn::Id => {
-            grid::text_cell(ui, &job.id, cells, grid::marked_role(ui, ui.app.job_mark(job), Role::Text))
-        }
+        JobColumn::Id => grid::text_cell(
+            ui,
+            &grid::fit_id(&job.id, &job.job_type, cells),
+            cells,
+            grid::marked_role(ui, ui.app.job_mark(job), Role::Text),
+        ),
         JobColumn::Type => grid::text_cell(ui, &job.job_type, cells, Role::Text),
         JobColumn::State => vec![state_cell(ui, job, running && left.is_some_and(|s| s <= 0.0))],
         JobColumn::Due => grid::right_cell(ui, &due, cells, Role::Text),

@@ -10,7 +10,8 @@ use crate::text::{age, ago, bytes_count, count, counted, millis, percent, rate, 
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::Screen;
 use crate::tui::state::lists::{COUNTED, ColumnName, List, TypeColumn, TypeLine};
-use crate::tui::state::table::{Column, Row};
+use crate::tui::state::table::Column;
+use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
 use crate::tui::widgets::reading::{empty_list, format_cap, row_role, with_quality};
 use crate::tui::{Role, Ui};
@@ -50,12 +51,9 @@ pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     }
 }
 
-/// Long names may take a third of the width, before the columns that matter least.
-fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<TypeLine>> {
-    let mut columns: Vec<_> = TypeLine::COLUMNS.iter().map(|it| Column { ..*it }).collect();
-    let longest = ui.app.table(List::Types).widest.get(TypeColumn::Name.index()).copied().unwrap_or(0);
-    let names = &mut columns[TypeColumn::Name.index()];
-    names.cells = names.cells.max(longest.min(usize::from(room / 3)));
+pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<TypeLine>> {
+    let mut columns = TypeColumn::columns();
+    favour(&mut columns, TypeColumn::Name, room / 3, ui.app.table(List::Types), room);
     // The Overview has the present, so a narrow Jobs screen has what the table remembers.
     if ui.app.screen() == Screen::Jobs {
         for (column, name) in columns.iter_mut().zip(TypeColumn::ALL) {

@@ -7,7 +7,7 @@ use super::job_types::SAME_MOMENT_S;
 pub(super) use super::job_types::draw_types;
 use crate::diagnosis::views::why_job_waits::is_growing;
 use crate::model::{Cause, Quality, Reading};
-use crate::text::{ago, count, counted, fit_apart};
+use crate::text::{ago, count, counted, fit_apart, width};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::{CauseColumn, ColumnName, List};
 use crate::tui::widgets::grid::{self, Grid, Look, Widths, Wrapped, filter_title};
@@ -25,7 +25,9 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let schedules = ui.app.table(List::Recurring).total.min(usize::from(u16::MAX / 2)) as u16;
     let share = if schedules > 0 { area.height / 3 } else { area.height / 2 };
     let recurring = if schedules > 0 { (schedules + 3).min(share).max(4) } else { 0 };
-    let causes = (ui.app.causes().len() as u16 + 3).min(share).max(4);
+    let one_line_each = (ui.app.causes().len() as u16 + 3).min(share).max(4);
+    let needed = ui.app.types().len() as u16 + 4 + recurring + one_line_each + LATEST_ROWS;
+    let causes = one_line_each + further_lines(ui, area.width).min(area.height.saturating_sub(needed) / 2);
     let types =
         (ui.app.types().len() as u16 + 4).clamp(5, area.height.saturating_sub(causes + recurring).max(5));
     let has_room = area.height >= types + recurring + causes + LATEST_ROWS;
@@ -45,6 +47,13 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         super::recurring::draw(ui, buf, recurring);
     }
     draw_causes(ui, buf, causes);
+}
+
+/// About how many more lines the causes need when they wrap. They have at least a third of the panel's width.
+fn further_lines(ui: Ui<'_>, columns: u16) -> u16 {
+    let cells = usize::from(columns / 3).max(1);
+    let lines: usize = ui.app.causes().iter().map(|cause| width(&cause.cause) / cells).sum();
+    u16::try_from(lines).unwrap_or(u16::MAX)
 }
 
 pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {

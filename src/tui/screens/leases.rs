@@ -6,8 +6,8 @@ use ratatui::layout::Rect;
 use crate::model::{Lease, RowLocks, Sample, kind_within};
 use crate::text::{count, counted, wrap};
 use crate::tui::paint::{self, Piece, shorten_middle};
-use crate::tui::state::lists::{LeaseColumn, List, holder_title};
-use crate::tui::state::table::Row;
+use crate::tui::state::lists::{ColumnName, LeaseColumn, List, holder_title};
+use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
 use crate::tui::widgets::lease::{expiry_bar, held_text, worker_state};
 use crate::tui::widgets::reading::{empty_list, format_count, format_reading, row_role, title_note};
@@ -29,9 +29,11 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     };
     let inner = paint::draw_padded_panel(ui, buf, area, &title(ui, list.len()), Role::Focus);
     let inner = if list.is_empty() { inner } else { draw_assumption(ui, buf, inner) };
+    let mut columns = LeaseColumn::columns();
+    favour(&mut columns, LeaseColumn::Type, inner.width / 3, app.table(List::Leases), inner.width);
     let grid = Grid {
         list: List::Leases,
-        columns: Lease::COLUMNS,
+        columns: &columns,
         rows: list,
         empty: empty_list(app.sample().map(Sample::shown_leases), none),
     };
@@ -114,7 +116,7 @@ fn row(ui: Ui<'_>, lease: &Lease, w: Widths<'_, LeaseColumn>) -> Vec<Vec<Piece>>
     };
     let backend = backend.map_or_else(|| "—".to_owned(), |p| p.to_string());
     w.row(|column, cells| match column {
-        LeaseColumn::Job => grid::text_cell(ui, &lease.id, cells, role),
+        LeaseColumn::Job => vec![ui.piece(grid::fit_id(&lease.id, &lease.job_type, cells), role)],
         LeaseColumn::Type => grid::text_cell(ui, kind, cells, role),
         LeaseColumn::Queue => grid::text_cell(ui, queue.unwrap_or("—"), cells, role),
         LeaseColumn::Worker => grid::text_cell(ui, &holder_title(&lease.holder), cells, role),

@@ -1,6 +1,6 @@
 //! The first screen: five tiles, job types and lease holders. More room brings the causes of failure, a chart and events.
 //!
-//! Sizes depend only on the terminal, so that nothing jumps when a type or a worker comes or goes.
+//! Heights depend only on the terminal, so that nothing jumps when a type or a worker comes or goes.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Constraint::{Fill, Length};
@@ -39,7 +39,7 @@ fn draw_history(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     let [mut rest, mut chart] = Layout::vertical([Fill(1), Length(height)]).areas(area);
     let mut log = Rect::ZERO;
     if area.width >= TWO_ABREAST {
-        [chart, log] = Layout::horizontal([Fill(1), Length(panes::width(area.width))]).areas(chart);
+        [chart, log] = Layout::horizontal([Fill(1), Length(panes::width(ui, area.width))]).areas(chart);
     } else if area.height >= EVENTS_FROM {
         [rest, chart, log] =
             Layout::vertical([Fill(1), Length(area.height / 4), Length(area.height / 5)]).areas(area);

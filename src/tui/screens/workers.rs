@@ -9,15 +9,16 @@ use crate::text::{count, millis, percent};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::Screen;
 use crate::tui::state::lists::{ColumnName, List, WorkerColumn, WorkerLine};
-use crate::tui::state::table::Row;
+use crate::tui::state::table::Column;
+use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
 use crate::tui::widgets::lease::{expiry_bar, held_text, last_claim_text, worker_state};
 use crate::tui::widgets::reading::{empty_list, row_role, title_note};
 use crate::tui::{Role, Ui};
 
-/// The columns that any queue can fill come first. In a panel narrower than [`WIDE`], the Overview shows only these.
+/// The columns that any queue can fill come first. In a list narrower than [`WIDE`], the Overview shows only these.
 const LAST_OF_HOLDERS: WorkerColumn = WorkerColumn::Expiry;
-const WIDE: u16 = 110;
+const WIDE: u16 = 106;
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let list = ui.app.workers();
@@ -42,13 +43,18 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
             _ => ("no worker is reporting, and no job is running".to_owned(), Role::Warn),
         },
     };
-    let columns = if ui.app.screen() == Screen::Overview && area.width < WIDE {
-        &WorkerLine::COLUMNS[..=LAST_OF_HOLDERS.index()]
-    } else {
-        WorkerLine::COLUMNS
-    };
-    let grid = Grid { list: List::Workers, columns, rows: list, empty };
+    let columns = columns(ui, inner.width);
+    let grid = Grid { list: List::Workers, columns: &columns, rows: list, empty };
     grid.draw_marked(ui, buf, inner, |line| ui.app.worker_mark(&line.name), |line, w| row(ui, line, w));
+}
+
+pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<WorkerLine>> {
+    let mut columns = WorkerColumn::columns();
+    if ui.app.screen() == Screen::Overview && room < WIDE {
+        columns.truncate(LAST_OF_HOLDERS.index() + 1);
+    }
+    favour(&mut columns, WorkerColumn::Name, room / 5 * 3, ui.app.table(List::Workers), room);
+    columns
 }
 
 fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {

@@ -1,6 +1,7 @@
 //! Which columns of a list fit, and how wide they are.
 
 use crate::text::width;
+use crate::tui::state::lists::ColumnName;
 use crate::tui::state::table::{Column, Table};
 
 /// Cells of the cursor and the gap after it.
@@ -89,6 +90,36 @@ pub(super) fn lay_out<R>(columns: &[Column<R>], table: &Table, room: usize) -> L
     };
     let used: usize = wide.widths.iter().filter(|cells| **cells > 0).map(|cells| cells + 2).sum();
     if used > room || (0..columns.len()).any(loses) { tight } else { wide }
+}
+
+/// Columns up to this rank matter more than a long text.
+const BEFORE_TEXTS: u8 = 1;
+
+/// Lets long texts of `name` take up to `most` cells of the room, before the columns that matter less.
+pub(in crate::tui) fn favour<C: ColumnName>(
+    columns: &mut [Column<C::Row>],
+    name: C,
+    most: u16,
+    table: &Table,
+    room: u16,
+) {
+    // One cell is for the mark of a sick row.
+    let mut left = usize::from(room.saturating_sub(CURSOR + 1));
+    for (at, other) in columns.iter().enumerate() {
+        if at != name.index() && other.rank <= BEFORE_TEXTS && table.shows_column(other) {
+            left = left.saturating_sub(other.cells + 1);
+        }
+    }
+    let longest = table.widest.get(name.index()).copied().unwrap_or(0);
+    let column = &mut columns[name.index()];
+    column.cells = column.cells.max(longest.min(most.into()).min(left));
+}
+
+/// Whether any text that the list has had doesn't fit into its column.
+pub(in crate::tui) fn cuts_text<R>(columns: &[Column<R>], table: &Table, room: u16) -> bool {
+    // One cell is for the mark of a sick row.
+    let widths = lay_out(columns, table, room.saturating_sub(1).into()).widths;
+    widths.iter().zip(&table.widest).any(|(cells, widest)| (1..*widest).contains(cells))
 }
 
 #[cfg(test)]

@@ -280,3 +280,11 @@ pub(in crate::tui) fn columns_fitting<C: ColumnName>(
     column.cells = texts.map(|text| width(&text)).fold(column.cells, usize::max);
     columns
 }
+
+/// An id that's too long first loses the job's type, which some libraries put in front.
+pub(in crate::tui) fn fit_id(id: &str, job_type: &str, cells: usize) -> String {
+    match id.strip_prefix(job_type) {
+        Some(rest) if rest.starts_with('/') && width(id) > cells => fit_middle(&format!("…{rest}"), cells),
+        _ => fit_middle(id, cells),
+    }
+}

@@ -2,7 +2,7 @@
 
 pub(super) mod alerts;
 pub(super) mod chart;
-mod column_widths;
+pub(super) mod column_widths;
 mod command;
 pub(super) mod command_palette;
 pub(super) mod details;

@@ -36,7 +36,7 @@ pub(in crate::tui) fn fields(
         if NAME + 1 + width(&text) <= cells {
             rows.push(field(ui, name, plain_text(ui, text)));
         } else {
-            push_field(ui, &mut rows, name, &shorten(&text, cells * 2), Role::Text, cells);
+            push_field(ui, &mut rows, name, &shorten(&text, cells * 3), Role::Text, cells);
         }
     }
     rows

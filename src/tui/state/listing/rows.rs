@@ -97,7 +97,7 @@ columns!(JobColumn of JobRow {
     Id => growing("job", 10, 36, 0).fitting(|j: &JobRow| &j.id).by(|j| text(&j.id)),
     Type => growing("type", 10, 40, 1).fitting(|j: &JobRow| &j.job_type).by(|j| text(&j.job_type)),
     State => fixed("state", 11, false, 0).by(|j| number(f64::from(j.state? as u8))),
-    Due => fixed("due", 10, true, 0).by(|j| time(j.due?)),
+    Due => fixed("due", 11, true, 0).by(|j| time(j.due?)),
     Ended => fixed("ended", 8, true, 2).by(|j| time(j.ended?)),
     Ran => fixed("ran", 6, true, 3).by(|j| number(j.ran_s?)),
     Attempts => fixed("attempts", 9, true, 3).by(|j| number(j.attempts? as f64)),

@@ -1,0 +1,34 @@
+//! Whether the lists of a screen need room that the pane beside them has.
+
+use super::{job_types, workers};
+use crate::model::{Cause, JobRow, Lease};
+use crate::tui::Ui;
+use crate::tui::state::Screen;
+use crate::tui::state::lists::List;
+use crate::tui::state::sessions::SessionLine;
+use crate::tui::state::table::Row;
+use crate::tui::widgets::column_widths::cuts_text;
+
+/// Cells of a panel's frame and padding.
+const FRAME: u16 = 4;
+
+/// Whether a name or an error is cut in panels of this width. Lists remember their widest texts, so the answer is steady.
+pub(in crate::tui) fn is_crowded(ui: Ui<'_>, width: u16) -> bool {
+    let app = ui.app;
+    let room = width.saturating_sub(FRAME);
+    let types = || cuts_text(&job_types::columns(ui, room), app.table(List::Types), room);
+    let causes = || cuts_text(Cause::COLUMNS, app.table(List::Causes), room);
+    let workers = || cuts_text(&workers::columns(ui, room), app.table(List::Workers), room);
+    match app.screen() {
+        // A problem fills the pane.
+        Screen::Overview => app.table(List::Problems).total == 0 && (types() || workers() || causes()),
+        Screen::Jobs if app.jobs_view().is_some() => {
+            cuts_text(JobRow::COLUMNS, app.table(List::Jobs), room)
+        }
+        Screen::Jobs => types() || causes(),
+        Screen::Leases => cuts_text(Lease::COLUMNS, app.table(List::Leases), room),
+        Screen::Workers => workers(),
+        Screen::Sessions => cuts_text(SessionLine::COLUMNS, app.table(List::Sessions), room),
+        Screen::WakeUps | Screen::Events => false,
+    }
+}
