@@ -159,7 +159,7 @@ fn a_table_without_workers_gets_no_invented_one_and_no_empty_columns() {
             assert!(!shown.contains(absent), "{absent}\n{shown}");
         }
     }
-    assert_shows(&app, SMALL, &["(not named: mail)", "the table names no workers"]);
+    assert_shows(&app, SMALL, &["(mail workers)", "the table names no workers"]);
 }
 
 #[test]
@@ -207,4 +207,32 @@ fn the_sort_key_goes_through_the_columns_on_the_screen_and_no_others() {
     }
     keys(&mut app, "s");
     assert_shows(&app, SMALL, &["default order"]);
+}
+
+#[test]
+fn a_producer_is_no_live_worker_names_are_whole_and_internal_types_come_last() {
+    let long = "send-order-confirmation-email";
+    let mut sample = library(200, vec![job(200, 1, &format!("a worker of {long}"), 1)]);
+    let process = |name: &str, role: Option<&str>| LibraryWorker {
+        name: name.to_owned(),
+        host: None,
+        pid: None,
+        started_at: None,
+        seen_at: sample.taken_at,
+        dead_after_s: 900.0,
+        queues: None,
+        role: role.map(str::to_owned),
+    };
+    let processes = vec![process("api", Some("no worker")), process("runner", None)];
+    sample.library_workers = Reading::exact(processes, sample.taken_at);
+    let mut backlog = no_backlog(200);
+    backlog.ready = looked(200, false, &[("__pgboss__send-it", 1, Some(0.1)), (long, 1, Some(0.1))]);
+    let mut app = empty();
+    send(&mut app, 200.0, Event::Backlog(Box::new(backlog)));
+    send(&mut app, 200.0, Event::Sample(Box::new(sample)));
+    assert_eq!(app.types().last().unwrap().job_type, "__pgboss__send-it");
+    for size in [SMALL, (140, 42)] {
+        assert_shows(&app, size, &["1 alive", "no worker", &format!("({long} workers)")]);
+        assert_eq!(text(&app, size).matches("● alive").count(), 1);
+    }
 }

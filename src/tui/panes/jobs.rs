@@ -7,7 +7,7 @@ use crate::diagnosis::{Culprit, Schedule, Timing};
 use crate::model::{Backlog, Cause, EndedJobs, Holder, JobRow, JobState, Percentiles, Quality};
 use crate::text::{age, ago, count, counted, fit_apart, millis, pad_left};
 use crate::tui::screens::job_list::state_cell;
-use crate::tui::state::lists::{COUNTED, TypeLine, holder_title};
+use crate::tui::state::lists::{COUNTED, TypeLine};
 use crate::tui::widgets::reading::cause_jobs;
 use crate::tui::widgets::rows::field;
 use crate::tui::{Role, Ui};
@@ -79,7 +79,7 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         page,
         "Running now",
         |lease| lease.job_type == name,
-        |lease| holder_title(&lease.holder),
+        |lease| if Holder::is_name(&lease.holder) { lease.holder.clone() } else { String::new() },
     );
     events::list_about(page, name);
     if let Some(newest) = own.max_by_key(|cause| cause.newest()) {

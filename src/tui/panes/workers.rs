@@ -8,7 +8,7 @@ use crate::text::fit_middle;
 use crate::tui::Role;
 use crate::tui::paint::level_symbol;
 use crate::tui::state::lists::{EXPIRY, WorkerLine};
-use crate::tui::widgets::grid::marked_role;
+use crate::tui::widgets::grid::{fit_id, marked_role};
 use crate::tui::widgets::lease::{expiry_bar, held_and_usual};
 use crate::tui::widgets::rows::field;
 use crate::tui::widgets::worker::facts;
@@ -75,8 +75,12 @@ pub(super) fn list_leases(
     page.list(title, leases.filter(|lease| is_wanted(lease)), MOST_LEASES, |lease| {
         let mark = ui.app.lease_mark(lease);
         let symbol = mark.map_or(" ", level_symbol);
-        let text =
-            format!("{symbol} {} {} ", fit_middle(&lease.id, cells), fit_middle(&name(lease), cells * 2));
+        let name = name(lease);
+        let text = if name.is_empty() {
+            format!("{symbol} {} ", fit_id(&lease.id, &lease.job_type, cells * 3 + 1))
+        } else {
+            format!("{symbol} {} {} ", fit_middle(&lease.id, cells), fit_middle(&name, cells * 2))
+        };
         [
             vec![ui.piece(text, marked_role(ui, mark, Role::Text))],
             expiry_bar(ui, &lease.holder, lease.expires, mark),

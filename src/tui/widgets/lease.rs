@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use crate::diagnosis::{Facts, Level};
-use crate::model::{Lease, Sample};
+use crate::model::{Holder, Lease, Sample};
 use crate::text::{age, ago};
 use crate::tui::paint::Piece;
 use crate::tui::state::lists::{EXPIRY, WorkerLine};
@@ -93,11 +93,15 @@ pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine) -> Piece {
     let (seen_at, is_alive, is_unread) = match (&line.row, &line.of_library) {
         (Some(row), _) => (row.seen_at, row.is_alive(now), is_old(ui, |s| &s.workers)),
         (None, Some(other)) => (other.seen_at, other.is_alive(now), is_old(ui, |s| &s.library_workers)),
+        (None, None) if !Holder::is_name(&line.name) => return ui.piece("not named", Role::Dim),
         (None, None) => return ui.piece("○ unknown", Role::Dim),
     };
     let silent = ago((now - seen_at).as_seconds_f64());
     if is_unread {
         return ui.piece(format!("? {silent}"), Role::Dim);
+    }
+    if is_alive && let Some(role) = line.other_role() {
+        return ui.piece(role, Role::Dim);
     }
     if is_alive {
         return ui.piece(if line.here { "● alive here" } else { "● alive" }, Role::Ok);

@@ -72,7 +72,8 @@ pub fn type_lines(backlog: &Backlog) -> Vec<TypeLine> {
     lines
 }
 
-/// Failing types come first, then the other sick ones and the paused ones. Within each group, they go by name.
+/// Failing types come first, then the other sick ones and the paused ones. Within each group, they go by name,
+/// and a library's own types, such as `__pgboss__send-it`, come last.
 pub(super) fn shown_types(app: &App) -> Vec<TypeLine> {
     let Some((queue, backlog)) = app.queue().zip(app.backlog()) else { return Vec::new() };
     let mut lines = type_lines(backlog);
@@ -103,7 +104,14 @@ pub(super) fn shown_types(app: &App) -> Vec<TypeLine> {
     lines.sort_by_cached_key(|line| {
         let name = &line.job_type;
         let is_failing = app.marks.blamed.failing_types.contains(name);
-        (!is_failing, app.type_mark(name).is_none(), app.pause_of(name).is_none(), name.clone())
+        let is_internal = name.starts_with("__");
+        (
+            !is_failing,
+            app.type_mark(name).is_none(),
+            app.pause_of(name).is_none(),
+            is_internal,
+            name.clone(),
+        )
     });
     lines
 }

@@ -43,7 +43,7 @@ pub(crate) fn holder_title(holder: &str) -> String {
         return holder.to_owned();
     }
     if let Some((_, queue)) = holder.split_once(" of ") {
-        return format!("(not named: {queue})");
+        return format!("({queue} workers)");
     }
     if holder.is_empty() || holder.starts_with("a ") {
         return "(not named)".to_owned();
@@ -52,7 +52,8 @@ pub(crate) fn holder_title(holder: &str) -> String {
 }
 
 /// Sorts dead workers with leases first, latest expiry on top. Next come the other sick workers, the embedded
-/// worker, the rest by name, and the holders without one. Dead workers without leases come last.
+/// worker, the rest by name, the holders without one, and processes that run no jobs.
+/// Dead workers without leases come last.
 pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
     let Some((queue, sample)) = app.queue().zip(app.sample()) else { return Vec::new() };
     let holders: HashMap<&str, &Holder> = queue.holders().iter().map(|it| (it.name.as_str(), it)).collect();
@@ -92,6 +93,7 @@ pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
             Reverse(app.worker_mark(&w.name)),
             is_dead,
             !w.here,
+            w.other_role().is_some(),
             is_unnamed,
             w.name.clone(),
         )
@@ -123,6 +125,11 @@ fn with_heartbeats(sample: &Sample, holders: &HashMap<&str, &Holder>) -> Vec<Wor
 impl WorkerLine {
     pub(crate) fn has_heartbeats(&self) -> bool {
         self.row.is_some() || self.of_library.is_some()
+    }
+
+    /// What the process does instead of running jobs.
+    pub(crate) fn other_role(&self) -> Option<&str> {
+        self.of_library.as_ref()?.role.as_deref()
     }
 
     pub(crate) fn host(&self) -> Option<&str> {
