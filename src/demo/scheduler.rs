@@ -6,7 +6,8 @@ use std::time::Duration;
 use crate::postgres::{Error, Session};
 use crate::queue::add_earlier_runs;
 
-pub(super) const RECURRING_TYPE: &str = "cleanup";
+/// Types are listed by name, and a busier one should be selected at the start.
+pub(super) const RECURRING_TYPE: &str = "tmp-cleanup";
 const GAP_S: u64 = 10;
 /// Enough minutes to show that it comes like clockwork.
 const EARLIER_RUNS: u64 = 42;

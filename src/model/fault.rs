@@ -72,7 +72,7 @@ impl Fault {
     pub fn expect(self) -> &'static str {
         match self {
             Self::BadDeploy => "invoice jobs fail; after the rollback, a retries them",
-            Self::StopScheduler => "after 30 s, the cleanup job is overdue on the Jobs screen",
+            Self::StopScheduler => "after 30 s, tmp-cleanup is overdue on the Jobs screen",
             Self::KillListener => "a lost connection (57P01), then its recovery time",
             Self::FreezeListener => "within 9 s: no answer to a heartbeat, then a reconnect and a scan",
             Self::ListenerDown => "ready jobs pile up; the startup scan finds them all",

@@ -8,7 +8,7 @@ use super::state::lists::List;
 use super::state::{Msg, Screen, WorkerSetup, can_work_here, may_ask, start_operation};
 use super::widgets::rows::key_hints;
 use super::{Role, Ui};
-use crate::config::keys::{Action, Binding, Key};
+use crate::config::keys::{Action, Binding, Key, Scope};
 use crate::diagnosis::Remedy;
 use crate::model::{JobAction, Play, Sample};
 use crate::text::width;
@@ -114,6 +114,12 @@ pub(super) fn is_refused(sample: &Sample, action: Action) -> bool {
 pub(super) fn is_here(ui: Ui<'_>, binding: &Binding) -> bool {
     is_allowed(ui, binding)
         && match binding.action {
+            // The demo's jobs are so short that the hint would come and go.
+            Action::Job(JobAction::Release)
+                if ui.app.offers(Scope::Demo) && ui.app.list() == List::Types =>
+            {
+                ui.app.selected_type().is_some()
+            }
             Action::Job(action) => start_operation::fits_selected(ui.app, action),
             _ => ui.app.offers(binding.scope),
         }
@@ -212,7 +218,14 @@ fn footer_hint<'a>(ui: Ui<'a>, binding: &'a Binding) -> Hint<'a> {
         Action::RetryAll if ui.app.jobs_view().is_some_and(|view| view.query.cause.is_some()) => {
             ("retry in batches", binding.rank)
         }
-        Action::Worker if ui.app.live().worker.is_on() => ("stop worker", binding.rank),
+        Action::Worker => {
+            let word = if ui.app.live().worker.is_on() { "stop worker" } else { binding.short };
+            // These lists need the room for their own actions.
+            let has_actions = matches!(ui.app.list(), List::Problems | List::Causes | List::Jobs);
+            (word, if has_actions { binding.rank } else { 2 })
+        }
+        // It gives way to the worker and the release, because the line below the verdict has it too.
+        Action::Lessons if ui.app.screen() != Screen::WakeUps => (binding.short, 2),
         Action::Pause if ui.app.selected_pause().is_some() => ("resume", binding.rank),
         _ => (binding.short, binding.rank),
     };

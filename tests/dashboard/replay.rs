@@ -262,7 +262,7 @@ fn the_tour_fixes_an_incident_without_a_server() {
     screen.wait_for("▶ ×1");
     screen.press(" \x1b[H");
     screen.wait("the first sentence", |t| t.contains("paused") && t.contains("The queue is healthy."));
-    step_to(&mut screen, "Watch the top.", "ready rows are locked");
+    step_to(&mut screen, "The alarm names", "ready rows are locked");
     step_to(&mut screen, "K ends it.", "Type the pid to confirm");
     screen.press("\x1b");
     screen.wait("the popup closes", |t| t.contains("K ends it.") && !t.contains("Type the pid to confirm"));

@@ -1,7 +1,7 @@
 //! Lists hold still, show what's sick, and have only the columns that the table can fill.
 
 use pgwake::model::*;
-use pgwake::tui::state::App;
+use pgwake::tui::state::{App, Setup, WorkerSetup};
 use pgwake::tui::{Theme, screenshot};
 
 use super::fixtures::*;
@@ -199,7 +199,7 @@ fn a_time_has_its_day_as_soon_as_midnight_has_passed() {
 #[test]
 fn the_sort_key_goes_through_the_columns_on_the_screen_and_no_others() {
     let mut app = empty();
-    show(&mut app, 200, library(200, Vec::new()));
+    show(&mut app, END, library(END, Vec::new()));
     screenshot::screen(&mut app, SMALL, end(), &Theme::load("dark").unwrap());
     for head in ["type", "ready", "oldest", "running", "done/s", "fail/s", "failed"] {
         keys(&mut app, "s");
@@ -212,7 +212,7 @@ fn the_sort_key_goes_through_the_columns_on_the_screen_and_no_others() {
 #[test]
 fn a_producer_is_no_live_worker_names_are_whole_and_internal_types_come_last() {
     let long = "send-order-confirmation-email";
-    let mut sample = library(200, vec![job(200, 1, &format!("a worker of {long}"), 1)]);
+    let mut sample = library(END, vec![job(END, 1, &format!("a worker of {long}"), 1)]);
     let process = |name: &str, role: Option<&str>| LibraryWorker {
         name: name.to_owned(),
         host: None,
@@ -225,14 +225,22 @@ fn a_producer_is_no_live_worker_names_are_whole_and_internal_types_come_last() {
     };
     let processes = vec![process("api", Some("no worker")), process("runner", None)];
     sample.library_workers = Reading::exact(processes, sample.taken_at);
-    let mut backlog = no_backlog(200);
-    backlog.ready = looked(200, false, &[("__pgboss__send-it", 1, Some(0.1)), (long, 1, Some(0.1))]);
+    let mut backlog = no_backlog(END);
+    backlog.ready = looked(END, false, &[("__pgboss__send-it", 1, Some(0.1)), (long, 1, Some(0.1))]);
     let mut app = empty();
-    send(&mut app, 200.0, Event::Backlog(Box::new(backlog)));
-    send(&mut app, 200.0, Event::Sample(Box::new(sample)));
+    send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
+    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
     assert_eq!(app.types().last().unwrap().job_type, "__pgboss__send-it");
     for size in [SMALL, (140, 42)] {
         assert_shows(&app, size, &["1 alive", "no worker", &format!("({long} workers)")]);
         assert_eq!(text(&app, size).matches("● alive").count(), 1);
     }
+}
+
+#[test]
+fn a_narrow_demo_offers_the_worker_and_the_release() {
+    let worker = WorkerSetup::Available { handler: "simulate".into() };
+    let mut app = connected(Setup { worker, faults: Fault::ALL.to_vec(), ..setup() });
+    show(&mut app, END, quiet(END));
+    assert_shows(&app, SMALL, &["w start worker  r release", "F break it"]);
 }

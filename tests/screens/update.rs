@@ -255,7 +255,7 @@ fn faults_are_offered_only_in_the_demo() {
     assert!(app.dialog().is_none());
     let mut app = connected(Setup { faults: Fault::ALL.to_vec(), ..setup() });
     keys(&mut app, "F");
-    press(&mut app, Key::Down);
+    assert_eq!(keys(&mut app, "Ggjjk"), [], "these keys only move");
     assert_eq!(press(&mut app, Key::Enter), [Intent::Fault(Fault::CrashWorker)]);
     // Each fault has its own key, even after the ninth.
     let first = [
@@ -267,7 +267,7 @@ fn faults_are_offered_only_in_the_demo() {
         Fault::RestartFast,
     ];
     let more = Fault::ALL.into_iter().filter(|fault| !first.contains(fault));
-    for (key, fault) in "1234567890abcdefghij".chars().zip(first.into_iter().chain(more)) {
+    for (key, fault) in "1234567890abcdefimno".chars().zip(first.into_iter().chain(more)) {
         keys(&mut app, "F");
         assert_eq!(press(&mut app, Key::Char(key)), [Intent::Fault(fault)]);
     }

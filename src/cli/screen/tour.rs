@@ -16,8 +16,9 @@ const fn step(from: u64, until: u64, keys: &'static str, text: &'static str) -> 
 
 /// The last step comes a minute after the fix, because the claim success rate looks back that far.
 const STEPS: &[Step] = &[
-    step(10, 16, "1", "Producers add jobs, and workers run them. The queue is healthy."),
-    step(17, 26, "1", "Somebody forgets a transaction that has locked waiting jobs. Watch the top."),
+    step(10, 15, "1", "Producers add jobs, and workers run them. The queue is healthy."),
+    step(15, 20, "1", "Somebody forgets a transaction that has locked waiting jobs. Watch the top."),
+    step(23, 28, "1", "The alarm names that session. Slow claims, below it, began with the lock."),
     step(28, 33, "5", "5 lists the sessions. The one that blocks the jobs comes first."),
     step(33, 39, "5K", "K ends it. pgwake says what will happen, and asks first."),
     step(55, 61, "1", "The session is gone, and jobs start again. The warning looks back a minute."),
@@ -59,6 +60,13 @@ mod tests {
             panic!("no report");
         };
         assert!(report.contains("Over: `ready rows are locked`"), "{report}");
+    }
+
+    #[test]
+    fn the_first_alarm_is_the_one_that_the_captions_explain() {
+        let seconds = STEPS.iter().flat_map(|step| step.from.as_secs()..step.until.as_secs());
+        let mut verdicts = seconds.map(state_at).map(|(app, now)| app.diagnosis(now));
+        assert_eq!(verdicts.find(|it| it.level != Level::Ok).unwrap().headline, "ready rows are locked");
     }
 
     #[test]

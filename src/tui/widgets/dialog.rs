@@ -109,7 +109,7 @@ fn menu_rows(ui: Ui<'_>, list: &[Choice], at: usize, cells: usize, room: usize) 
     rows.push(vec![ui.piece(fit(&expected, widest), Role::Dim)]);
     rows.push(Vec::new());
     let last = MENU_KEYS.chars().nth(list.len().saturating_sub(1)).unwrap_or('1');
-    let range = if last > '9' { format!("0-9 a-{last}") } else { format!("1-{last}") };
+    let range = if last > '9' { "digit or letter".to_owned() } else { format!("1-{last}") };
     rows.push(key_hints(ui, &[(&range, "run it"), ("Enter", "run the selected one"), ("Esc", "back")]));
     rows
 }

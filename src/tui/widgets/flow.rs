@@ -7,6 +7,7 @@ use ratatui::layout::{Constraint, Layout, Rect};
 
 use super::chart::{SCALE, draw_columns, scale};
 use super::time_axis;
+use crate::config::keys::Scope;
 use crate::diagnosis::series::{Column, Curve};
 use crate::tui::screens::events::tone_style;
 use crate::tui::state::events::Tone;
@@ -20,7 +21,13 @@ const SPANS: [u64; 8] = [30, 60, 120, 300, 600, 1200, 1800, 3600];
 const FEW: f64 = 20.0;
 
 fn span(ui: Ui<'_>) -> Duration {
-    let known = ui.app.series().map_or(0.0, |s| s.known_s(ui.app.shown_now(ui.now).mono)) as u64;
+    let now = ui.app.shown_now(ui.now).mono;
+    let known = match ui.app.series() {
+        None => 0,
+        // The demo's only past is the runs that its recurring job starts with.
+        Some(series) if ui.app.offers(Scope::Demo) => series.length(now).as_secs(),
+        Some(series) => series.known_s(now) as u64,
+    };
     let fitting = SPANS.into_iter().find(|span| *span >= known).unwrap_or(SPANS[SPANS.len() - 1]);
     Duration::from_secs(ui.app.chart_span().unwrap_or(fitting))
 }

@@ -90,8 +90,8 @@ pub struct Choice {
     pub intent: Intent,
 }
 
-/// Keys of the choices in a menu, in order.
-pub const MENU_KEYS: &str = "1234567890abcdefghij";
+/// Keys of the choices in a menu, in order. None of them moves the cursor or changes the screen elsewhere.
+pub const MENU_KEYS: &str = "1234567890abcdefimno";
 
 impl Dialog {
     pub(in crate::tui::state) fn of_faults(faults: &[Fault]) -> Self {
