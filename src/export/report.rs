@@ -169,8 +169,7 @@ impl QueueReport<'_> {
                 write_problem(out, "Over", row, now);
             }
         }
-        let left_out = self.problems.len().saturating_sub(LINES)
-            + self.solved.len().saturating_sub(LINES);
+        let left_out = self.problems.len().saturating_sub(LINES) + self.solved.len().saturating_sub(LINES);
         if left_out > 0 {
             let _ = writeln!(out, "- {} left out", counted(left_out as u64, "more problem"));
         }

@@ -2,7 +2,8 @@
 
 use super::column_names::ColumnName;
 use super::rows::{CauseColumn, JobColumn, LeaseColumn, TypeColumn, WorkerColumn};
-use crate::model::{JobRow, JobState, Reading, Sample, Trouble};
+use super::unrecorded::{is_unrecorded, lacks_heartbeats, lacks_reports};
+use crate::model::{JobRow, JobState, Sample};
 use crate::tui::state::App;
 
 const TIMES: [TypeColumn; 4] =
@@ -27,19 +28,6 @@ fn heads<C: ColumnName>(all: &[(bool, &[C])]) -> Heads {
         .flat_map(|(_, columns)| *columns)
         .map(|column| column.head())
         .collect()
-}
-
-fn is_unrecorded<T>(reading: &Reading<T>) -> bool {
-    reading.value().is_none() && matches!(reading.trouble(), Some(Trouble::NotApplicable(_)))
-}
-
-fn lacks_reports(sample: &Sample) -> bool {
-    is_unrecorded(&sample.workers)
-        || sample.ways.is_foreign && sample.workers.value().is_none_or(Vec::is_empty)
-}
-
-pub(super) fn lacks_heartbeats(sample: &Sample) -> bool {
-    lacks_reports(sample) && (sample.library_workers.is_unread() || is_unrecorded(&sample.library_workers))
 }
 
 pub(super) fn of_types(app: &App) -> Heads {

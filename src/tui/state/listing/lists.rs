@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 pub(crate) use super::column_names::ColumnName;
 pub(crate) use super::queue_lines::QueueColumn;
+pub use super::rows::EXPIRY;
 pub(crate) use super::rows::{
     CauseColumn, EventColumn, JobColumn, LeaseColumn, ScheduleColumn, SessionColumn, TypeColumn,
     WorkerColumn,
@@ -38,9 +39,6 @@ pub enum List {
     Problems,
     Recurring,
 }
-
-/// Width of the lease expiry column: the bar plus the time left.
-pub const EXPIRY: usize = 16;
 
 impl List {
     pub const ALL: [Self; 11] = [

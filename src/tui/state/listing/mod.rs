@@ -17,4 +17,5 @@ pub mod table;
 pub(super) mod tiles;
 mod type_list;
 pub(super) mod type_trends;
+mod unrecorded;
 mod worker_list;

@@ -3,13 +3,17 @@
 use chrono::{DateTime, Utc};
 
 use super::column_names::{ColumnName, columns};
-use super::lists::{EXPIRY, TypeLine, WorkerLine};
 use super::selection::RowKey;
 use super::sessions::{Held, SessionLine};
 use super::table::{Column, QUEUE, Row, Value, fixed, growing};
+use super::type_list::TypeLine;
+use super::worker_list::WorkerLine;
 use crate::diagnosis::{Problem, Schedule};
 use crate::model::{Cause, JobRow, JobState, Lease};
 use crate::tui::state::log::events;
+
+/// Width of the lease expiry column: the bar plus the time left.
+pub const EXPIRY: usize = 16;
 
 fn number(n: f64) -> Option<Value> {
     Some(Value::Number(n))

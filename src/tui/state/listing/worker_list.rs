@@ -5,8 +5,8 @@ use std::collections::{HashMap, HashSet};
 
 use chrono::{DateTime, Utc};
 
-use super::empty_columns::lacks_heartbeats;
 use super::seen_holders::holds_by_worker;
+use super::unrecorded::lacks_heartbeats;
 use crate::model::{Holder, LibraryWorker, Sample, WorkerRow};
 use crate::tui::state::App;
 
