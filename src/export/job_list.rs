@@ -19,6 +19,23 @@ pub(crate) struct Listed {
     pub lacks_done_jobs: bool,
     pub unrecorded: Vec<String>,
     pub sums: Option<Sums>,
+    pub read_as: Vec<String>,
+    pub unknown_fields: Vec<String>,
+    pub goes_by_time: bool,
+    /// One for each job, if they were asked for.
+    pub payloads: Vec<Option<String>>,
+}
+
+/// How the search was read. That's one line, unless the tables differ.
+pub(crate) fn readings(all: &[Listed]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for listed in all {
+        let line = format!("read as: {}", listed.read_as.join(" · "));
+        if !listed.read_as.is_empty() && !lines.contains(&line) {
+            lines.push(line);
+        }
+    }
+    lines
 }
 
 pub(crate) fn ids(all: &[Listed]) -> String {
@@ -34,7 +51,7 @@ pub(crate) fn ids(all: &[Listed]) -> String {
 pub(crate) fn json(all: &[Listed]) -> Value {
     let mut entries = Vec::new();
     for listed in all {
-        for job in &listed.jobs {
+        for (at, job) in listed.jobs.iter().enumerate() {
             let is_running = job.state == Some(JobState::Running);
             entries.push(json!({
                 "queue": listed.queue,
@@ -44,7 +61,9 @@ pub(crate) fn json(all: &[Listed]) -> Value {
                 "due": job.due.filter(|_| !is_running),
                 "lease_expires": job.due.filter(|_| is_running),
                 "ended": job.ended,
-                "ran_s": job.ran_s,
+                "ran_s": if is_running { None } else { job.ran_s },
+                "running_s": if is_running { job.ran_s } else { None },
+                "payload": listed.payloads.get(at),
                 "attempts": job.attempts,
                 "max_attempts": job.max_attempts,
                 "worker": worker(job),
@@ -71,15 +90,22 @@ pub(crate) fn text(all: &[Listed]) -> String {
             let mut is_used = is_used.iter();
             row.retain(|_| is_used.next() == Some(&true));
         }
-        out += &table(&rows, "  ");
+        for (at, line) in table(&rows, "  ").lines().enumerate() {
+            let _ = writeln!(out, "{line}");
+            if let Some(Some(payload)) = at.checked_sub(1).and_then(|job| listed.payloads.get(job)) {
+                let _ = writeln!(out, "    {}", payload.replace('\n', "\n    "));
+            }
+        }
     }
-    if !out.is_empty() {
-        out
-    } else if all.iter().all(|listed| listed.unrecorded.is_empty()) {
-        "no job matches\n".to_owned()
-    } else {
-        "no job is known to match\n".to_owned()
+    if out.is_empty() {
+        let is_sure = all.iter().all(|listed| listed.unrecorded.is_empty());
+        out += if is_sure { "no job matches\n" } else { "no job is known to match\n" };
+    } else if all.iter().any(|listed| listed.goes_by_time) {
+        out += "the list's times are in UTC\n";
     }
+    let mut lines = readings(all);
+    lines.push(out);
+    lines.join("\n")
 }
 
 fn row(job: &JobRow) -> Vec<String> {

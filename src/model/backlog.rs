@@ -317,7 +317,7 @@ pub struct JobRow {
     /// When it ended. For a job that waits for a retry, that's when it last failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended: Option<DateTime<Utc>>,
-    /// How long the last run of a finished job took.
+    /// How long the last run of a finished job took, or how long a running job has run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ran_s: Option<f64>,
 }

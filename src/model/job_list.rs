@@ -17,8 +17,7 @@ pub struct JobQuery {
     pub state: Option<JobState>,
     /// The normalized error, as in [`super::Cause`].
     pub cause: Option<String>,
-    /// An id, a substring of the type or error, or `name=value` for a column or a field of the payload. Left out of
-    /// recordings, as payloads are.
+    /// The words of a search, without its times. Left out of recordings, as payloads are.
     #[serde(skip)]
     pub text: Option<String>,
     /// With either time, the search goes on when the list is full, and has the sums of all matches.
@@ -26,6 +25,10 @@ pub struct JobQuery {
     pub ended_since: Option<DateTime<Utc>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ended_before: Option<DateTime<Utc>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub added_since: Option<DateTime<Utc>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub added_before: Option<DateTime<Utc>>,
     /// Nobody has asked for this list, so it has only a few jobs from among the newest rows.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_brief: bool,
@@ -93,6 +96,12 @@ pub struct SearchProgress {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unrecorded: Vec<String>,
     pub sums: Option<Sums>,
+    /// How each word of the text was read. Left out of recordings, as the text is.
+    #[serde(skip)]
+    pub read_as: Vec<String>,
+    /// If nothing matches, a sentence for each field that payloads don't seem to have.
+    #[serde(skip)]
+    pub unknown_fields: Vec<String>,
 }
 
 impl SearchProgress {

@@ -48,9 +48,12 @@ pub struct JobMatch {
     /// Only ready jobs that the library's claim passes over.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unclaimable: bool,
-    /// Only jobs that [`super::JobQuery::search`] finds for this text. Left out of recordings, as payloads are.
+    /// The text of `--search`: a state, an id, a part of the type or error, or `field=value`. Left out of recordings, as payloads are.
     #[serde(skip)]
     pub search: Option<String>,
+    /// The words of `/` or `--find`, without the times.
+    #[serde(skip)]
+    pub find: Option<String>,
     /// Left out of recordings, too.
     #[serde(skip)]
     pub columns: Vec<ColumnValue>,
@@ -61,8 +64,6 @@ pub struct JobMatch {
 pub struct ColumnValue {
     pub name: String,
     pub value: String,
-    /// Whether a field of the payload with this name will do, too.
-    pub or_in_payload: bool,
 }
 
 impl JobMatch {
@@ -79,24 +80,19 @@ impl JobMatch {
         Self { job_type: Some(of.key.clone()), type_title: of.job_type.clone(), ..self }
     }
 
-    /// The jobs of a list. `has_column`: the table has a column with the name in the query's `name=value`.
-    pub(crate) fn of_query(query: &JobQuery, has_column: bool) -> Self {
-        let mut only = Self {
+    /// The jobs of a list.
+    pub(crate) fn of_query(query: &JobQuery) -> Self {
+        Self {
+            find: query.text.clone(),
+            added_since: query.added_since.map(Moment::At),
+            added_before: query.added_before.map(Moment::At),
             job_type: query.key.clone(),
             state: query.state,
             cause: query.cause.clone(),
             ended_since: query.ended_since.map(Moment::At),
             ended_before: query.ended_before.map(Moment::At),
             ..Self::default()
-        };
-        match query.field().filter(|_| has_column) {
-            Some((name, value)) => {
-                let (name, value) = (name.to_owned(), value.to_owned());
-                only.columns.push(ColumnValue { name, value, or_in_payload: true });
-            }
-            None => only.search.clone_from(&query.text),
         }
-        only
     }
 
     /// Replaces times such as `15m` by the moments that they mean now.

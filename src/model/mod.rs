@@ -36,6 +36,7 @@ mod proof;
 mod reading;
 mod row_locks;
 mod sample;
+pub(crate) mod search_terms;
 mod server;
 mod session;
 mod step;

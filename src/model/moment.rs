@@ -32,7 +32,7 @@ impl Moment {
         }
     }
 
-    fn in_zone(self, now: DateTime<Utc>, zone: &impl TimeZone) -> DateTime<Utc> {
+    pub(crate) fn in_zone(self, now: DateTime<Utc>, zone: &impl TimeZone) -> DateTime<Utc> {
         match self {
             Self::SecondsAgo(seconds) => now - TimeDelta::milliseconds((seconds * 1e3) as i64),
             Self::At(at) => at,

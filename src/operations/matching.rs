@@ -137,10 +137,10 @@ fn describe_match(only: &JobMatch, now: DateTime<Utc>) -> String {
     if let Some(seconds) = only.older_than_s {
         text += &format!(" older than {}", age(seconds));
     }
-    for column in only.columns.iter().filter(|column| !column.or_in_payload) {
+    for column in &only.columns {
         text += &format!(" whose {} is {}", clean(&column.name), clean(&column.value));
     }
-    if only.search.is_some() || only.columns.iter().any(|column| column.or_in_payload) {
+    if only.search.is_some() || only.find.is_some() {
         text += " found by the search";
     }
     for range in TimeRange::both_of(only, now).iter().filter_map(TimeRange::describe) {

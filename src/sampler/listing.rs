@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use chrono::{DateTime, Utc};
 
 use super::server_figures;
-use crate::model::{JobList, JobQuery, Reading, SearchProgress};
+use crate::model::{JobList, JobMatch, JobQuery, Reading, SearchProgress};
 use crate::postgres::{Error, Session};
 use crate::queue::{Queue, Search, SearchLimits};
 
@@ -41,7 +41,7 @@ impl Listing {
         };
         Ok(Self {
             taken_at: server_figures::clock(session).await?.now,
-            search: queue.search_as_typed(session, query, limits).await?,
+            search: queue.search(session, &JobMatch::of_query(query), limits).await?,
             queue: queue.name().to_owned(),
             query: query.clone(),
             limit: limits.jobs,

@@ -14,6 +14,7 @@ mod doctor_queues;
 mod draining;
 mod error_causes;
 mod failures;
+mod find;
 mod first_contact;
 mod fleet;
 mod fleet_closed;

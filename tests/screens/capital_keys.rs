@@ -53,7 +53,7 @@ fn a_release_takes_the_leases_of_the_rows_that_are_shown() {
         ("1/send\nR", mails()),
         ("1/end\nR", JobMatch { ids: words("4701 4720 4722 4723 4725 4726 4740 4741 4743"), ..all() }),
         ("1/\n\t\t/HTTP\nR", JobMatch { cause: Some("HTTP 500 from *".into()), ..all() }),
-        ("3/zzzz\nR", JobMatch { search: Some("zzzz".into()), ..all() }),
+        ("3/zzzz\nR", JobMatch { find: Some("zzzz".into()), ..all() }),
     ] {
         assert_eq!(taken(&mut busy(), pressed), wanted, "{pressed}");
     }

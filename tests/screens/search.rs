@@ -24,8 +24,8 @@ fn answer(app: &mut App, list: JobList) -> String {
 #[test]
 fn a_search_shows_how_far_it_is_and_esc_stops_it_before_it_goes_back() {
     let (mut app, query) = search("order=4711");
-    let progress =
-        SearchProgress { is_running: true, share: Some(0.4), has_column: true, ..Default::default() };
+    let read_as = vec!["the column or payload field order is 4711".to_owned()];
+    let progress = SearchProgress { is_running: true, share: Some(0.4), read_as, ..Default::default() };
     let screen = answer(&mut app, JobList { query, progress, ..jobs_of_mail(END) });
     for text in
         ["6 jobs so far", "40% of the table read", "the column or payload field order is 4711", "mail.send"]

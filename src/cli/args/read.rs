@@ -68,7 +68,12 @@ impl Cli {
                     .err()
                     .unwrap_or(error));
             }
-            Err(error) => return Err(suggesting(without_values(error), &args)),
+            Err(error) => {
+                return match with_option_for_word(&args) {
+                    Some(args) => Self::read(args),
+                    None => Err(suggesting(without_values(error), &args)),
+                };
+            }
         };
         if has_misplaced_secret(&matches) {
             return Err(clap::Error::raw(ErrorKind::ValueValidation, MISPLACED));
@@ -93,6 +98,23 @@ impl Cli {
             |pair: &&[OsString]| !takes_value(&pair[0]) && program.find_subcommand(&pair[1]).is_some();
         args.windows(2).find(is_command).is_some_and(|pair| pair[1] == "check")
     }
+}
+
+/// Turns `job find failed mail` into `job --find "failed mail"`. As commands, such words would hide types of jobs.
+fn with_option_for_word(args: &[OsString]) -> Option<Vec<OsString>> {
+    let at = args.iter().position(|arg| arg == "job")? + 1;
+    let (word, mut rest) = args[at..].split_first()?;
+    let option = match word.to_str()? {
+        word @ ("list" | "types") => format!("--{word}"),
+        "find" | "search" => {
+            let words: Vec<_> =
+                rest.iter().take_while(|arg| is_word(arg)).map(|arg| arg.to_string_lossy()).collect();
+            rest = &rest[words.len()..];
+            format!("--find={}", words.join(" "))
+        }
+        _ => return None,
+    };
+    Some([&args[..at], &[option.into()], rest].concat())
 }
 
 fn is_word(arg: &OsString) -> bool {
@@ -150,6 +172,7 @@ fn has_misplaced_secret(matches: &ArgMatches) -> bool {
         values.any(|value| match id {
             // Free text can resemble `user:password@host`: a colon and, some words later, an email address.
             "reason" => without_secrets(&value) != value,
+            "find" if !value.contains("://") => holds_secret(&value.replace('@', " ")),
             _ => holds_secret(&value),
         })
     };

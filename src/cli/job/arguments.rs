@@ -7,6 +7,7 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 
 use crate::cli::{Failure, print_warnings};
+use crate::model::search_terms::SearchTerms;
 use crate::model::{ColumnValue, JobAction, JobMatch, JobState, Moment, Which};
 use crate::operations::{TimeRange, ensure_few_enough, parse_ids, parse_moment, plain_id};
 use crate::postgres::Session;
@@ -28,13 +29,13 @@ pub struct Choice {
     /// Only jobs that failed because of this, as `pgwake job failures` prints it.
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub cause: Option<String>,
-    /// Only jobs that match a search: a state, a part of the type or error, or field=value in the payload.
+    /// Only jobs with this state, this part of the type or error, or exactly this field=value in the payload.
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     pub search: Option<String>,
     /// Only jobs whose row has this value in this column, as psql prints it. Give it again for another column.
     #[arg(long, value_name = "NAME=VALUE", value_parser = parse_column)]
     pub column: Vec<ColumnValue>,
-    /// Only jobs that were added since then: 15m (ago), 03:14 (this machine's time), or a date and time.
+    /// Only jobs that were added since then: 15m (ago), 03:14 (this machine's time), yesterday, or a date.
     #[arg(long, value_name = "WHEN", value_parser = parse_moment)]
     pub added_since: Option<Moment>,
     /// Only jobs that were added before then.
@@ -49,7 +50,7 @@ pub struct Choice {
     /// Only jobs in this state: ready, scheduled, blocked, running, failed, cancelled or done.
     #[arg(long, value_name = "STATE", value_parser = parse_state)]
     pub state: Option<JobState>,
-    /// Only jobs that have been due for this long. For release: whose lease expired this long ago.
+    /// Only jobs that have been due for this long. For release, and with --expired: whose lease expired this long ago.
     #[arg(long, value_name = "TIME", value_parser = parse_long_time)]
     pub older_than: Option<Duration>,
 }
@@ -223,12 +224,14 @@ impl OperationArgs {
 
 fn parse_column(text: &str) -> Result<ColumnValue, String> {
     let (name, value) = text.split_once('=').ok_or("give a column and its value, as in customer_id=42")?;
-    Ok(ColumnValue { name: name.to_owned(), value: value.to_owned(), or_in_payload: false })
+    Ok(ColumnValue { name: name.to_owned(), value: value.to_owned() })
 }
 
 fn parse_state(word: &str) -> Result<JobState, String> {
-    JobState::from_word(word)
-        .ok_or_else(|| format!("give one of: {}", JobState::ALL.map(JobState::word).join(", ")))
+    match SearchTerms::parse(word) {
+        SearchTerms { states, terms, .. } if states.len() == 1 && terms.is_empty() => Ok(states[0]),
+        _ => Err(format!("give one of: {}", JobState::ALL.map(JobState::word).join(", "))),
+    }
 }
 
 fn read_ids() -> Result<Vec<String>, String> {

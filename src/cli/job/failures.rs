@@ -8,8 +8,10 @@ use serde_json::json;
 use crate::cli::options::hints::same_queue;
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, print, print_warnings};
 use crate::diagnosis::views::why_job_waits::describe_cause;
-use crate::model::{Backlog, Cause, Causes, JobAction, Quality, Trouble};
-use crate::queue::{Fact, Queue};
+use crate::model::{Backlog, Cause, Causes, JobAction, JobMatch, Moment, Quality, Reading, Trouble};
+use crate::operations::{TimeRange, parse_moment};
+use crate::postgres::Session;
+use crate::queue::{Fact, Queue, SearchLimits};
 use crate::sampler::SlowSampler;
 use crate::text::{clean, count, counted, quote_shell};
 
@@ -20,23 +22,57 @@ pub struct FailuresArgs {
     /// Print JSON: an array with an entry for each queue.
     #[arg(long)]
     pub json: bool,
+    /// Only jobs that failed since then: 15m (ago), 03:14 (this machine's time), yesterday, or a date.
+    #[arg(long, alias = "since", value_name = "WHEN", value_parser = parse_moment)]
+    pub ended_since: Option<Moment>,
+    /// Only jobs that failed before then.
+    #[arg(long, value_name = "WHEN", value_parser = parse_moment)]
+    pub ended_before: Option<Moment>,
 }
+
+/// Of each state, with a range of times.
+const MOST_READ: usize = 10_000;
 
 pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcome {
     let mut setup = Options::load(connect, args.conninfo)?.watch_setup()?;
     setup.sampling.be_patient();
     let settings = setup.conninfo.settings().to_vec();
     let mut sampler = Box::new(SlowSampler::new(setup.clone()));
-    let backlogs = match sampler.pass().await {
+    let mut backlogs = match sampler.pass().await {
         Ok(backlogs) => backlogs,
         Err(error) => {
             let failure = Failure::of_watching(error, &setup);
             first_contact::add_guesses(connect, &mut setup, failure).await?;
-            *sampler = SlowSampler::new(setup);
+            *sampler = SlowSampler::new(setup.clone());
             Box::pin(sampler.pass()).await?
         }
     };
     print_warnings(&sampler.left_out());
+    let mut only = JobMatch {
+        ended_since: args.ended_since,
+        ended_before: args.ended_before,
+        has_failed: true,
+        ..JobMatch::default()
+    };
+    if only.goes_by_time_ended()
+        && let Some(now) = backlogs.first().map(|backlog| backlog.taken_at)
+    {
+        only.fix_times(now);
+        let [_, range] = TimeRange::both_of(&only, now);
+        print_warnings(range.warning().as_slice());
+        let session = first_contact::connect(&setup.conninfo, setup.sampling.probe_timeout).await?;
+        for backlog in &mut backlogs {
+            if let Some(queue) = sampler.queue(&backlog.queue) {
+                Box::pin(narrow(&session, queue, &only, backlog)).await;
+            }
+        }
+        if !args.json {
+            print(&format!(
+                "only jobs that {}; the times below are in UTC\n",
+                range.describe().unwrap_or_default()
+            ))?;
+        }
+    }
     let lack_in = |backlog: &Backlog| sampler.queue(&backlog.queue)?.lack_of(Fact::Failures).map(clean);
     if args.json {
         let all: Vec<_> = backlogs
@@ -59,10 +95,43 @@ pub(in crate::cli) async fn run(connect: &Connect, args: FailuresArgs) -> Outcom
         print(&as_text(backlog, lack_in(backlog).as_deref(), &options))?;
         let has_failed = backlog.causes.value().is_some_and(|all| all.causes.iter().any(|c| c.jobs > 0));
         if has_failed && let Some(queue) = sampler.queue(&backlog.queue) {
+            let mut options = options;
+            for (name, end) in [("--ended-since", only.ended_since), ("--ended-before", only.ended_before)]
+            {
+                if let Some(end) = end {
+                    options += &format!(" {name} {}", end.at(backlog.taken_at).format("%FT%T%.fZ"));
+                }
+            }
             print(&format!("{}\n", how_to_retry(queue, &options)))?;
         }
     }
     ensure_read(&backlogs)
+}
+
+/// Replaces the causes by those of the jobs that match.
+async fn narrow(session: &Session, queue: &Queue, only: &JobMatch, backlog: &mut Backlog) {
+    backlog.failed = Reading::default();
+    backlog.cancelled = Reading::default();
+    let only = JobMatch { find: Some("failed retrying".to_owned()), ..only.clone() };
+    let mut search = match queue.search(session, &only, SearchLimits::whole_table(MOST_READ)).await {
+        Ok(search) => search,
+        Err(e) => {
+            backlog.causes = Reading::unknown(e.trouble());
+            return;
+        }
+    };
+    search.finish(session).await;
+    let progress = search.progress();
+    print_warnings(
+        &progress.unrecorded.iter().map(|lack| format!("{}: {lack}", backlog.queue)).collect::<Vec<_>>(),
+    );
+    let causes = search.causes();
+    let seen = causes.iter().map(|cause| cause.jobs).sum();
+    let causes = Causes { causes, seen, more: progress.is_cut, total: Reading::default(), is_cut: false };
+    backlog.causes = match progress.unread {
+        Some(why) => Reading::unknown(why),
+        None => Reading::exact(causes, backlog.taken_at),
+    };
 }
 
 /// Otherwise, a script would take a read that failed for "no job has failed".

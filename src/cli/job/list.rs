@@ -1,15 +1,18 @@
 //! `pgwake job --list`: searches the whole table, and prints the jobs that match.
 
+use chrono::{DateTime, Utc};
 use clap::Args;
 
 use super::arguments::Choice;
+use super::find;
 use super::queue_of_jobs::{CHOOSE, queue_names};
 use super::same_ids::ensure_unambiguous;
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, open_queues, print, print_warnings};
 use crate::export::job_list::{self, Listed};
-use crate::model::{JobMatch, JobRow, JobState, SearchProgress};
+use crate::model::{JobMatch, JobRow, JobState, Moment, SearchProgress};
+use crate::operations::{TimeRange, parse_moment, parse_search, search_hints};
 use crate::postgres::Session;
-use crate::queue::{Queue, Reach, SearchLimits, server_now};
+use crate::queue::{Fact, Queue, Reach, SearchLimits, server_now};
 use crate::text::{count, counted};
 
 const USUAL_LIMIT: u32 = 100;
@@ -19,9 +22,15 @@ const MOST: u32 = 100_000;
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Options of lists")]
 pub(super) struct ListArgs {
-    /// List the jobs that the options below choose: first the open ones, then the finished ones from the newest.
-    #[arg(long, conflicts_with_all = ["job", "payload", "types"])]
+    /// List the jobs that the options below choose: first the open ones, then the finished ones from the newest. Each of them implies this.
+    #[arg(long, conflicts_with = "types")]
     pub(super) list: bool,
+    /// Find jobs, as / does in the dashboard: 4711, order=4711, or "failed mail yesterday". Up to 200 characters.
+    #[arg(long, value_name = "TEXT", value_parser = check_search)]
+    find: Option<String>,
+    /// Only jobs that ended since then. With a --state of jobs that haven't ended: those added since then.
+    #[arg(long, value_name = "WHEN", value_parser = parse_moment, conflicts_with_all = ["added_since", "ended_since"])]
+    since: Option<Moment>,
     #[command(flatten)]
     choice: Choice,
     /// Only running jobs whose lease has expired.
@@ -31,13 +40,15 @@ pub(super) struct ListArgs {
     #[arg(long, value_name = "JOBS", value_parser = clap::value_parser!(u32).range(1..=i64::from(MOST)))]
     limit: Option<u32>,
     /// Print only the ids, one on each line, for an action that reads them with "-".
-    #[arg(long, conflicts_with = "json")]
+    #[arg(long, conflicts_with_all = ["json", "payload"])]
     ids: bool,
 }
 
 impl ListArgs {
     pub(super) fn has_options(&self) -> bool {
         self.list
+            || self.find.is_some()
+            || self.since.is_some()
             || self.expired
             || self.ids
             || self.limit.is_some()
@@ -45,10 +56,29 @@ impl ListArgs {
     }
 }
 
-pub(super) async fn run(connect: &Connect, args: &ListArgs, json: bool) -> Outcome {
-    let mut setup = Options::load(connect, None)?.watch_setup()?;
+fn check_search(text: &str) -> Result<String, String> {
+    parse_search(text, Utc::now()).map(|_| text.to_owned()).map_err(|why| why.to_string())
+}
+
+pub(super) async fn run(
+    connect: &Connect,
+    database: Option<String>,
+    args: &ListArgs,
+    payload: bool,
+    json: bool,
+) -> Outcome {
+    let has_word = database.is_some();
+    let explain = |mut failure: Failure| {
+        if has_word {
+            failure.line += "; a word beside a list's options is its database, so give a type with --type, and quote a search";
+        }
+        failure
+    };
+    let mut setup = Options::load(connect, database).map_err(explain)?.watch_setup()?;
     setup.sampling.be_patient();
-    let session = first_contact::connect(&setup.conninfo, setup.sampling.probe_timeout).await?;
+    let session = first_contact::connect(&setup.conninfo, setup.sampling.probe_timeout)
+        .await
+        .map_err(|e| explain(e.into()))?;
     let mut are_guessed = false;
     let queues = match open_queues(&setup.conninfo, &session, &setup.profiles, Reach::Read).await {
         Ok(queues) => queues,
@@ -60,9 +90,18 @@ pub(super) async fn run(connect: &Connect, args: &ListArgs, json: bool) -> Outco
     };
     args.choice.warn_of_empty_ranges(&session).await?;
     let (mut all, mut unread, mut unfit) = (Vec::new(), Vec::new(), Vec::new());
+    let now = server_now(&session).await?;
+    let query = args.find.as_deref().map(|text| parse_search(text, now)).transpose();
+    let query = query.map_err(|why| Failure::usage(format!("job: --find: {why}")))?;
+    let chosen = |queue: &Queue| {
+        find::narrowed(chosen_by_options(queue, args), &query.clone().unwrap_or_default(), now)
+    };
     for queue in &queues {
-        match Box::pin(search(&session, queue, args)).await {
-            Ok(listed) => {
+        match Box::pin(search(&session, queue, args, &chosen(queue), now)).await {
+            Ok(mut listed) => {
+                if payload {
+                    listed.payloads = Box::pin(read_payloads(&session, queue, &listed.jobs)).await?;
+                }
                 unread.extend(
                     listed
                         .unread
@@ -77,8 +116,26 @@ pub(super) async fn run(connect: &Connect, args: &ListArgs, json: bool) -> Outco
             Err(e) => unread.push(format!("{}: can't search: {}", queue.name(), e.details())),
         }
     }
+    let mut advice = Vec::new();
+    if all.iter().all(|listed| listed.jobs.is_empty()) && unread.is_empty() {
+        if let Some(query) = &query {
+            for listed in &all {
+                advice
+                    .extend(listed.unknown_fields.iter().map(|doubt| format!("{}: {doubt}", listed.queue)));
+            }
+            if advice.is_empty() {
+                advice = search_hints(query);
+            }
+        } else {
+            for queue in &queues {
+                advice.extend(
+                    Box::pin(find::suggest(&session, queue, &chosen(queue), args.expired, now)).await,
+                );
+            }
+        }
+    }
     if unfit.len() == queues.len() {
-        return Err(Failure::failed(unfit.join("; ")));
+        return Err(Failure::failed([unfit, advice].concat().join("; ")));
     }
     let has_jobs = |queue: &&Queue| all.iter().any(|it| it.queue == queue.name() && !it.jobs.is_empty());
     let with_jobs: Vec<Queue> = queues.iter().filter(has_jobs).cloned().collect();
@@ -113,6 +170,10 @@ pub(super) async fn run(connect: &Connect, args: &ListArgs, json: bool) -> Outco
         _ if with_jobs.is_empty() && !unread.is_empty() => String::new(),
         _ => job_list::text(&all),
     })?;
+    if query.is_some() && (args.ids || json) {
+        print_warnings(&job_list::readings(&all));
+    }
+    print_warnings(&advice);
     let cut = all.iter().filter(|listed| listed.is_cut).map(|listed| {
         let jobs = counted(listed.jobs.len() as u64, "job");
         format!(
@@ -126,26 +187,55 @@ pub(super) async fn run(connect: &Connect, args: &ListArgs, json: bool) -> Outco
     if unread.is_empty() { Ok(()) } else { Err(Failure::failed(unread.join("; "))) }
 }
 
+fn chosen_by_options(queue: &Queue, args: &ListArgs) -> JobMatch {
+    let mut only = args.choice.jobs();
+    if args.expired {
+        only.state = only.state.or(Some(JobState::Running));
+    }
+    if only.state.is_none_or(JobState::is_finished) && queue.lack_of(Fact::Ended).is_none() {
+        only.ended_since = only.ended_since.or(args.since);
+    } else {
+        only.added_since = only.added_since.or(args.since);
+    }
+    only
+}
+
+async fn read_payloads(
+    session: &Session,
+    queue: &Queue,
+    jobs: &[JobRow],
+) -> Result<Vec<Option<String>>, crate::postgres::Error> {
+    let mut payloads = Vec::new();
+    for job in jobs {
+        payloads.push(queue.job(session, &job.id, true).await?.and_then(|facts| facts.payload.text));
+    }
+    Ok(payloads)
+}
+
 async fn search(
     session: &Session,
     queue: &Queue,
     args: &ListArgs,
+    only: &JobMatch,
+    now: DateTime<Utc>,
 ) -> Result<Listed, crate::postgres::Error> {
-    let now = server_now(session).await?;
-    let mut only = args.choice.jobs();
-    only.fix_times(now);
-    if args.expired {
-        only.state = only.state.or(Some(JobState::Running));
-    }
     let limit = args.limit.unwrap_or(if args.ids { MOST } else { USUAL_LIMIT }) as usize;
     let has_sums = only.goes_by_time_ended() && !args.ids;
     let limits = SearchLimits { has_sums, only_expired: args.expired, ..SearchLimits::whole_table(limit) };
-    let mut search = queue.search(session, &only, limits).await?;
+    let mut search = queue.search(session, only, limits).await?;
     search.finish(session).await;
     let (found, progress) = (search.jobs(), search.progress());
     let mut jobs: Vec<&JobRow> = found.iter().collect();
     JobRow::sort_by_recency(&mut jobs);
+    let mut read_as = progress.read_as;
+    if args.find.is_some() || args.since.is_some() {
+        read_as.extend(TimeRange::both_of(only, now).iter().filter_map(TimeRange::describe));
+    }
     Ok(Listed {
+        read_as,
+        unknown_fields: progress.unknown_fields,
+        goes_by_time: only.goes_by_time_added() || only.goes_by_time_ended(),
+        payloads: Vec::new(),
         queue: queue.name().to_owned(),
         is_cut: progress.is_cut || jobs.len() > limit,
         jobs: jobs.into_iter().take(limit).cloned().collect(),

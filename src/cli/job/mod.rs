@@ -2,6 +2,7 @@
 
 mod arguments;
 mod failures;
+mod find;
 mod leases;
 mod list;
 pub(super) mod operation;
@@ -27,11 +28,11 @@ use crate::text::{bytes_count, clean, did_you_mean, job_name};
 pub struct JobArgs {
     #[command(subcommand)]
     command: Option<Below>,
-    /// Id of a job, or a type: then the job of that type that has waited longest, or else its latest.
-    #[arg(value_name = "ID|TYPE", required_unless_present_any = ["types", "list"])]
+    /// Id of a job, or a type: then the job of that type that has waited longest, or else its latest. For a list, the database.
+    #[arg(value_name = "ID|TYPE")]
     pub job: Option<String>,
     /// List every type that the table remembers, with its last success, and the recurring jobs.
-    #[arg(long, conflicts_with_all = ["job", "payload"])]
+    #[arg(long, conflicts_with = "payload")]
     pub types: bool,
     /// Also print the start of the payload.
     #[arg(long)]
@@ -95,25 +96,39 @@ pub(super) async fn run_command(connect: &Connect, command: JobCommand) -> Outco
 }
 
 pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
-    if args.listing.has_options() && (!args.listing.list || args.command.is_some()) {
+    let JobArgs { command, job, types, payload, json, listing } = args;
+    if listing.has_options() && (types || command.is_some()) {
         return Err(Failure::usage(
-            "job: options that choose jobs need --list, or go after a command such as retry",
+            "job: options that choose jobs are for a list, or go after a command such as retry",
         ));
     }
-    match (args.command, args.job) {
-        (None, None) if args.listing.list => Box::pin(list::run(connect, &args.listing, args.json)).await,
+    let list = |database| Box::pin(list::run(connect, database, &listing, payload, json));
+    match (command, job) {
         (Some(Below::AlsoAtTop(command)), None) => run_command(connect, command).await,
         (Some(Below::Undo(args)), None) => operation::undo(connect, args).await,
-        (None, None) if args.types => list_types(connect, args.json).await,
-        (None, Some(job)) => {
-            show(connect, crate::operations::plain_id(&job), args.payload, args.json).await
+        (None, database) if types => list_types(connect, database, json).await,
+        (None, word) if listing.has_options() => {
+            list(word.filter(|word| listing.list || word != "list")).await
         }
-        _ => Err(Failure::usage(format!("job: give the id or type of a job, or one command; {COMMANDS}"))),
+        (None, Some(job)) => match show(connect, crate::operations::plain_id(&job), payload, json).await? {
+            Shown::Job => Ok(()),
+            Shown::Nothing(_) if job == "list" => list(None).await,
+            Shown::Nothing(_) if job == "types" => list_types(connect, None, json).await,
+            Shown::Nothing(why) => Err(Failure::failed(why)),
+        },
+        _ => Err(Failure::usage(format!(
+            "job: give the id or type of a job, --find TEXT, or one command; {COMMANDS}"
+        ))),
     }
 }
 
-async fn list_types(connect: &Connect, json: bool) -> Outcome {
-    let options = Options::load(connect, None)?;
+enum Shown {
+    Job,
+    Nothing(String),
+}
+
+async fn list_types(connect: &Connect, database: Option<String>, json: bool) -> Outcome {
+    let options = Options::load(connect, database)?;
     let line = progress_line::ProgressLine::default();
     let show = |read, rows| {
         line.end();
@@ -126,7 +141,7 @@ async fn list_types(connect: &Connect, json: bool) -> Outcome {
     if json { print(&format!("{:#}\n", types::json(&watch))) } else { print(&types::text(&watch)) }
 }
 
-async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -> Outcome {
+async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -> Result<Shown, Failure> {
     let Look { runner, state } =
         Box::pin(Look::in_full(&Options::load(connect, None)?, Waits::Never)).await?;
     let settings = runner.sampler.setup().conninfo.settings().to_vec();
@@ -181,8 +196,10 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
         let mut near = did_you_mean(wanted, types.map(|of_type| of_type.job_type.as_str()).chain(commands));
         if near.is_empty() && wanted.chars().all(char::is_alphabetic) {
             near = format!("; {COMMANDS}");
+        } else if near.is_empty() {
+            near = "; --find also looks in payloads and errors".to_owned();
         }
-        return Err(Failure::failed(match unread.is_empty() {
+        return Ok(Shown::Nothing(match unread.is_empty() {
             true if !lacks.is_empty() => format!(
                 "no job has the id {name}, and none is known to have that type{hidden}{lacks}{near}"
             ),
@@ -193,7 +210,8 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
         }));
     }
     print_warnings(&unread);
-    if json { print(&format!("{:#}\n", json!(values))) } else { print(&texts.concat()) }
+    print(&if json { format!("{:#}\n", json!(values)) } else { texts.concat() })?;
+    Ok(Shown::Job)
 }
 
 /// Formats a job: first the reason for its state, then its history.

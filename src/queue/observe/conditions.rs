@@ -3,56 +3,31 @@
 use std::collections::HashSet;
 
 use chrono::Utc;
-use tokio_postgres::types::Type;
 
-use super::field_pattern::{format_patterns, rough_pattern};
+use super::field_pattern::{Sought, Value};
 use super::records::Fact;
 use super::sql::Additions;
+use crate::model::search_terms::SearchTerms;
 use crate::model::{JobMatch, JobQuery, JobState};
-use crate::postgres::{Error, Session, column};
+use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::sql::filter_params::FilterValues;
 use crate::text::error::has_cause;
-use crate::text::{clean, did_you_mean, quote_ident, quote_literal};
-
-const COLUMNS: &str = "\
-select a.attname::text as name, exists (
-         select from pg_type y join pg_cast c on c.castsource in (y.oid, y.typbasetype)
-         where y.oid = a.atttypid and c.casttarget = 'text'::regtype and c.castmethod = 'f') as has_two_forms
-from pg_attribute a
-where a.attrelid = $1::text::regclass and a.attnum > 0 and not a.attisdropped order by a.attnum limit 1600";
+use crate::text::{clean, did_you_mean, quote_literal};
 
 /// The hash by which lists name the jobs that have no type.
 const KEY_OF_NO_TYPE: &str = "d41d8cd98f00b204e9800998ecf8427e";
 
-/// A column that jobs can be chosen by.
-pub(super) struct Column {
-    pub name: String,
-    /// If not, only another table of the library has it, such as that of the failed jobs.
-    is_in_job_table: bool,
-    /// Whether psql prints it in another way than a cast does, such as `t` for `true`.
-    has_two_forms: bool,
-}
-
-impl Column {
-    /// Whether the row `t` of the job table has the text `value` here.
-    fn is(&self, value: &str) -> String {
-        let column = format!("t.{}", quote_ident(&self.name));
-        if !self.is_in_job_table {
-            "false".to_owned()
-        } else if self.has_two_forms {
-            format!("({column} is not null and {value} in ({column}::text, format('%s', {column})))")
-        } else {
-            format!("{column}::text = {value}")
-        }
-    }
-}
-
 #[derive(Clone, Debug)]
 pub(in crate::queue) struct Conditions {
     pub only: JobMatch,
-    /// The state that `only.search` names.
-    searched_state: Option<JobState>,
+    /// The states that `only.search` and `only.find` leave.
+    searched_states: Option<Vec<JobState>>,
+    /// How each word of `only.find` was read.
+    pub read_as: Vec<String>,
+    /// Its names and values that only the payload can have.
+    pub(super) fields: Vec<(String, String)>,
+    pub has_column: bool,
     ids: Option<HashSet<String>>,
     pub values: FilterValues,
     pub additions: Additions,
@@ -74,30 +49,6 @@ impl Queue {
             return Err(Error::NotApplicable(format!("{lack}; choose jobs by type, cause or id")));
         }
         Ok(())
-    }
-
-    /// Those of the job table come first.
-    pub(super) async fn columns_to_choose_by(&self, session: &Session) -> Result<Vec<Column>, Error> {
-        let mut all = Vec::new();
-        for row in session.query(COLUMNS, &[(&self.profile().relation(), Type::TEXT)]).await? {
-            let (name, has_two_forms) = (column(&row, "name")?, column(&row, "has_two_forms")?);
-            all.push(Column { name, is_in_job_table: true, has_two_forms });
-        }
-        for sql in self.builder().columns_elsewhere() {
-            let rows = match session.query(&sql, &[]).await {
-                Err(e) if e.is_session_lost() => return Err(e),
-                // The search itself reports a table that it can't read.
-                rows => rows.unwrap_or_default(),
-            };
-            for row in rows {
-                all.push(Column {
-                    name: column(&row, "name")?,
-                    is_in_job_table: false,
-                    has_two_forms: false,
-                });
-            }
-        }
-        Ok(all)
     }
 
     pub(in crate::queue) async fn conditions(
@@ -126,7 +77,10 @@ impl Queue {
         };
         let mut conditions = Conditions {
             only: only.clone(),
-            searched_state: query.state,
+            searched_states: query.state.map(|state| vec![state]),
+            read_as: Vec::new(),
+            fields: Vec::new(),
+            has_column: false,
             values,
             ids: only.ids.as_ref().map(|ids| ids.iter().cloned().collect()),
             additions: Additions::default(),
@@ -138,17 +92,21 @@ impl Queue {
             if let Some(lack) = self.lack_of(Fact::Payload) {
                 return Err(Error::NotApplicable(lack.to_owned()));
             }
-            conditions.additions.payload = Some(self.has_field(field, value, &mut conditions.values));
+            let sought = Sought::field(&[], field, &Value::exactly(value));
+            conditions.additions.payload = Some(self.payload_has(&sought, &mut conditions.values));
+        }
+        if let Some(text) = &only.find {
+            Box::pin(self.add_terms(session, text, &mut conditions)).await?;
         }
         Ok(conditions)
     }
 
-    /// The condition that a job's payload has this field and value. The queue must record payloads.
-    fn has_field(&self, field: &str, value: &str, values: &mut FilterValues) -> String {
-        let rough = values.bind(rough_pattern(field, value));
+    /// The queue must record payloads.
+    pub(super) fn payload_has(&self, sought: &Sought, values: &mut FilterValues) -> String {
         let mut formats = Vec::new();
-        for pattern in format_patterns(field, value) {
-            let (sign, exact) = (values.bind(pattern.sign.to_owned()), values.bind(pattern.exact));
+        for pattern in &sought.formats {
+            let sign = values.bind(pattern.sign.to_owned());
+            let exact = values.bind(pattern.exact.clone());
             formats.push(format!("case when searched ~ {sign} then searched ~ {exact} end"));
         }
         let in_any_format = formats.join(" or ");
@@ -156,7 +114,7 @@ impl Queue {
         for text in self.builder().searched_texts() {
             // Without OFFSET 0, the text would be made again for each pattern.
             let is_found = format!("select {in_any_format} from (select {text} offset 0) one(searched)");
-            tests.push(format!("case when {text} like {rough} then ({is_found}) end"));
+            tests.push(format!("case when {} then ({is_found}) end", sought.rough.test(&text, values)));
         }
         format!("({})", tests.join(" or "))
     }
@@ -174,25 +132,31 @@ impl Queue {
                 )));
             };
             let value = conditions.values.bind(wanted.value.clone());
-            let mut or_payload = String::new();
-            if wanted.or_in_payload && self.lack_of(Fact::Payload).is_none() {
-                or_payload =
-                    format!(" or {}", self.has_field(&wanted.name, &wanted.value, &mut conditions.values));
-            }
             let name = quote_literal(&wanted.name);
-            conditions.additions.in_job_table.push(format!("({}{or_payload})", column.is(&value)));
-            conditions.additions.elsewhere.push(format!("(to_jsonb(t) ->> {name} = {value}{or_payload})"));
+            conditions.additions.in_job_table.push(format!("({})", column.is(&value)));
+            conditions.additions.elsewhere.push(format!("(to_jsonb(t) ->> {name} = {value})"));
         }
         Ok(())
     }
 }
 
 impl Conditions {
+    pub(super) fn keep_states(&mut self, mut states: Vec<JobState>) {
+        if let [state] = states[..] {
+            self.values.state.get_or_insert_with(|| state.word().to_owned());
+        }
+        states.retain(|state| self.wants(*state));
+        self.searched_states = Some(states);
+    }
+
     /// What the server doesn't compare.
     pub(in crate::queue) fn accept(&self, id: &str, state: Option<JobState>, error: &str) -> bool {
         self.only.cause.as_ref().is_none_or(|cause| has_cause(error, cause))
             && self.ids.as_ref().is_none_or(|ids| ids.contains(id))
-            && self.searched_state.is_none_or(|wanted| state == Some(wanted))
+            && self
+                .searched_states
+                .as_ref()
+                .is_none_or(|all| state.is_some_and(|state| all.contains(&state)))
     }
 
     /// The facts that it needs to judge the jobs in these states.
@@ -200,20 +164,22 @@ impl Conditions {
         let values = &self.values;
         let names_type = values.job_type.as_deref().is_some_and(|it| !["", KEY_OF_NO_TYPE].contains(&it));
         let goes_by_age = values.older_than_s.is_some();
+        let by_due = self.additions.ages_by_due_time;
         let has_running =
             states.contains(&JobState::Running) && queue.lack_of(Fact::Jobs(JobState::Running)).is_none();
-        let mut facts = Vec::from_iter(self.only.state.or(self.searched_state).map(Fact::Jobs));
+        let mut facts =
+            Vec::from_iter(values.state.as_deref().and_then(JobState::from_word).map(Fact::Jobs));
         for (fact, is_needed) in [
             (Fact::Type, names_type || values.text.is_some()),
             (Fact::Error, self.names_error() || values.text.is_some()),
             (Fact::Payload, self.additions.payload.is_some()),
             (Fact::Worker, values.workers.is_some()),
             (Fact::Added, self.only.goes_by_time_added()),
-            (Fact::Due, goes_by_age && states != [JobState::Running]),
-            (Fact::LeaseEnd, has_running && (goes_by_age || !values.live)),
+            (Fact::Due, goes_by_age && (by_due || states != [JobState::Running])),
+            (Fact::LeaseEnd, has_running && (goes_by_age && !by_due || !values.live)),
             (Fact::Ended, self.only.goes_by_time_ended()),
         ] {
-            if is_needed {
+            if is_needed || self.additions.terms.iter().any(|term| term.facts.contains(&fact)) {
                 facts.push(fact);
             }
         }
@@ -235,11 +201,19 @@ impl Conditions {
 
     pub(super) fn wants(&self, state: JobState) -> bool {
         self.values.state.as_deref().is_none_or(|word| word == state.word())
+            && self.searched_states.as_ref().is_none_or(|all| all.contains(&state))
     }
 
     /// The text, if it's the only condition. It may be an id.
-    pub(super) fn bare_text(&self) -> Option<&str> {
-        let bare = JobMatch { search: self.only.search.clone(), ..JobMatch::default() };
-        self.values.text.as_deref().filter(|_| self.only == bare)
+    pub(super) fn bare_text(&self) -> Option<String> {
+        match &self.only.find {
+            Some(text) if self.only == (JobMatch { find: Some(text.clone()), ..JobMatch::default() }) => {
+                SearchTerms::parse(text).only_id().map(str::to_owned)
+            }
+            _ if self.only == (JobMatch { search: self.only.search.clone(), ..JobMatch::default() }) => {
+                self.values.text.clone()
+            }
+            _ => None,
+        }
     }
 }

@@ -7,10 +7,10 @@ use chrono::{DateTime, Utc};
 use tokio_postgres::Row;
 
 use super::inspect::job_row;
-use crate::model::{Counting, JobRow, JobState, Sums};
+use crate::model::{Cause, Counting, JobRow, JobState, Sums};
 use crate::postgres::{Error, column, text_column};
 use crate::queue::compare_ids;
-use crate::text::error::cause_of;
+use crate::text::error::{cause_of, in_full};
 
 pub(super) struct Hit {
     pub job: JobRow,
@@ -27,6 +27,10 @@ impl Hit {
         let started: Option<DateTime<Utc>> = column(row, "started")?;
         if let Some((started, ended)) = started.zip(job.ended).filter(|_| is_finished) {
             job.ran_s = Some((ended - started).as_seconds_f64()).filter(|seconds| *seconds >= 0.0);
+        }
+        if job.state == Some(JobState::Running) {
+            let running_s: Option<f64> = column(row, "running_s")?;
+            job.ran_s = running_s.map(|seconds| seconds.max(0.0));
         }
         let recency = if is_in_order && !is_finished { None } else { column(row, "recency")? };
         Ok(Self { job, error: text_column(row, "error")?.unwrap_or_default(), recency })
@@ -53,6 +57,38 @@ impl Hits {
                 sums.count_cause(cause_of(error));
             }
         }
+    }
+
+    /// The jobs that have failed or wait for a retry, by cause. The largest come first.
+    pub(super) fn causes(&self) -> Vec<Cause> {
+        let mut by_cause: BTreeMap<String, Vec<&Hit>> = BTreeMap::new();
+        for state in [JobState::Failed, JobState::Ready, JobState::Scheduled] {
+            for hit in self.by_state.get(&Some(state)).into_iter().flatten() {
+                by_cause.entry(cause_of(&hit.error)).or_default().push(hit);
+            }
+        }
+        let mut causes = Vec::new();
+        for (cause, hits) in by_cause {
+            let (failed, retrying): (Vec<&Hit>, Vec<&Hit>) =
+                hits.into_iter().partition(|it| it.job.state == Some(JobState::Failed));
+            let described = if failed.is_empty() { &retrying } else { &failed };
+            let Some(last) = described.iter().max_by_key(|it| it.job.ended) else { continue };
+            causes.push(Cause {
+                cause,
+                example: Some(in_full(&last.error)).filter(|text| !text.is_empty()),
+                example_id: Some(last.job.id.clone()),
+                jobs: failed.len() as u64,
+                retrying: retrying.len() as u64,
+                last_retry: retrying.iter().filter_map(|it| it.job.ended).max(),
+                types: described.iter().map(|it| &it.job.job_type).collect::<HashSet<_>>().len() as u64,
+                job_type: last.job.job_type.clone(),
+                first: described.iter().filter_map(|it| it.job.ended).min(),
+                last: last.job.ended,
+                ..Cause::default()
+            });
+        }
+        causes.sort_by_key(|cause| Reverse(cause.all_jobs()));
+        causes
     }
 
     pub(super) fn is_empty(&self) -> bool {

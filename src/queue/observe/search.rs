@@ -15,7 +15,7 @@ use super::hits::{Hit, Hits};
 use super::records::Fact;
 use super::slices::{Slice, Slicer};
 use super::unjudged::{Among, Unjudged};
-use crate::model::{JobMatch, JobQuery, JobRow, JobState, SearchProgress, Sums, Trouble};
+use crate::model::{Cause, JobMatch, JobQuery, JobRow, JobState, SearchProgress, Sums, Trouble};
 use crate::postgres::{Error, Session, column};
 use crate::queue::profile::Role;
 use crate::queue::sql::filter_params::{FilterValues, SLICE_HIGH, SLICE_LOW};
@@ -78,7 +78,7 @@ pub(crate) struct Search {
     found: Hits,
     unjudged: Unjudged,
     error: Option<Error>,
-    has_column: bool,
+    unknown_fields: Vec<String>,
     took: Duration,
 }
 
@@ -96,7 +96,7 @@ impl Queue {
             counts_unjudged: false,
             ..SearchLimits::whole_table(limit.unsigned_abs() as usize)
         };
-        let mut search = Box::pin(self.search_as_typed(session, query, limits)).await?;
+        let mut search = Box::pin(self.search(session, &JobMatch::of_query(query), limits)).await?;
         Box::pin(search.finish(session)).await;
         search.error.take().map_or_else(|| Ok(search.jobs()), Err)
     }
@@ -104,23 +104,6 @@ impl Queue {
     async fn unshared_ids(&self, session: &Session, ids: &[String]) -> Result<Vec<String>, Error> {
         let rows = session.query(&self.builder().unshared_ids(), &[(&ids, Type::TEXT_ARRAY)]).await?;
         rows.iter().map(|row| column(row, "pgwake_id")).collect()
-    }
-
-    /// In the text of a query, `name=value` also means a column, if the table has it.
-    pub(crate) async fn search_as_typed(
-        &self,
-        session: &Session,
-        query: &JobQuery,
-        limits: SearchLimits,
-    ) -> Result<Search, Error> {
-        let has_column = match query.field() {
-            Some((name, _)) => {
-                self.columns_to_choose_by(session).await?.iter().any(|column| column.name == name)
-            }
-            None => false,
-        };
-        let search = self.search(session, &JobMatch::of_query(query, has_column), limits).await?;
-        Ok(Search { has_column, ..search })
     }
 
     pub(crate) async fn search(
@@ -133,6 +116,8 @@ impl Queue {
         self.ensure_times_for(only)?;
         let mut conditions = self.conditions(session, only).await?;
         conditions.values.live = !limits.only_expired;
+        conditions.additions.ages_by_due_time =
+            !limits.only_expired && conditions.wanted_states() == [JobState::Running];
         let slicer = self.slicer(session).await?;
         let builder = self.builder();
         let indexed = builder.indexed_states(&self.inner.missing);
@@ -148,7 +133,7 @@ impl Queue {
         let mut found = Hits::default();
         found.sums = limits.has_sums.then(Sums::default);
         if let Some(id) = conditions.bare_text().filter(|text| self.could_be_id(text)) {
-            match self.job(session, id, false).await {
+            match self.job(session, &id, false).await {
                 Ok(job) => found.named = job.map(|job| job.row),
                 Err(e) if matches!(e.trouble(), Trouble::Failed { .. }) && !e.is_about_a_row() => {
                     return Err(e);
@@ -178,7 +163,7 @@ impl Queue {
             found,
             unjudged: Unjudged::default(),
             error,
-            has_column: false,
+            unknown_fields: Vec::new(),
             took: began.elapsed(),
         })
     }
@@ -193,6 +178,10 @@ impl Search {
         self.found.jobs()
     }
 
+    pub(crate) fn causes(&self) -> Vec<Cause> {
+        self.found.causes()
+    }
+
     pub(crate) fn rows_read(&self) -> u64 {
         self.slicer.rows_read()
     }
@@ -205,7 +194,9 @@ impl Search {
             is_cut: self.found.is_cut,
             unread: self.error.as_ref().map(Error::trouble),
             took_s: self.took.as_secs_f64(),
-            has_column: self.has_column,
+            has_column: self.conditions.has_column,
+            read_as: self.conditions.read_as.clone(),
+            unknown_fields: self.unknown_fields.clone(),
             unrecorded: self.unrecorded(!has_read_all),
             lacks_done_jobs: self.conditions.wants(JobState::Done)
                 && (!self.queue.has_state(JobState::Done) || self.queue.inner.library.deletes_done),
@@ -224,6 +215,10 @@ impl Search {
             && !self.found.is_empty()
         {
             facts.retain(|fact| *fact != Fact::Error);
+        }
+        // So was a word in a table without payloads.
+        if self.queue.lack_of(Fact::Payload).is_some() && !self.found.is_empty() {
+            facts.retain(|fact| *fact != Fact::Payload);
         }
         if self.found.is_empty()
             && self.conditions.asks_for_failures()
@@ -261,6 +256,9 @@ impl Search {
             Stage::StatesAgain => self.read_states_again(session).await,
             Stage::Over => Ok(Stage::Over),
         };
+        if matches!(next, Ok(Stage::Over)) && self.found.is_empty() {
+            Box::pin(self.doubt_fields(session)).await;
+        }
         self.took += began.elapsed();
         match next {
             Ok(stage) => (self.stage, self.failed_tries) = (stage, 0),
@@ -270,6 +268,17 @@ impl Search {
             }
             Err(e) => self.give_up(e),
         }
+    }
+
+    async fn doubt_fields(&mut self, session: &Session) {
+        let mut doubts = Vec::new();
+        for (name, value) in &self.conditions.fields {
+            // The list is right without this advice.
+            doubts.extend(
+                self.queue.doubt_field(session, name, value, self.slicer.id()).await.unwrap_or_default(),
+            );
+        }
+        self.unknown_fields = doubts;
     }
 
     /// Rows in no state are in the slices, too.

@@ -167,7 +167,7 @@ impl Queue {
         source: &RowSource,
     ) -> String {
         let builder = self.builder();
-        let mut tests = builder.state_tests(state);
+        let mut tests = builder.state_tests(state, &conditions.additions);
         tests.extend(builder.other_tests(source, &conditions.additions));
         let mut sql = String::new();
         for test in &tests {

@@ -6,6 +6,7 @@ use ratatui::layout::Rect;
 use crate::config::keys::Action;
 use crate::diagnosis::views::sums;
 use crate::model::{Holder, JobList, JobRow, JobState, SearchProgress};
+use crate::operations::search_hints;
 use crate::text::{age, ago, clean, counted, fit, width, wrap};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::JobsView;
@@ -91,7 +92,20 @@ fn count_title(ui: Ui<'_>, list: &JobList) -> Option<Piece> {
 /// The lines above the list: how the text was understood, how far the search is, and the sums.
 fn notes(ui: Ui<'_>, view: &JobsView, list: &JobList, width: usize) -> Vec<Vec<Piece>> {
     let progress = &list.progress;
-    let mut lines = Vec::from_iter(understood(ui, list).map(|text| vec![ui.piece(text, Role::Dim)]));
+    let mut lines = Vec::new();
+    for line in understood(ui, list).iter().flat_map(|text| wrap(text, width)) {
+        lines.push(vec![ui.piece(line, Role::Dim)]);
+    }
+    if !progress.is_running && list.jobs.value().is_some_and(Vec::is_empty) {
+        let hints = if progress.unknown_fields.is_empty() {
+            search_hints(&list.query)
+        } else {
+            progress.unknown_fields.clone()
+        };
+        for line in hints.iter().flat_map(|hint| wrap(hint, width)) {
+            lines.push(vec![ui.piece(line, Role::Accent)]);
+        }
+    }
     let share = progress.share.unwrap_or(1.0);
     if progress.is_running {
         let full = (share * BAR as f64) as usize;
@@ -119,32 +133,22 @@ fn notes(ui: Ui<'_>, view: &JobsView, list: &JobList, width: usize) -> Vec<Vec<P
 
 fn understood(ui: Ui<'_>, list: &JobList) -> Option<String> {
     let query = &list.query;
-    let mut parts = Vec::new();
-    match (query.field(), &query.text) {
-        (Some((name, value)), _) => {
-            let place = if list.progress.has_column { "column or payload field" } else { "payload field" };
-            parts.push(format!("the {place} {} is {}", clean(name), clean(value)));
-        }
-        (None, Some(text)) => {
-            let hint = if list.jobs.value().is_some_and(Vec::is_empty) {
-                "; for payloads, type name=value"
-            } else {
-                ""
-            };
-            parts.push(format!("{} is the id, or in the type or error{hint}", clean(text)));
-        }
-        (None, None) if query.cause.is_none() => {
-            parts.extend(query.state.map(|state| format!("the state is {}", state.word())))
-        }
-        (None, None) => {}
+    let mut parts = list.progress.read_as.clone();
+    if query.cause.is_none() {
+        parts.extend(query.state.map(|state| format!("the state is {}", state.word())));
     }
     let clock = |at| ui.clock(at);
-    parts.extend(match (query.ended_since.map(clock), query.ended_before.map(clock)) {
-        (Some(since), Some(before)) => Some(format!("ended from {since} to {before}")),
-        (Some(since), None) => Some(format!("ended since {since}")),
-        (None, Some(before)) => Some(format!("ended before {before}")),
-        (None, None) => None,
-    });
+    for (verb, ends) in [
+        ("added", [query.added_since, query.added_before]),
+        ("ended", [query.ended_since, query.ended_before]),
+    ] {
+        parts.extend(match ends.map(|end| end.map(clock)) {
+            [Some(since), Some(before)] => Some(format!("{verb} from {since} to {before}")),
+            [Some(since), None] => Some(format!("{verb} since {since}")),
+            [None, Some(before)] => Some(format!("{verb} before {before}")),
+            [None, None] => None,
+        });
+    }
     (!parts.is_empty()).then(|| parts.join(" · "))
 }
 

@@ -145,10 +145,9 @@ pub(super) fn of_list(app: &App, action: JobAction) -> Chosen {
 }
 
 fn of_view(view: &JobsView, action: JobAction) -> JobMatch {
-    let has_column = view.list.as_ref().is_some_and(|(list, _)| list.progress.has_column);
     let mut only = match &view.query.cause {
         Some(cause) if action == JobAction::Retry => of_cause(cause.clone(), action),
-        _ => JobMatch::of_query(&view.query, has_column),
+        _ => JobMatch::of_query(&view.query),
     };
     if view.query.key.is_some() {
         (only.job_type, only.type_title) = (view.query.key.clone(), view.title.clone());

@@ -4,14 +4,15 @@ use std::sync::Arc;
 
 use std::time::Duration;
 
-use chrono::{DateTime, Utc};
+use chrono::DateTime;
 
 use super::dialogs::dialog::JobView;
 use super::listing::lists::{List, arrange, type_lines};
 use super::listing::table::Table;
 use super::{App, Dialog, Screen, change_filter, ensure_connected, notice};
-use crate::model::{Event, Intent, JobList, JobQuery, JobState, Moment, Now};
-use crate::operations::{BadTime, parse_time_range};
+use crate::model::search_terms::SearchTerms;
+use crate::model::{Event, Intent, JobList, JobQuery, JobState, Now};
+use crate::operations::parse_search;
 
 /// A sample has an open list of jobs read again once it's this old.
 pub(super) const LIST_EVERY: Duration = Duration::from_millis(1_500);
@@ -103,7 +104,8 @@ impl App {
         let is_other_id = self.list() == List::Jobs
             && text.parse::<u64>().is_ok()
             && !self.jobs().iter().any(|job| job.id.contains(text));
-        let is_time = split_time(text) != Err(BadTime::UnknownForm);
+        // The date makes no difference to whether the text has a time.
+        let is_time = !parse_search(text, DateTime::UNIX_EPOCH).is_ok_and(|query| !query.goes_by_time());
         self.can_search() && !text.is_empty() && (table.order.is_empty() || is_other_id || is_time)
     }
 
@@ -137,32 +139,6 @@ pub(super) fn search_jobs(app: &mut App, now: Now) -> Option<Intent> {
             None
         }
     }
-}
-
-fn parse_search(text: &str, server_now: DateTime<Utc>) -> Result<JobQuery, BadTime> {
-    let (rest, [since, before]) = match split_time(text) {
-        Err(BadTime::UnknownForm) => return Ok(JobQuery::search(text)),
-        split => split?,
-    };
-    let [ended_since, ended_before] = Moment::range(since, before, server_now);
-    if ended_since.zip(ended_before).is_some_and(|(since, before)| before < since) {
-        return Err(BadTime::Reversed);
-    }
-    let query = if rest.is_empty() { JobQuery::default() } else { JobQuery::search(rest) };
-    Ok(JobQuery { ended_since, ended_before, ..query })
-}
-
-/// The text before a time and its range, if all of the text is a time or its last words are a range.
-fn split_time(text: &str) -> Result<(&str, [Option<Moment>; 2]), BadTime> {
-    let before_dots = &text[..text.rfind("..").unwrap_or(0)];
-    let spaces = before_dots.match_indices(' ').map(|(at, _)| at);
-    for at in std::iter::once(0).chain(spaces) {
-        match parse_time_range(&text[at..]) {
-            Ok([None, None]) | Err(BadTime::UnknownForm) => {}
-            range => return Ok((text[..at].trim(), range?)),
-        }
-    }
-    Err(BadTime::UnknownForm)
 }
 
 /// Requests the latest jobs of the selected type, if there's room for them.
@@ -256,7 +232,8 @@ pub(super) fn on_answer(app: &mut App, event: Event, now: Now) -> Option<Intent>
             let view = app.jobs.as_mut()?;
             let (is_first, queue) = (view.list.is_none(), view.queue.clone());
             let found = list.jobs.value().and_then(|jobs| jobs.first()).map(|job| job.id.clone());
-            let found = found.filter(|id| is_first && list.query.text.as_ref() == Some(id));
+            let terms = SearchTerms::parse(list.query.text.as_deref().unwrap_or_default());
+            let found = found.filter(|id| is_first && terms.only_id() == Some(id.as_str()));
             if view.take(*list, now) {
                 arrange(app, List::Jobs);
                 // a search for an id opens that job, unless the user has opened a dialog in the meantime

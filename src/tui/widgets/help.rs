@@ -75,7 +75,7 @@ fn describe_screen(ui: Ui<'_>) -> &'static str {
         }
         Screen::Jobs => {
             "Jobs by type, read every 2 s, and why jobs failed, every 15 s. ≥ marks a count that stopped early. Enter lists the \
-             jobs. To search, type / and an id, a type, an error, a state, or field=value for the payload."
+             jobs. To search, type / and some words: 4711, order=4711, or failed mail yesterday 3:00-3:15."
         }
         Screen::Leases => "All leases, stuck ones first. Enter opens the job, r releases its lease.",
         Screen::Workers => {

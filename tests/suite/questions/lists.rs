@@ -54,8 +54,12 @@ fn filter(exam: &Exam, options: &[&str], needs: Fact, matches: impl Fn(&Job) -> 
     }
     let has_all = |fact| table.records_all(&table.jobs(|_| true), fact);
     // A word may also be in an error.
-    let is_word = options[0] == "--search" && needs == Fact::Type;
-    if !listed.is_empty() && admits_a_lack(&ran) && has_all(needs) && (!is_word || has_all(Fact::Error)) {
+    let is_word = options[0] == "--search" && needs == Fact::Type || options[0] == "--find";
+    if !listed.is_empty()
+        && admits_a_lack(&ran)
+        && has_all(needs)
+        && (!is_word || has_all(Fact::Error) && has_all(Fact::Type))
+    {
         faults.insert("warns without a reason".to_owned());
     }
     exam.expect(faults.is_empty(), || format!("list {options:?} {faults:?}: {}", ran.err.trim()));
@@ -84,6 +88,7 @@ pub fn filters(exam: &Exam) {
     filter(exam, &["--search", "order=4795"], Fact::Payload, |job| job.order_no == 4795);
     filter(exam, &["--search", "to=c25@shop.example"], Fact::Payload, |job| job.n == 25);
     filter(exam, &["--search", "to=c96@shop.example"], Fact::Payload, |job| job.n == 96);
+    filter(exam, &["--find", "4795 C95@shop.example"], Fact::Payload, |job| job.n == 95);
     if let Some(column) = &exam.table.order_column {
         filter(exam, &["--column", &format!("{column}=4780")], Fact::Row, |job| job.order_no == 4780);
     }

@@ -88,7 +88,7 @@ fn literal(text: &str) -> String {
 }
 
 impl LibraryBuilder<'_> {
-    pub(super) fn error(&self) -> &str {
+    pub(in crate::queue) fn error(&self) -> &str {
         self.l.job.error.as_deref().unwrap_or("null")
     }
 

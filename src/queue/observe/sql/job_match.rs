@@ -19,6 +19,17 @@ pub(in crate::queue) struct Additions {
     /// On columns of the library's other tables, which may lack them.
     pub elsewhere: Vec<String>,
     pub payload: Option<String>,
+    pub terms: Vec<TermTest>,
+    /// Whether a running job's age counts from its due time, and not from the end of its lease.
+    pub ages_by_due_time: bool,
+}
+
+/// The condition for one word of a search.
+#[derive(Clone, Debug)]
+pub(in crate::queue) struct TermTest {
+    pub facts: &'static [Fact],
+    pub in_job_table: String,
+    pub elsewhere: String,
 }
 
 /// One condition of a filter, and the facts that it goes by.
@@ -81,6 +92,10 @@ impl LibraryBuilder<'_> {
             Test::on(&[Fact::Type, Fact::Error], format!("{TEXT} is null or {id} = {TEXT} or {has_text}")),
         ];
         tests.extend(columns.iter().map(|sql| Test::on(&[], sql.clone())));
+        for term in &additions.terms {
+            let sql = if self.is_in_job_table(source) { &term.in_job_table } else { &term.elsewhere };
+            tests.push(Test::on(term.facts, sql.clone()));
+        }
         tests.extend(additions.payload.clone().map(|sql| Test::on(&[Fact::Payload], sql)));
         tests
     }

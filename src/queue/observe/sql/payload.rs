@@ -1,5 +1,8 @@
 //! A payload as text. One in `bytea` is decoded if it's UTF-8, and no value makes a statement fail.
 
+use std::collections::BTreeSet;
+
+use crate::model::JobState;
 use crate::queue::sql::LibraryBuilder;
 use crate::text::quote_literal;
 
@@ -45,6 +48,27 @@ impl LibraryBuilder<'_> {
             Place::Bytes(sql) => format!("coalesce({}, encode({sql}, 'escape'))", decoded(sql)),
         };
         self.argument_places().into_iter().map(as_text).collect()
+    }
+
+    /// For each table with jobs, a statement for the start of some payloads. Those with the text $1 or $2 are among them.
+    pub(in crate::queue) fn payload_samples(&self, id: Option<&str>) -> BTreeSet<String> {
+        let text = format!("left(concat_ws(chr(10), {}), 4000)", self.searched_texts().join(", "));
+        let payload = self.types.excerpt("start", 4000);
+        let selects = ["strpos(start, $1) > 0", "strpos(start, $2) > 0", "true"]
+            .map(|test| format!("(select {payload} as payload from pgwake_sample where {test} limit 100)"))
+            .join("\nunion all ");
+        let mut all = BTreeSet::new();
+        for source in JobState::ALL.into_iter().flat_map(|state| self.l.sources(state)) {
+            let order = match id {
+                Some(id) if self.is_in_job_table(source) => format!(" order by {id} desc"),
+                _ => String::new(),
+            };
+            let from = self.from(source);
+            all.insert(format!(
+                "with pgwake_sample(start) as (select {text} from {from}{order} limit 5000)\n{selects}"
+            ));
+        }
+        all
     }
 
     /// The condition that a job has no payload, or one in which a search may miss a field.

@@ -94,7 +94,7 @@ impl LibraryBuilder<'_> {
     ) -> String {
         let matches = format!(
             "{}\n       and {}",
-            Test::all(&self.state_tests(state)),
+            Test::all(&self.state_tests(state, additions)),
             Test::all(&self.other_tests(source, additions))
         );
         // COALESCE keeps the order of the conditions, so that the payload comes last.
@@ -116,7 +116,11 @@ impl LibraryBuilder<'_> {
             }
         };
         let is_wanted = |state| {
-            if states.contains(&state) { Test::all(&self.state_tests(state)) } else { "false".to_owned() }
+            if states.contains(&state) {
+                Test::all(&self.state_tests(state, additions))
+            } else {
+                "false".to_owned()
+            }
         };
         let has_joins = JobState::ALL.iter().flat_map(|it| self.l.sources(*it)).any(|it| it.from.is_some());
         let in_no_state = match has_joins || !self.l.shows_other_states() {
@@ -143,11 +147,11 @@ impl LibraryBuilder<'_> {
         self.select_found(&of, &rows, order)
     }
 
-    pub(in crate::queue) fn state_tests(&self, state: JobState) -> Vec<Test> {
+    pub(in crate::queue) fn state_tests(&self, state: JobState, additions: &Additions) -> Vec<Test> {
         let is_running = state == JobState::Running;
         let is_expired = if is_running { self.is_expired() } else { "false".to_owned() };
         let mut tests = vec![Test::on(&[Fact::LeaseEnd], format!("{LIVE} or {is_expired}"))];
-        tests.extend(self.matches_in(state, is_running));
+        tests.extend(self.matches_in(state, is_running && !additions.ages_by_due_time));
         tests
     }
 
@@ -178,14 +182,15 @@ impl LibraryBuilder<'_> {
         let job = &self.l.job;
         format!(
             "(select b.state, b.id, {kind} as kind, b.due, b.attempts, b.most, b.holder, {error} as error, b.expiries,\n        \
-             b.ended, b.started, b.pgwake_recency as recency\n \
-             from (select {word} as state, {listed},\n       {ended} as ended, {started} as started,\n       \
+             b.ended, b.started, date_part('epoch', now() - b.began) as running_s, b.pgwake_recency as recency\n \
+             from (select {word} as state, {listed},\n       {ended} as ended, {started} as started, {began} as began,\n       \
              coalesce({ended}, {added}, {run_at}) as pgwake_recency\n       from {rows}{order} limit {LIMIT}) b)",
             kind = self.types.excerpt("b.kind", NAME),
             error = self.types.error_excerpt("b.error"),
             word = of.word,
             listed = self.listed(&self.kind(), &of.due, &format!("({})::text", self.error())),
             ended = of.ended,
+            began = self.finite(job.started_at.as_ref()),
             started = self.finite(job.started_at.as_ref().filter(|_| job.finished_at.is_some())),
             added = self.finite(job.created_at.as_ref()),
             run_at = self.finite(Some(&job.run_at)),

@@ -1,0 +1,215 @@
+//! The terms of a search as conditions in SQL, each with the words that say how it was read.
+
+use super::columns::Column;
+use super::conditions::Conditions;
+use super::field_pattern::{Sought, Value};
+use super::records::Fact;
+use super::sql::TermTest;
+use crate::model::search_terms::{SearchTerms, Term, is_one_of};
+use crate::postgres::{Error, Session};
+use crate::queue::Queue;
+use crate::queue::profile::squash;
+use crate::queue::sql::filter_params::FilterValues;
+use crate::text::{clean, quote_ident, quote_literal};
+
+/// The ways in which a job can meet one term.
+#[derive(Default)]
+struct Ways {
+    anywhere: Vec<String>,
+    in_job_table: Vec<String>,
+    elsewhere: Vec<String>,
+}
+
+struct Writer<'a> {
+    queue: &'a Queue,
+    columns: &'a [Column],
+    reads_payload: bool,
+    values: &'a mut FilterValues,
+    ways: Ways,
+}
+
+impl Queue {
+    pub(super) async fn add_terms(
+        &self,
+        session: &Session,
+        text: &str,
+        to: &mut Conditions,
+    ) -> Result<(), Error> {
+        let SearchTerms { states, has_failed, terms } = SearchTerms::parse(text);
+        if !states.is_empty() {
+            let words: Vec<&str> = states.iter().map(|state| state.word()).collect();
+            let failure = if has_failed { ", after a failure" } else { "" };
+            to.read_as.push(format!("the state is {}{failure}", words.join(" or ")));
+            to.values.has_failed |= has_failed;
+            to.keep_states(states);
+        }
+        let mut columns = self.columns_to_choose_by(session).await?;
+        let payload = self.builder().searched_texts().concat();
+        let is_denied = columns.iter().any(|column| !column.is_readable && column.is_in(&payload));
+        let reads_payload = !is_denied && self.lack_of(Fact::Payload).is_none();
+        columns.retain(|column| column.is_readable);
+        for term in &terms {
+            let mut writer = Writer {
+                queue: self,
+                columns: &columns,
+                reads_payload,
+                values: &mut to.values,
+                ways: Ways::default(),
+            };
+            let mut facts: &[Fact] = if is_denied {
+                &[Fact::Type, Fact::Error]
+            } else {
+                &[Fact::Type, Fact::Error, Fact::Payload]
+            };
+            let reading = match term {
+                Term::Word(word) => writer.word(word),
+                Term::Label(word) => writer.label(word),
+                Term::Field { name, value, as_word } => {
+                    let own = writer.own_field(name, value);
+                    let has_column = writer.column(name, value);
+                    writer.payload_field(name, value);
+                    if let Some(word) = as_word {
+                        writer.word(word);
+                    }
+                    to.has_column |= has_column;
+                    facts = &[];
+                    match own {
+                        Some((needed, meaning)) => {
+                            facts = needed;
+                            format!("the {meaning} {value}, or a field {name} is that")
+                        }
+                        None if has_column => format!("the column or payload field {name} is {value}"),
+                        None => {
+                            if !is_denied {
+                                facts = &[Fact::Payload];
+                                to.fields.push((name.clone(), value.clone()));
+                            }
+                            let or_text = if as_word.is_some() { ", or the job has this text" } else { "" };
+                            format!("the payload field {name} is {value}{or_text}")
+                        }
+                    }
+                }
+            };
+            let Ways { anywhere, in_job_table, elsewhere } = writer.ways;
+            let any =
+                |own: Vec<String>| [vec!["false".to_owned()], own, anywhere.clone()].concat().join(" or ");
+            to.additions.terms.push(TermTest {
+                facts,
+                in_job_table: any(in_job_table),
+                elsewhere: any(elsewhere),
+            });
+            to.read_as.push(clean(&reading));
+        }
+        if is_denied && !terms.is_empty() {
+            to.read_as.push("this role may not read payloads, so they weren't searched".to_owned());
+        }
+        Ok(())
+    }
+}
+
+impl Writer<'_> {
+    fn word(&mut self, word: &str) -> String {
+        let builder = self.queue.builder();
+        let value = Value::by_type(word).in_any_case();
+        for whole in [builder.id(), self.queue.inner.library.lease.holder.clone()] {
+            let test = self.equals(&whole, &value);
+            self.ways.anywhere.push(test);
+        }
+        self.contains(&format!("concat_ws(' ', {}, ({})::text)", builder.kind(), builder.error()), word);
+        // Attempts and the like would match every small number.
+        let known = &self.queue.inner.sql.job_with_payload;
+        let key = self.queue.inner.library.job.key.as_deref().unwrap_or_default();
+        for column in self.columns.iter().filter(|it| it.is_plain && (!it.is_in(known) || it.is_in(key))) {
+            let test = self.equals(&format!("t.{}", quote_ident(&column.name)), &value);
+            self.ways.in_job_table.push(test);
+        }
+        self.in_payload(&Sought::anywhere(&value));
+        format!("{word} is the id, a whole value, or in the type or error")
+    }
+
+    fn label(&mut self, word: &str) -> String {
+        self.word(word);
+        let name = squash(word);
+        if is_one_of(word, "id type error worker")
+            || self.columns.iter().any(|it| squash(&it.name) == format!("{name}id") || it.name == word)
+        {
+            self.ways.anywhere = vec!["true".to_owned()];
+            return format!("{word} only names the next word");
+        }
+        self.in_payload(&Sought::start_of_name(word));
+        format!("{word} starts a field's name, is a value, or is in the type or error")
+    }
+
+    /// A name that means the same in every table: the facts that it goes by, and how it's compared.
+    fn own_field(&mut self, name: &str, value: &str) -> Option<(&'static [Fact], &'static str)> {
+        let builder = self.queue.builder();
+        match squash(name).as_str() {
+            "id" | "job" | "jobid" => {
+                let test = self.equals(&builder.id(), &Value::by_type(value));
+                self.ways.anywhere.push(test);
+                Some((&[], "id is"))
+            }
+            "type" | "jobtype" | "class" | "task" => {
+                self.contains(&builder.kind(), value);
+                Some((&[Fact::Type], "type has"))
+            }
+            "error" | "err" | "exception" | "cause" => {
+                self.contains(&format!("({})", builder.error()), value);
+                Some((&[Fact::Error], "error has"))
+            }
+            "worker" | "holder" => {
+                let test = self.equals(&self.queue.inner.library.lease.holder, &Value::by_type(value));
+                self.ways.anywhere.push(test);
+                Some((&[Fact::Worker], "worker is"))
+            }
+            "payload" | "args" if self.reads_payload => {
+                self.in_payload(&Sought::anywhere(&Value::by_type(value)));
+                Some((&[Fact::Payload], "payload has"))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns whether the table has this column.
+    fn column(&mut self, name: &str, value: &str) -> bool {
+        let Some(column) = self.columns.iter().find(|column| column.name == name) else { return false };
+        self.ways.in_job_table.push(column.is(&self.values.bind(value.to_owned())));
+        let value = Value::by_type(value);
+        if column.is_in_job_table {
+            let test = self.equals(&format!("t.{}", quote_ident(name)), &value);
+            self.ways.in_job_table.push(test);
+        }
+        let test = self.equals(&format!("to_jsonb(t) ->> {}", quote_literal(name)), &value);
+        self.ways.elsewhere.push(test);
+        true
+    }
+
+    fn payload_field(&mut self, name: &str, value: &str) {
+        let value = Value::by_type(value);
+        // A name may have dots of its own.
+        self.in_payload(&Sought::field(&[], name, &value));
+        let Some((path, field)) = name.rsplit_once('.') else { return };
+        let parents: Vec<&str> = path.split('.').collect();
+        let payload = self.queue.builder().searched_texts().concat();
+        let starts_at_root = is_one_of(parents[0], "payload $")
+            || self.columns.iter().any(|it| it.name == parents[0] && it.is_in(&payload));
+        self.in_payload(&Sought::field(&parents[usize::from(starts_at_root)..], field, &value));
+    }
+
+    fn in_payload(&mut self, sought: &Sought) {
+        if self.reads_payload {
+            self.ways.anywhere.push(self.queue.payload_has(sought, self.values));
+        }
+    }
+
+    fn contains(&mut self, sql: &str, part: &str) {
+        let pattern = part.replace('\\', r"\\").replace('%', r"\%").replace('_', r"\_").replace('*', "%");
+        let pattern = self.values.bind(format!("%{pattern}%"));
+        self.ways.anywhere.push(format!("lower(({sql})::text) collate \"C\" like lower({pattern})"));
+    }
+
+    fn equals(&mut self, sql: &str, value: &Value<'_>) -> String {
+        let rough = value.rough().test(&format!("({sql})::text"), self.values);
+        format!("({rough} and ({sql})::text collate \"default\" ~ {})", self.values.bind(value.whole()))
+    }
+}
