@@ -3,6 +3,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+use super::search_terms::SearchTerms;
 use super::{JobAction, JobQuery, JobState, Moment, TypeCount};
 
 /// The jobs that meet all of these conditions. Without any, that's all jobs.
@@ -82,12 +83,17 @@ impl JobMatch {
 
     /// The jobs of a list.
     pub(crate) fn of_query(query: &JobQuery) -> Self {
+        // Some actions need the state to choose their statement.
+        let typed_state = match SearchTerms::parse(query.text.as_deref().unwrap_or_default()).states[..] {
+            [state] => Some(state),
+            _ => None,
+        };
         Self {
             find: query.text.clone(),
             added_since: query.added_since.map(Moment::At),
             added_before: query.added_before.map(Moment::At),
             job_type: query.key.clone(),
-            state: query.state,
+            state: query.state.or(typed_state),
             cause: query.cause.clone(),
             ended_since: query.ended_since.map(Moment::At),
             ended_before: query.ended_before.map(Moment::At),

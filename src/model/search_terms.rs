@@ -15,7 +15,7 @@ const STATE_WORDS: [(&str, &[JobState]); 9] = [
 ];
 const RETRY_WORDS: &str = "retrying retryable retries";
 /// They're skipped, unless the search has nothing else.
-const FILLERS: &str = "job jobs all the of for with in and that";
+const FILLERS: &str = "job jobs all the of for with in and or that show find";
 
 pub(crate) fn is_one_of(word: &str, list: &str) -> bool {
     list.split(' ').any(|known| known.eq_ignore_ascii_case(word))
@@ -75,6 +75,12 @@ impl SearchTerms {
     }
 
     fn add_word(&mut self, word: String) {
+        // As in `order id 4711`.
+        if looks_like_value(&word)
+            && matches!(&self.terms[..], [.., Term::Word(_), Term::Word(last)] if is_one_of(last, "id number"))
+        {
+            self.terms.pop();
+        }
         if looks_like_value(&word)
             && let Some(last) = self.terms.last_mut()
             && let Term::Word(label) = last

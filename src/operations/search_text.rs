@@ -137,6 +137,13 @@ fn parse_span(text: &str, now: DateTime<Utc>) -> Result<Range, BadTime> {
     whole
 }
 
+/// A time in a form that isn't read, such as `monday` or `12/30/2026`.
+fn looks_like_time(word: &str) -> bool {
+    const WORDS: &str = "monday tuesday wednesday thursday friday saturday sunday tonight tomorrow week month ago recent older \
+                         jan feb mar apr may jun jul aug sep oct nov dec";
+    is_one_of(word, WORDS) || word.replace(|c: char| c.is_ascii_digit(), "") == "//"
+}
+
 /// What to type instead of a search that has found nothing.
 pub(crate) fn search_hints(query: &JobQuery) -> Vec<String> {
     let text = query.text.as_deref().unwrap_or_default();
@@ -144,6 +151,9 @@ pub(crate) fn search_hints(query: &JobQuery) -> Vec<String> {
     let mut hints = Vec::new();
     match terms.as_slice() {
         [] => {}
+        _ if text.split(' ').any(looks_like_time) => {
+            hints.push("write a time as 3:00-3:15, yesterday, 2026-03-01 or last 7 days".to_owned());
+        }
         [Term::Word(word)] if is_one_of(word, "stuck expired slow hung") => {
             hints.push("to see how long jobs have run, try: running".to_owned());
         }
@@ -155,13 +165,16 @@ pub(crate) fn search_hints(query: &JobQuery) -> Vec<String> {
                 "the states are ready, scheduled, blocked, running, failed, cancelled and done".to_owned(),
             );
         }
-        [Term::Word(value) | Term::Field { value, .. }] if value.contains('*') => {}
+        [Term::Word(value) | Term::Field { value, .. }] if value.contains('*') || query.goes_by_time() => {}
         [Term::Word(value) | Term::Field { value, .. }] => {
             let quote = if value.contains(' ') { "\"" } else { "" };
             hints.push(format!("for a part of any value, try: {quote}*{}*{quote}", clean(value)));
         }
         [.., Term::Word(value)] if looks_like_value(value) => {
             hints.push(format!("every word must match; try only: {}", clean(value)));
+        }
+        [Term::Word(first) | Term::Field { value: first, .. }, Term::Word(second)] => {
+            hints.push(clean(&format!("every word must match; try only one, or: \"*{first} {second}*\"")));
         }
         _ => {
             hints.push("every word must match; try fewer, or put a value with spaces in quotes".to_owned())
@@ -171,7 +184,9 @@ pub(crate) fn search_hints(query: &JobQuery) -> Vec<String> {
         hints.push("try it without the state, or put that word in quotes to find it as text".to_owned());
     }
     if query.goes_by_time() {
-        hints.push("for jobs that haven't ended, put \"added\" before the time".to_owned());
+        hints.push(
+            "try it without the time, or put \"added\" before it for jobs that haven't ended".to_owned(),
+        );
     }
     hints
 }

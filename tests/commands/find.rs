@@ -60,6 +60,8 @@ async fn guessed_searches_find_their_jobs_and_no_others() {
     for (text, wanted) in [
         ("#4711", "11 13 15"),
         ("order 4711", "11"),
+        ("order_id 4711", "11"),
+        ("order id 4711", "11"),
         ("\"orderId\": 4711", "11"),
         ("42", "11 14"),
         ("payload.sum=42.0", "11"),

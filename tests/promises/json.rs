@@ -10,9 +10,10 @@ use crate::support::queue::migrated;
 use crate::support::{DEADLINE, copied, wait_until};
 
 /// Each command, and arguments that aren't part of its name in the list.
-const COMMANDS: [(&str, &[&str]); 5] = [
+const COMMANDS: [(&str, &[&str]); 6] = [
     ("status", &[]),
     ("job", &["6", "--payload", "--queue", "jobs"]),
+    ("job --list", &["--payload", "--queue", "jobs"]),
     ("job leases", &["--queue", "jobs"]),
     ("job failures", &["--queue", "jobs"]),
     ("doctor", &["--queue", "jobs"]),

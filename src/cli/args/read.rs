@@ -36,6 +36,9 @@ const MISPLACED: &str =
 
 const TOO_MANY: &str = "one argument too many, or a mistyped command; commands with arguments of their own take the database with -d";
 
+const ONLY_LISTS_FIND: &str =
+    "only a list has --find; an action reads the output of pgwake job --find TEXT --ids with \"-\"";
+
 impl Cli {
     /// Parses the command line. As usual with clap, `--help` and `--version` are returned as errors.
     pub fn read(args: impl IntoIterator<Item = OsString>) -> Result<Self, clap::Error> {
@@ -188,6 +191,9 @@ fn without_values(mut error: clap::Error) -> clap::Error {
     };
     let is_option = text(ContextKind::InvalidArg).starts_with('-');
     match error.kind() {
+        ErrorKind::UnknownArgument if text(ContextKind::InvalidArg) == "--find" => {
+            return clap::Error::raw(error.kind(), ONLY_LISTS_FIND);
+        }
         ErrorKind::UnknownArgument if is_option => {}
         ErrorKind::UnknownArgument | ErrorKind::InvalidSubcommand => {
             return clap::Error::raw(error.kind(), TOO_MANY);

@@ -20,15 +20,15 @@ pub(super) struct Value<'a> {
     text: &'a str,
     quoted: String,
     bare: String,
-    /// Every spelling contains this.
-    word: &'a str,
+    /// A LIKE pattern that every spelling contains.
+    words: String,
     ignores_case: bool,
 }
 
 impl<'a> Value<'a> {
     pub(super) fn exactly(text: &'a str) -> Self {
-        let word = if php_constant(text).is_some() { "" } else { longest_word(text) };
-        Self { text, quoted: spellings(text), bare: spellings(text), word, ignores_case: false }
+        let words = if php_constant(text).is_some() { String::new() } else { plain_words(text) };
+        Self { text, quoted: spellings(text), bare: spellings(text), words, ignores_case: false }
     }
 
     /// A number may have more zeros, and a UUID or an address another case. `*` stands for any text.
@@ -38,7 +38,7 @@ impl<'a> Value<'a> {
         let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
         let is_uuid = text.len() == 36 && text.chars().all(|c| c.is_ascii_hexdigit() || c == '-');
         if is_digits(whole.trim_start_matches('-')) && is_digits(fraction) {
-            value.word = longest_word(whole);
+            value.words = plain_words(whole);
             match fraction.trim_end_matches('0') {
                 "" => {
                     value.bare = format!(r"{whole}(?:\.0+)?");
@@ -61,7 +61,7 @@ impl<'a> Value<'a> {
     }
 
     pub(super) fn rough(&self) -> Rough {
-        Rough { pattern: format!("%{}%", self.word), ignores_case: self.ignores_case }
+        Rough { pattern: format!("%{}%", self.words), ignores_case: self.ignores_case }
     }
 
     /// For the text of a column.
@@ -88,8 +88,11 @@ impl Rough {
 }
 
 /// No format escapes ASCII letters and digits.
-fn longest_word(text: &str) -> &str {
-    text.split(|c: char| !c.is_ascii_alphanumeric()).max_by_key(|word| word.len()).unwrap_or_default()
+fn plain_words(text: &str) -> String {
+    text.split(|c: char| !c.is_ascii_alphanumeric())
+        .filter(|word| !word.is_empty())
+        .collect::<Vec<_>>()
+        .join("%")
 }
 
 /// Two regular expressions for PostgreSQL. A large one is slow, so it's only tried on texts that may have its format.
@@ -124,7 +127,7 @@ impl Sought {
         if parents.is_empty() {
             formats.push(FormatPattern { sign: "^[^[{]", exact: in_java(field, value) });
         }
-        let pattern = format!("%{}%{}%", longest_word(field), value.word);
+        let pattern = format!("%{}%{}%", plain_words(field), value.words);
         Self { rough: Rough { pattern, ..value.rough() }, ..Self::of(value, formats) }
     }
 
@@ -150,10 +153,11 @@ impl Sought {
         Self::of(value, formats)
     }
 
-    /// `order` finds `orderId` and `last_order`.
+    /// `order` and `order_id` find `orderId` and `last_order_id`.
     pub(super) fn start_of_name(word: &str) -> Self {
         let value = Value::exactly(word).in_any_case();
-        let exact = format!(r#"(?:^|[^a-z]){}\w*(?:{QUOTE}|\\+u0022)? ?[:;=\n]"#, value.bare);
+        let exact =
+            format!(r#"(?:^|[^a-z]){}\w*(?:{QUOTE}|\\+u0022)? ?[:;=\n]"#, value.bare.replace(r"\_", "_?"));
         Self::of(&value, vec![FormatPattern { sign: "", exact }])
     }
 

@@ -93,11 +93,11 @@ impl Queue {
             let Ways { anywhere, in_job_table, elsewhere } = writer.ways;
             let any =
                 |own: Vec<String>| [vec!["false".to_owned()], own, anywhere.clone()].concat().join(" or ");
-            to.additions.terms.push(TermTest {
-                facts,
-                in_job_table: any(in_job_table),
-                elsewhere: any(elsewhere),
-            });
+            // Most jobs meet a label, so it's tested last.
+            let at = if matches!(term, Term::Label(_)) { to.additions.terms.len() } else { 0 };
+            to.additions
+                .terms
+                .insert(at, TermTest { facts, in_job_table: any(in_job_table), elsewhere: any(elsewhere) });
             to.read_as.push(clean(&reading));
         }
         if is_denied && !terms.is_empty() {
@@ -137,7 +137,7 @@ impl Writer<'_> {
             return format!("{word} only names the next word");
         }
         self.in_payload(&Sought::start_of_name(word));
-        format!("{word} starts a field's name, is a value, or is in the type or error")
+        format!("{word} is a field, a value, or in the type or error")
     }
 
     /// A name that means the same in every table: the facts that it goes by, and how it's compared.

@@ -105,7 +105,8 @@ impl App {
             && text.parse::<u64>().is_ok()
             && !self.jobs().iter().any(|job| job.id.contains(text));
         // The date makes no difference to whether the text has a time.
-        let is_time = !parse_search(text, DateTime::UNIX_EPOCH).is_ok_and(|query| !query.goes_by_time());
+        let is_time = !parse_search(text, DateTime::UNIX_EPOCH)
+            .is_ok_and(|query| !query.goes_by_time() && query.added_since.or(query.added_before).is_none());
         self.can_search() && !text.is_empty() && (table.order.is_empty() || is_other_id || is_time)
     }
 

@@ -460,7 +460,8 @@ pub(super) fn change_filter(app: &mut App, change: impl FnOnce(&mut String)) {
     let list = app.list();
     let filter = &mut app.table_mut(list).filter;
     change(filter);
-    *filter = filter.chars().take(crate::operations::MAX_SEARCH_CHARS).collect();
+    // With one more, a search that's too long is refused and not cut.
+    *filter = filter.chars().take(crate::operations::MAX_SEARCH_CHARS + 1).collect();
     // a person who types a filter looks for another row
     if app.typing && list == List::Queues {
         app.table_mut(list).selection = selection::Selection::default();
