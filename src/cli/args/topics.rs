@@ -40,7 +40,7 @@ pub(super) const TOPICS: &[Topic] = &[
     ], &[]),
     topic("job", &[
         Example("job 4711 -d shop", "Say why this job doesn't run"),
-        Example("job --find 'failed mail today' -d shop", "Find jobs"),
+        Example("job --find order=4711 -d shop", "Find jobs by a value, state or time"),
         Example("job failures -d shop", "Group the failed jobs by cause"),
     ], &[]),
     topic("leases", &[Example("job leases -d shop", "List who runs which job")], &[]),
