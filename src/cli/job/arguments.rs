@@ -50,7 +50,7 @@ pub struct Choice {
     /// Only jobs in this state: ready, scheduled, blocked, running, failed, cancelled or done.
     #[arg(long, value_name = "STATE", value_parser = parse_state)]
     pub state: Option<JobState>,
-    /// Only jobs that have been due for this long. For release, and with --expired: whose lease expired this long ago.
+    /// Only jobs that have been due for this long. For release, and in a list of expired leases: whose lease expired this long ago.
     #[arg(long, value_name = "TIME", value_parser = parse_long_time)]
     pub older_than: Option<Duration>,
 }

@@ -1,8 +1,8 @@
 //! The terms of a search as conditions in SQL, each with the words that say how it was read.
 
-use super::columns::Column;
 use super::conditions::Conditions;
 use super::field_pattern::{Sought, Value};
+use super::filter_columns::Column;
 use super::records::Fact;
 use super::sql::TermTest;
 use crate::model::search_terms::{SearchTerms, Term, is_one_of};
