@@ -256,6 +256,9 @@ fn on_operation_event(app: &mut App, event: &ActionEvent, now: Now) {
 impl App {
     /// Replaces the data with the data from `other`. Keeps the current screen and selection.
     pub(super) fn replace_data(&mut self, other: App) {
+        for (own, theirs) in self.lists.iter_mut().zip(&other.lists) {
+            own.widest.clone_from(&theirs.widest);
+        }
         let shown = self.queue().map(|queue| queue.name.clone());
         self.world = other.world;
         self.problem_lines = other.problem_lines;
