@@ -31,9 +31,17 @@ impl Scene {
     }
 
     fn dashboard(&self) -> Screen {
+        self.dashboard_with(&[])
+    }
+
+    fn dashboard_with(&self, options: &[&str]) -> Screen {
         let config = program::home().join(format!("{}-first-key.toml", self.db.name));
         std::fs::write(&config, format!("{}command = ['true']", super::PATIENT_WORKER)).unwrap();
-        Screen::start(&["-d", self.db.conninfo(), "--config", config.to_str().unwrap()], &[], (110, 42))
+        Screen::start(
+            &[&["-d", self.db.conninfo(), "--config", config.to_str().unwrap()], options].concat(),
+            &[],
+            (110, 42),
+        )
     }
 
     /// It finds jobs only at its start, and by a wake-up.
@@ -194,6 +202,33 @@ async fn nothing_finishes_is_helped_by_release() {
         worker("box", "1 h", ""),
     ];
     Scene::own(&rows).await.work_goes_on("nothing finishes", "r release 1 job, if", "1").await;
+}
+
+#[tokio::test]
+async fn nothing_starts_is_helped_by_worker() {
+    let db = crate::support::database().await;
+    let scene = Scene { client: db.connect().await, db };
+    run(&scene.client,
+        "create table mail_jobs (id bigserial primary key, payload jsonb default '{}', status text default 'pending',
+           run_at timestamptz default now() - interval '2 min', finished_at timestamptz);
+         insert into mail_jobs (status, run_at, finished_at)
+         select 'done', t, t from generate_series(now() - interval '4 min', now() - interval '3 min', '1 s') t;
+         insert into mail_jobs default values").await;
+    let profile = program::home().join(format!("{}-mail.toml", scene.db.name));
+    let text = "table = 'mail_jobs'
+        columns = { id = 'id', status = 'status', payload = 'payload', run_at = 'run_at', finished_at = 'finished_at' }
+        states = { ready = 'pending', running = 'running', done = 'done', failed = 'failed' }";
+    std::fs::write(&profile, text).unwrap();
+    let mut screen = scene.dashboard_with(&["--profile", profile.to_str().unwrap()]);
+    press_first_key(&mut screen, "no job starts", "w start", "");
+    scene.until("bool_and(status = 'done') from mail_jobs").await;
+}
+
+#[tokio::test]
+async fn leftovers_is_helped_by_worker() {
+    let rows =
+        [ready("mail", 1, "-1 h"), ended("done", 200, "200 s", "1 s"), worker("box", "1 h", "charge")];
+    Scene::own(&rows).await.is_helped("no worker serves", "w start", "", FIRST_IS_DONE).await;
 }
 
 #[tokio::test]

@@ -6,6 +6,7 @@ use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::since::{Clues, Since};
+use crate::diagnosis::rule::summary::Summary;
 use crate::model::constants::FORGOTTEN_AFTER;
 use crate::model::{JobMatch, JobState, Quality, TypeCount};
 use crate::text::{age, counted};
@@ -23,9 +24,9 @@ finding! {
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
     folds: Folds::Under(|cause| *cause == super::never_claimed::FINDING),
-    rows: Rows::By(forgotten),
+    rows: Rows::By(rows),
     leads_to: LeadsTo::Jobs,
-    remedies: &[Remedy::Release, Remedy::GiveUp],
+    remedies: &[Remedy::StartWorker, Remedy::Release, Remedy::GiveUp],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
@@ -86,6 +87,11 @@ fn judge(facts: Facts<'_>) -> Judged {
         set.ids = Some(jobs.iter().map(|job| job.id.clone()).collect());
     }
     judged.about(set)
+}
+
+fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
+    let is_unserved = why_unserved(facts).is_some() || why_probably_unserved(facts).is_some();
+    forgotten(facts, if is_unserved { row } else { row.without(Remedy::StartWorker) })
 }
 
 /// The types whose oldest job is a leftover, and that should have a worker all the time.

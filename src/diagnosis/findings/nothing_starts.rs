@@ -1,6 +1,8 @@
 //! Jobs are due and none starts, for a reason that pgwake can't see.
 
 use super::{Facts, Judged, finding};
+use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::rule::summary::Summary;
 use crate::model::{JobMatch, JobState};
 use crate::text::age;
 
@@ -17,9 +19,9 @@ finding! {
     stops_claims: StopsClaims::Symptom,
     may_be_lockout: true,
     folds: Folds::Under(|cause| cause.delays_jobs() || *cause == super::type_waits::FINDING),
-    rows: Rows::Plain,
+    rows: Rows::By(rows),
     leads_to: LeadsTo::Workers,
-    remedies: &[],
+    remedies: &[Remedy::StartWorker],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
@@ -48,4 +50,10 @@ fn judge(facts: Facts<'_>) -> Judged {
             facts.about_workers()
         ))
         .advising(facts.on_demand_advice())
+}
+
+/// A hand-written table never proves that its workers are gone.
+fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
+    let has_worker = facts.sample.live_workers().next().is_some() || facts.has_worker_session();
+    vec![if has_worker { row.without(Remedy::StartWorker) } else { row }]
 }

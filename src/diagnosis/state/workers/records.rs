@@ -49,7 +49,7 @@ impl<'a> Facts<'a> {
         self.sample.activity.sessions.current().copied()
     }
 
-    pub(in crate::diagnosis::state) fn has_worker_session(&self) -> bool {
+    pub(in crate::diagnosis) fn has_worker_session(&self) -> bool {
         self.worker_sessions().is_some_and(|sessions| sessions.workers > 0)
     }
 
