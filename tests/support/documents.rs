@@ -81,7 +81,7 @@ pub fn libraries() -> String {
          * **Actions**: \"yes\" means that a test runs the action on the real library, and compares the rows with those of the \
          library's own operation, if it has one. \"From its source\" means that it was only compared with the library's code. \
          After a \"no\", pgwake says why if you try.\n\
-         * **Search**: whether [`--search order=4711`](../screens-and-keys.md#find-a-job) reads the library's default payloads.\n\
+         * **Search**: whether [`--find order=4711`](../screens-and-keys.md#find-a-job) reads the library's default payloads.\n\
          * **Schedules**: whether pgwake reads the library's recurring jobs.\n\
          * **Claim success** is [an estimate](claims-and-reconnects.md#claim-success) that needs `pg_stat_statements`. \
          \"with one queue\" means that several queues also need `pg_stat_statements.track = all`.\n\
