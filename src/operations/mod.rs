@@ -17,6 +17,7 @@ mod near_misses;
 mod one_job;
 mod pauses;
 mod release;
+mod search_dialects;
 mod search_text;
 mod sessions;
 mod times;

@@ -2,11 +2,12 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 
+use super::search_dialects::{advice, translate};
 use super::times::{BadTime, parse_range_at};
 use crate::model::search_terms::{
     SearchTerms, Term, is_filler, is_one_of, looks_like_value, split_field, split_words, unquoted,
 };
-use crate::model::{JobQuery, Moment};
+use crate::model::{JobQuery, JobState, Moment};
 use crate::text::clean;
 
 pub(crate) const MAX_SEARCH_CHARS: usize = 200;
@@ -35,7 +36,8 @@ pub(crate) fn parse_search(text: &str, now: DateTime<Utc>) -> Result<JobQuery, B
     if text.chars().count() > MAX_SEARCH_CHARS {
         return Err(BadSearch::TooLong);
     }
-    let words = split_words(text);
+    let text = translate(text);
+    let words = split_words(&text);
     if words.iter().all(|word| unquoted(word).is_empty()) {
         return Err(BadSearch::Empty);
     }
@@ -145,20 +147,26 @@ fn looks_like_time(word: &str) -> bool {
 }
 
 /// What to type instead of a search that has found nothing.
-pub(crate) fn search_hints(query: &JobQuery) -> Vec<String> {
+pub(crate) fn search_hints(query: &JobQuery, unknown_fields: &[String]) -> Vec<String> {
     let text = query.text.as_deref().unwrap_or_default();
     let SearchTerms { states, terms, .. } = SearchTerms::parse(text);
+    let says_long = text.split(' ').any(|word| is_one_of(word, "stuck expired slow hung long longer"));
+    if (states.is_empty() && says_long)
+        || (states == [JobState::Running] && (says_long || query.goes_by_time() || text.contains('>')))
+    {
+        return vec!["to see how long jobs have run, try: running".to_owned()];
+    }
+    if let Some(advice) = advice(text) {
+        return [&[advice], unknown_fields].concat();
+    }
+    if !unknown_fields.is_empty() {
+        return unknown_fields.to_vec();
+    }
     let mut hints = Vec::new();
     match terms.as_slice() {
         [] => {}
         _ if text.split(' ').any(looks_like_time) => {
             hints.push("write a time as 3:00-3:15, yesterday, 2026-03-01 or last 7 days".to_owned());
-        }
-        [Term::Word(word)] if is_one_of(word, "stuck expired slow hung") => {
-            hints.push("to see how long jobs have run, try: running".to_owned());
-        }
-        _ if text.contains(['<', '>']) || text.contains("!=") => {
-            hints.push("a search finds only equal values, as in attempts=3".to_owned());
         }
         [Term::Field { name, .. }] if is_one_of(name, "state status is") => {
             hints.push(
@@ -174,7 +182,9 @@ pub(crate) fn search_hints(query: &JobQuery) -> Vec<String> {
             hints.push(format!("every word must match; try only: {}", clean(value)));
         }
         [Term::Word(first) | Term::Field { value: first, .. }, Term::Word(second)] => {
-            hints.push(clean(&format!("every word must match; try only one, or: \"*{first} {second}*\"")));
+            hints.push(clean(&format!(
+                "every word must match, with its accents; try only one, or: \"*{first} {second}*\""
+            )));
         }
         _ => {
             hints.push("every word must match; try fewer, or put a value with spaces in quotes".to_owned())
@@ -246,7 +256,7 @@ mod tests {
             assert_eq!(split_words(&text).concat().replace(' ', ""), text.replace(' ', ""), "seed {seed}");
             if let Ok(query) = parse_search(&text, now()) {
                 assert_ne!(query, JobQuery::default(), "seed {seed}: {text} would match all jobs");
-                assert!(search_hints(&query).len() <= 3, "seed {seed}");
+                assert!(search_hints(&query, &[]).len() <= 3, "seed {seed}");
             }
             let inner = text.replace('"', "x");
             let quoted = parse_search(&format!("\"{inner}\""), now()).unwrap().text.unwrap();

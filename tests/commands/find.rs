@@ -63,6 +63,8 @@ async fn guessed_searches_find_their_jobs_and_no_others() {
         ("order_id 4711", "11"),
         ("order id 4711", "11"),
         ("\"orderId\": 4711", "11"),
+        ("failed mails", "12"),
+        ("error LIKE '%fus%'", "12"),
         ("42", "11 14"),
         ("payload.sum=42.0", "11"),
         ("Jörg", "12"),

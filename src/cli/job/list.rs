@@ -123,9 +123,7 @@ pub(super) async fn run(
                 advice
                     .extend(listed.unknown_fields.iter().map(|doubt| format!("{}: {doubt}", listed.queue)));
             }
-            if advice.is_empty() {
-                advice = search_hints(query);
-            }
+            advice = search_hints(query, &advice);
         } else {
             for queue in &queues {
                 advice.extend(

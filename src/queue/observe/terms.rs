@@ -115,7 +115,10 @@ impl Writer<'_> {
             let test = self.equals(&whole, &value);
             self.ways.anywhere.push(test);
         }
-        self.contains(&format!("concat_ws(' ', {}, ({})::text)", builder.kind(), builder.error()), word);
+        self.contains(
+            &format!("concat_ws(' ', {}, ({})::text)", builder.kind(), builder.error()),
+            singular(word),
+        );
         // Attempts and the like would match every small number.
         let known = &self.queue.inner.sql.job_with_payload;
         let key = self.queue.inner.library.job.key.as_deref().unwrap_or_default();
@@ -124,6 +127,9 @@ impl Writer<'_> {
             self.ways.in_job_table.push(test);
         }
         self.in_payload(&Sought::anywhere(&value));
+        if singular(word) != word {
+            return format!("{word} is a whole value, or {} is in the type or error", singular(word));
+        }
         format!("{word} is the id, a whole value, or in the type or error")
     }
 
@@ -211,5 +217,19 @@ impl Writer<'_> {
     fn equals(&mut self, sql: &str, value: &Value<'_>) -> String {
         let rough = value.rough().test(&format!("({sql})::text"), self.values);
         format!("({rough} and ({sql})::text collate \"default\" ~ {})", self.values.bind(value.whole()))
+    }
+}
+
+/// People ask for `receipts` and `timeouts`.
+fn singular(word: &str) -> &str {
+    match word.strip_suffix('s') {
+        Some(stem)
+            if stem.len() > 3
+                && stem.chars().all(|c| c.is_ascii_lowercase())
+                && !stem.ends_with(['s', 'u', 'i']) =>
+        {
+            stem
+        }
+        _ => word,
     }
 }

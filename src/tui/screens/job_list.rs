@@ -97,11 +97,7 @@ fn notes(ui: Ui<'_>, view: &JobsView, list: &JobList, width: usize) -> Vec<Vec<P
         lines.push(vec![ui.piece(line, Role::Dim)]);
     }
     if !progress.is_running && list.jobs.value().is_some_and(Vec::is_empty) {
-        let hints = if progress.unknown_fields.is_empty() {
-            search_hints(&list.query)
-        } else {
-            progress.unknown_fields.clone()
-        };
+        let hints = search_hints(&list.query, &progress.unknown_fields);
         for line in hints.iter().flat_map(|hint| wrap(hint, width)) {
             lines.push(vec![ui.piece(line, Role::Accent)]);
         }
