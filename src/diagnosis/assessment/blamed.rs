@@ -26,7 +26,7 @@ impl Blamed {
     pub(super) fn find(facts: Facts<'_>, problems: &[(&'static Finding, Judged)]) -> Self {
         let mut blamed = Self::default();
         for (finding, judged) in problems {
-            if let Rows::By(rows) = finding.rows
+            if let Rows::By(rows) | Rows::Amended(rows) = finding.rows
                 && judged.verdict == Verdict::Bad
                 && judged.culprits.iter().any(|culprit| matches!(culprit, Culprit::Lease(_)))
             {

@@ -28,7 +28,7 @@ impl Subject {
     fn of(finding: &Finding, culprits: &[Culprit]) -> Option<Self> {
         let job_type = match (culprits.last(), finding.rows) {
             (Some(Culprit::Failures { job_type, .. }), _) => job_type.clone(),
-            (_, Rows::Plain) => None,
+            (_, Rows::Plain | Rows::Amended(_)) => None,
             _ => return None,
         };
         Some(Self { finding: finding.name, job_type })

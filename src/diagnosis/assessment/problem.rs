@@ -189,7 +189,7 @@ fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -
     let plain = Summary { remedies: finding.remedies.to_vec(), ..plain };
     let summaries = match finding.rows {
         Rows::Plain => vec![plain],
-        Rows::By(open) => open(facts, plain),
+        Rows::By(open) | Rows::Amended(open) => open(facts, plain),
         Rows::Lasting { open, .. } => open(facts, &start_of, plain),
     };
     let mut rows = Vec::new();

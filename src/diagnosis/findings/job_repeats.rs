@@ -22,7 +22,7 @@ finding! {
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
     folds: Folds::Never,
-    rows: Rows::By(rows),
+    rows: Rows::Amended(rows),
     leads_to: LeadsTo::Jobs,
     remedies: &[Remedy::GiveUp],
 }

@@ -19,7 +19,7 @@ finding! {
     stops_claims: StopsClaims::Symptom,
     may_be_lockout: true,
     folds: Folds::Under(|cause| cause.delays_jobs() || *cause == super::type_waits::FINDING),
-    rows: Rows::By(rows),
+    rows: Rows::Amended(rows),
     leads_to: LeadsTo::Workers,
     remedies: &[Remedy::StartWorker],
 }

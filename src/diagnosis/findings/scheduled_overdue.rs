@@ -20,7 +20,7 @@ finding! {
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
     folds: Folds::Under(Finding::stops_queue),
-    rows: Rows::By(rows),
+    rows: Rows::Amended(rows),
     leads_to: LeadsTo::Workers,
     remedies: &[Remedy::RunNow],
 }

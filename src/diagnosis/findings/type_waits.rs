@@ -22,7 +22,7 @@ finding! {
     stops_claims: StopsClaims::No,
     may_be_lockout: true,
     folds: Folds::Under(Finding::stops_queue),
-    rows: Rows::By(rows),
+    rows: Rows::Amended(rows),
     leads_to: LeadsTo::Jobs,
     remedies: &[Remedy::StartWorker, Remedy::GiveUp],
 }

@@ -92,6 +92,8 @@ pub(in crate::diagnosis) enum Folds {
 pub(in crate::diagnosis) enum Rows {
     /// One row with the title, the culprits and the evidence, which has the whole damage.
     Plain,
+    /// The plain row with other keys or jobs. It's still one problem, with one start.
+    Amended(fn(Facts<'_>, Summary) -> Vec<Summary>),
     By(fn(Facts<'_>, Summary) -> Vec<Summary>),
     /// Its damage outlasts it, and counts from its start.
     Lasting {
