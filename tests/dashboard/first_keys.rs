@@ -214,6 +214,8 @@ async fn nothing_starts_is_helped_by_worker() {
          insert into mail_jobs (status, run_at, finished_at)
          select 'done', t, t from generate_series(now() - interval '4 min', now() - interval '3 min', '1 s') t;
          insert into mail_jobs default values").await;
+    // Its last statement must not look like a worker's.
+    run(&scene.client, "select 1").await;
     let profile = program::home().join(format!("{}-mail.toml", scene.db.name));
     let text = "table = 'mail_jobs'
         columns = { id = 'id', status = 'status', payload = 'payload', run_at = 'run_at', finished_at = 'finished_at' }
