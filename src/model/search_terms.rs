@@ -51,7 +51,8 @@ impl SearchTerms {
             }
             match split_field(word) {
                 Some((name, value))
-                    if is_one_of(name, "state status is") && all.add_state(unquoted(value)) => {}
+                    if is_one_of(name, "state status is")
+                        && all.add_state(usual_state(unquoted(value))) => {}
                 Some((name, value)) => all.terms.push(Term::Field {
                     name: name.to_owned(),
                     value: plain_value(value),
@@ -104,6 +105,35 @@ impl SearchTerms {
     }
 }
 
+/// These words name a state only after `state:`.
+fn usual_state(word: &str) -> &str {
+    if is_one_of(word, "error fail failure") {
+        "failed"
+    } else if is_one_of(word, "ok success complete") {
+        "done"
+    } else {
+        word
+    }
+}
+
+/// A field's value such as `>=90`. Both parts are safe in SQL.
+pub(crate) struct Bound<'a> {
+    pub sign: &'static str,
+    pub number: &'a str,
+}
+
+impl<'a> Bound<'a> {
+    pub(crate) fn parse(value: &'a str) -> Option<Self> {
+        let sign = ["<=", ">=", "<", ">"].into_iter().find(|sign| value.starts_with(sign))?;
+        let number = &value[sign.len()..];
+        is_number(number).then_some(Self { sign, number })
+    }
+}
+
+pub(crate) fn is_number(text: &str) -> bool {
+    text.parse::<f64>().is_ok() && text.chars().all(|c| c.is_ascii_digit() || "-.".contains(c))
+}
+
 pub(crate) fn is_filler(word: &str) -> bool {
     is_one_of(word, FILLERS)
 }
@@ -143,7 +173,7 @@ fn word_length(text: &str) -> usize {
     text.len()
 }
 
-fn is_name(text: &str) -> bool {
+pub(crate) fn is_name(text: &str) -> bool {
     !text.is_empty()
         && !text.starts_with(|c: char| c.is_ascii_digit())
         && text.chars().all(|c| c.is_alphanumeric() || "_-.$@[]".contains(c))

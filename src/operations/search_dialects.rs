@@ -1,23 +1,71 @@
 //! What people bring to a search from SQL, mail programs and log viewers. Some of it is translated, and the rest gets advice.
 
-use crate::model::search_terms::{is_filler, is_one_of, split_field, split_words, unquoted};
+use crate::model::search_terms::{
+    Bound, SearchTerms, is_filler, is_name, is_number, is_one_of, split_field, split_words, unquoted,
+};
 use crate::text::clean;
 
 /// The same search in our own words.
 pub(super) fn translate(text: &str) -> String {
     let mut words: Vec<String> = Vec::new();
-    let mut typed = split_words(text).into_iter().peekable();
-    while let Some(word) = typed.next() {
-        if is_one_of(word, "like ilike")
-            && let Some(name) = words.last_mut()
-            && let Some(pattern) = typed.next_if(|next| next.contains('%') || next.starts_with('\''))
-        {
-            *name += &format!("={}", pattern.replace('%', "*"));
-        } else if !(words.is_empty() && typed.peek().is_some() && is_one_of(word, "where")) {
-            words.push(translate_word(word));
-        }
+    let typed = split_words(text);
+    let mut rest = typed.as_slice();
+    if let [first, others @ ..] = rest
+        && !others.is_empty()
+        && is_one_of(first, "where")
+    {
+        rest = others;
     }
-    words.join(" ")
+    loop {
+        rest = match rest {
+            [] => return words.join(" "),
+            [name, like, pattern, after @ ..]
+                if is_one_of(like, "like ilike") && pattern.contains(['%', '\'']) =>
+            {
+                words.push(format!("{}={}", translate_word(name), pattern.replace('%', "*")));
+                after
+            }
+            [name, between, low, and, high, after @ ..]
+                if is_one_of(between, "between")
+                    && is_one_of(and, "and")
+                    && is_number(low)
+                    && is_number(high)
+                    && is_field(name) =>
+            {
+                words.push(format!("{name}=>={low} {name}=<={high}"));
+                after
+            }
+            [name, sign, number, after @ ..]
+                if is_one_of(sign, "< <= > >= over above under below")
+                    && is_number(number)
+                    && is_field(name) =>
+            {
+                let sign = if is_one_of(sign, "over above") {
+                    ">"
+                } else if is_one_of(sign, "under below") {
+                    "<"
+                } else {
+                    sign
+                };
+                words.push(format!("{name}={sign}{number}"));
+                after
+            }
+            // Errors spell it in both ways.
+            [timed, out, after @ ..] if is_one_of(timed, "timed") && is_one_of(out, "out") => {
+                words.push("time*out".to_owned());
+                after
+            }
+            [word, after @ ..] => {
+                words.push(translate_word(word));
+                after
+            }
+        };
+    }
+}
+
+/// A state isn't, as in `failed between 3 and 4`.
+fn is_field(word: &str) -> bool {
+    is_name(word) && SearchTerms::parse(word).states.is_empty() && !is_filler(word)
 }
 
 fn translate_word(word: &str) -> String {
@@ -30,6 +78,12 @@ fn translate_word(word: &str) -> String {
     }
     if word.len() > 2 && word.starts_with('%') && word.ends_with('%') {
         return word.replace('%', "*");
+    }
+    if let Some(at) = word.find(['<', '>'])
+        && is_field(&word[..at])
+        && Bound::parse(&word[at..]).is_some()
+    {
+        return format!("{}={}", &word[..at], &word[at..]);
     }
     match split_field(word) {
         Some((name, value)) if is_one_of(name, "newer_than newer last") && is_age(value) => {
@@ -74,19 +128,10 @@ pub(super) fn advice(text: &str) -> Option<String> {
             let kept = if word.starts_with("!=") { &before[..at.saturating_sub(1)] } else { before };
             return Some(instead("a search can't leave jobs out, so name those that you want", kept));
         }
-        if is_compared || word.contains(['<', '>']) {
-            let is_sign = |c: char| "<>=:".contains(c);
-            let (name, value) =
-                if is_compared { ("", "") } else { word.split_once(is_sign).unwrap_or_default() };
-            let name = if name.is_empty() { before.last().copied().unwrap_or("attempts") } else { name };
-            let value = Some(value.trim_matches(is_sign)).filter(|value| !value.is_empty()).unwrap_or(next);
-            return Some(match value.parse::<f64>() {
-                Ok(_) => instead("a search finds only equal values", &[&format!("{name}={value}")]),
-                Err(_) => {
-                    "a search can't compare; write a time as last 2 hours, since 3:00 or before yesterday"
-                        .to_owned()
-                }
-            });
+        let is_bound = split_field(word)
+            .is_some_and(|(name, value)| !name.contains('.') && Bound::parse(value).is_some());
+        if is_compared || (word.contains(['<', '>']) && !is_bound) {
+            return Some("compare a field without its path to a number, as in amount>90, and write a time as last 2 hours or since 3:00".to_owned());
         }
     }
     None
@@ -107,6 +152,7 @@ mod tests {
         for (typed, ours) in [
             ("where error LIKE '%timeout%'", "error='*timeout*'"),
             ("payload->'customer'->>'id'='7'", "payload.customer.id='7'"),
+            ("sum>9 sum under 20 n between 1 and 2", "sum=>9 sum=<20 n=>=1 n=<=2"),
             ("@order:4711 newer_than:1h", "order:4711 since:1h"),
             (
                 "@class=Mail @example.com last:Smith looks like this",
@@ -123,8 +169,6 @@ mod tests {
             ("failed AND (timeout OR declined)", "failed timeout"),
             ("order_id IN (1, 2)", "1"),
             ("failed -declined", "failed"),
-            ("amount:>90", "amount=90"),
-            ("amount between 20 and 25", "amount=20"),
         ] {
             assert_eq!(advice(typed).unwrap().split_once("try: ").unwrap().1, better);
         }

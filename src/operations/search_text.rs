@@ -102,7 +102,7 @@ fn parse_phrase(text: &str, now: DateTime<Utc>) -> Result<Range, BadTime> {
             parse_range_at(&format!("1 {rest}"), now)
         }
         "last" | "past" | "since" => Ok([start()?, None]),
-        "after" if rest.contains([':', '-']) => Ok([start()?, None]),
+        "after" if rest.contains([':', '-']) || is_one_of(rest, "yesterday today") => Ok([start()?, None]),
         "before" | "until" => Ok([None, start()?]),
         "from" | "between" => parse_span(rest, now),
         "at" | "around" => {
@@ -173,7 +173,8 @@ pub(crate) fn search_hints(query: &JobQuery, unknown_fields: &[String]) -> Vec<S
                 "the states are ready, scheduled, blocked, running, failed, cancelled and done".to_owned(),
             );
         }
-        [Term::Word(value) | Term::Field { value, .. }] if value.contains('*') || query.goes_by_time() => {}
+        [Term::Word(value) | Term::Field { value, .. }]
+            if value.contains(['*', '<', '>']) || query.goes_by_time() => {}
         [Term::Word(value) | Term::Field { value, .. }] => {
             let quote = if value.contains(' ') { "\"" } else { "" };
             hints.push(format!("for a part of any value, try: {quote}*{}*{quote}", clean(value)));
@@ -183,7 +184,7 @@ pub(crate) fn search_hints(query: &JobQuery, unknown_fields: &[String]) -> Vec<S
         }
         [Term::Word(first) | Term::Field { value: first, .. }, Term::Word(second)] => {
             hints.push(clean(&format!(
-                "every word must match, with its accents; try only one, or: \"*{first} {second}*\""
+                "every word must match, so write * for a letter that may have an accent; try one word, or: \"*{first} {second}*\""
             )));
         }
         _ => {

@@ -5,12 +5,14 @@ use super::field_pattern::{Sought, Value};
 use super::filter_columns::Column;
 use super::records::Fact;
 use super::sql::TermTest;
-use crate::model::search_terms::{SearchTerms, Term, is_one_of};
+use crate::model::search_terms::{Bound, SearchTerms, Term, is_one_of};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::profile::squash;
 use crate::queue::sql::filter_params::FilterValues;
 use crate::text::{clean, quote_ident, quote_literal};
+
+const NUMBER: &str = "-?[0-9]{1,30}(?:[.][0-9]{1,30})?";
 
 /// The ways in which a job can meet one term.
 #[derive(Default)]
@@ -73,6 +75,7 @@ impl Queue {
                     }
                     to.has_column |= has_column;
                     facts = &[];
+                    let is_compared = writer.compare(name, value);
                     match own {
                         Some((needed, meaning)) => {
                             facts = needed;
@@ -85,6 +88,7 @@ impl Queue {
                                 to.fields.push((name.clone(), value.clone()));
                             }
                             let or_text = if as_word.is_some() { ", or the job has this text" } else { "" };
+                            let or_text = if is_compared { ", in JSON" } else { or_text };
                             format!("the payload field {name} is {value}{or_text}")
                         }
                     }
@@ -188,6 +192,33 @@ impl Writer<'_> {
         let test = self.equals(&format!("to_jsonb(t) ->> {}", quote_literal(name)), &value);
         self.ways.elsewhere.push(test);
         true
+    }
+
+    /// For a column, or a key of JSON at any depth. Returns whether the value is a bound.
+    fn compare(&mut self, name: &str, value: &str) -> bool {
+        let Some(Bound { sign, number }) = Bound::parse(value) else { return false };
+        let test = |text: &str, pattern: &str| {
+            format!(
+                "exists (select from regexp_matches(({text})::text collate \"C\", {pattern}, 'g') pgwake_number(parts) \
+                 where parts[1]::numeric {sign} {number})"
+            )
+        };
+        if let Some(column) = self.columns.iter().find(|column| column.name == name) {
+            let whole = quote_literal(&format!("^({NUMBER})\\Z"));
+            if column.is_in_job_table {
+                self.ways.in_job_table.push(test(&format!("t.{}", quote_ident(name)), &whole));
+            }
+            self.ways.elsewhere.push(test(&format!("to_jsonb(t) ->> {}", quote_literal(name)), &whole));
+        }
+        let key = name.strip_prefix("payload.").unwrap_or(name);
+        let is_key = key.chars().all(|c| c.is_alphanumeric() || "_-".contains(c));
+        if self.reads_payload && is_key {
+            let pattern = self.values.bind(format!(r#""{key}\\*"\s*:\s*\\*"?({NUMBER})\\*"?\s*[,}}]"#));
+            for text in self.queue.builder().searched_texts() {
+                self.ways.anywhere.push(test(&text, &pattern));
+            }
+        }
+        is_key
     }
 
     fn payload_field(&mut self, name: &str, value: &str) {
