@@ -222,7 +222,9 @@ async fn nothing_starts_is_helped_by_worker() {
         states = { ready = 'pending', running = 'running', done = 'done', failed = 'failed' }";
     std::fs::write(&profile, text).unwrap();
     let mut screen = scene.dashboard_with(&["--profile", profile.to_str().unwrap()]);
-    press_first_key(&mut screen, "no job starts", "w start", "");
+    ask_with_first_key(&mut screen, "no job starts", "w start");
+    screen.wait_for("Enter one job first");
+    screen.press("\r");
     scene.until("bool_and(status = 'done') from mail_jobs").await;
 }
 
