@@ -92,8 +92,11 @@ impl LibraryBuilder<'_> {
             Test::on(&[Fact::Type, Fact::Error], format!("{TEXT} is null or {id} = {TEXT} or {has_text}")),
         ];
         tests.extend(columns.iter().map(|sql| Test::on(&[], sql.clone())));
+        // A subquery may pass on only some columns of the job table.
+        let has_all_columns =
+            self.is_in_job_table(source) && !self.from(source).trim_start().starts_with('(');
         for term in &additions.terms {
-            let sql = if self.is_in_job_table(source) { &term.in_job_table } else { &term.elsewhere };
+            let sql = if has_all_columns { &term.in_job_table } else { &term.elsewhere };
             tests.push(Test::on(term.facts, sql.clone()));
         }
         tests.extend(additions.payload.clone().map(|sql| Test::on(&[Fact::Payload], sql)));
