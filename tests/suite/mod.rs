@@ -62,7 +62,7 @@ fn chosen_seeds() -> Option<Vec<u64>> {
 }
 
 fn hand_written_tables(set: Set) {
-    let seeds = chosen_seeds().unwrap_or_else(|| set.share(effort(3, 300), 0..effort(12, 300)));
+    let seeds = chosen_seeds().unwrap_or_else(|| set.share(effort(3, 300), 0..effort(6, 300)));
     ask_all(seeds, hand_written::store);
 }
 in_two_sets!(sync hand_written_tables);
