@@ -87,8 +87,10 @@ impl Queue {
                                 facts = &[Fact::Payload];
                                 to.fields.push((name.clone(), value.clone()));
                             }
-                            let or_text = if as_word.is_some() { ", or the job has this text" } else { "" };
-                            let or_text = if is_compared { ", in JSON" } else { or_text };
+                            let or_text = as_word
+                                .as_ref()
+                                .map_or(String::new(), |word| format!(", or the job has the text {word}"));
+                            let or_text = if is_compared { ", in JSON" } else { &or_text };
                             format!("the payload field {name} is {value}{or_text}")
                         }
                     }
