@@ -14,7 +14,7 @@ use super::channel_watch::ChannelWatch;
 use super::fast::Batch;
 use super::known::Known;
 use super::looking_back::read_last_hour;
-use super::new_guesses::NewGuesses;
+use super::new_guesses::{NewGuesses, describe_new_guesses};
 use super::opened::{Opened, open};
 use super::pacer::{Pacer, Read};
 use super::passes::{Extent, NewDeeds, Passes, Site};
@@ -416,7 +416,15 @@ impl Sampler {
 
     async fn reconnect(&mut self, sink: &dyn Sink) -> Result<(), QueueError> {
         let before = self.open.known.server.queues.clone();
+        let queues = self.open.known.queues.clone();
+        let profiles = self.open.profiles.clone();
         self.reopen().await?;
+        // Whoever changes a profile has said so already.
+        if self.open.profiles == profiles {
+            for note in describe_new_guesses(&queues, self.queues()) {
+                sink.emit(Event::Note(note));
+            }
+        }
         self.is_lost = false;
         // A second disconnect soon after the first belongs to the same outage.
         let samples = self.passes.histories.values().filter_map(|history| history.last.as_ref());

@@ -8,8 +8,8 @@ use super::opened::Opened;
 use super::setup::Setup;
 use crate::model::{Event, Note, Sample, Sink};
 use crate::postgres::Error;
-use crate::queue::Revision;
 use crate::queue::profile::Profile;
+use crate::queue::{Queue, Revision};
 
 #[derive(Default)]
 pub(super) struct NewGuesses {
@@ -40,10 +40,7 @@ impl NewGuesses {
                     if !self.replace(given, profile) {
                         continue;
                     }
-                    Note {
-                        warn: false,
-                        text: format!("{}: guessed again from new rows: {news}", queue.name()),
-                    }
+                    guessed_again(&queue, &news)
                 }
                 Err(error) if error.is_session_lost() => return Err(error),
                 Err(error) => Note {
@@ -64,4 +61,21 @@ impl NewGuesses {
             true
         })
     }
+}
+
+/// A table that was only named is also guessed again whenever it's opened, as after a change of the catalog.
+pub(super) fn describe_new_guesses(before: &[Queue], after: &[Queue]) -> Vec<Note> {
+    let mut notes = Vec::new();
+    for new in after {
+        if let Some(old) = before.iter().find(|old| old.name() == new.name())
+            && let Some(news) = Revision::news_between(old.profile(), new.profile())
+        {
+            notes.push(guessed_again(new, &news));
+        }
+    }
+    notes
+}
+
+fn guessed_again(queue: &Queue, news: &str) -> Note {
+    Note { warn: false, text: format!("{}: guessed again from new rows: {news}", queue.name()) }
 }

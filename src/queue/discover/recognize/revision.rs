@@ -15,6 +15,15 @@ pub(crate) struct Revision {
 }
 
 impl Revision {
+    /// What differs between two guesses of a table. `None` if no figure does, or if one of them is no guess.
+    pub(crate) fn news_between(old: &Profile, new: &Profile) -> Option<String> {
+        if !old.is_guessed() || !new.is_guessed() {
+            return None;
+        }
+        let news = describe(old.layout.as_deref()?, new.layout.as_deref()?);
+        (!news.is_empty()).then(|| clean(&news.join(", ")))
+    }
+
     /// `given` is the profile that the queue was opened with, and `open` the guess that came of it. `words` were just seen in
     /// rows without a state. `None` if the guess still holds.
     pub(crate) async fn find(
