@@ -13,6 +13,14 @@ jobs:
       - uses: actions/checkout@v6
       - run: rustup update stable
       - run: .ci/run
+  second-set:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+      - run: rustup update stable && ./setup --ci
+      - run: |
+          cargo test --locked --lib --test live -- --ignored ::also_
   packages:
     runs-on: ubuntu-latest
     timeout-minutes: 30

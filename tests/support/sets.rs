@@ -1,4 +1,4 @@
-//! Divides the cases of a test between `cargo test` and the second set, which `.ci/run` runs after it.
+//! Divides the cases of a test between `cargo test` and the second set, which the CI workflow runs beside it.
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Set {
