@@ -131,7 +131,11 @@ pub(super) fn advice(text: &str) -> Option<String> {
         let is_bound = split_field(word)
             .is_some_and(|(name, value)| !name.contains('.') && Bound::parse(value).is_some());
         if is_compared || (word.contains(['<', '>']) && !is_bound) {
-            return Some("compare a field without its path to a number, as in amount>90, and write a time as last 2 hours or since 3:00".to_owned());
+            return Some(
+                "compare a field without its path to a number, as in amount>90, \
+                 and write a time as last 2 hours or since 3:00"
+                    .to_owned(),
+            );
         }
     }
     None
