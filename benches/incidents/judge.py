@@ -23,14 +23,12 @@ LATE = 60
 
 class Grade(StrEnum):
     RIGHT = "right"
-    #: An OK that says that it saw no job start.
-    TOO_EARLY = "too early"
     VAGUE = "vague"
     SILENT = "silent"
     WRONG = "wrong"
     FALSE_GREEN = "false green"
-    #: The database holds nothing from which this view could tell the fault. It isn't counted.
-    NO_TRACE = "no trace"
+    #: The scenario doesn't use this view.
+    NOT_ASKED = "not asked"
     #: The scenario didn't take place as written.
     BROKEN = "broken"
 
@@ -90,15 +88,14 @@ class Run:
             return self.grade_while_healthy(said)
         if said.pending and not said.is_alarm:
             names_cause = any(is_among(name, truth.causes) for name in said.pending)
-            names_culprit = view is View.METRICS or self.culprit in said.text
-            return Grade.RIGHT if view is View.CHECK or (names_cause and names_culprit) else Grade.VAGUE
+            if names_cause and (view is View.METRICS or self.culprit in said.text):
+                return Grade.RIGHT
+            if names_cause or any(self.is_true_symptom(said, name) for name in said.pending):
+                return Grade.VAGUE
         if said.level == "ok" and said.at > self.told_at + GOAL:
-            return Grade.TOO_EARLY if said.saw_no_start else Grade.FALSE_GREEN
+            return Grade.FALSE_GREEN
         if not said.is_alarm:
             return Grade.SILENT
-        # The line of `check` has no finding's name. Its level is compared with the watcher's.
-        if view is View.CHECK:
-            return Grade.RIGHT
         causes = [name for name in said.names if is_among(name, truth.causes)]
         for name in said.names:
             if name not in causes and not self.is_true_symptom(said, name):
@@ -118,7 +115,9 @@ class Run:
             return None
         for grade, stretch in groupby(self.during_fault(view), lambda said: self.grade_statement(view, said)):
             times = [said.at for said in stretch]
-            if grade is Grade.RIGHT and (view is View.CHECK or times[-1] - times[0] >= STANDS):
+            # `check` answers only once, so its answer can't stand for longer.
+            stands = 0 if view is View.CHECK else STANDS
+            if grade is Grade.RIGHT and times[-1] - times[0] >= stands:
                 return times[0]
         return None
 
@@ -134,7 +133,7 @@ class Run:
 
     def grade(self, view: View) -> Grade:
         if self.scenario.is_day and view is View.LATECOMER:
-            return Grade.NO_TRACE
+            return Grade.NOT_ASKED
         if self.error or not self.timelines[view]:
             return Grade.BROKEN
         grades = [self.grade_statement(view, said) for said in self.timelines[view]]
@@ -142,18 +141,29 @@ class Run:
             if Grade.WRONG in grades:
                 return Grade.WRONG
             return Grade.VAGUE if grades.count(Grade.VAGUE) > MOST_UNKNOWN * len(grades) else Grade.RIGHT
-        has_trace = self.scenario.leaves_trace_for(view)
-        if has_trace and Grade.FALSE_GREEN in grades:
+        if Grade.FALSE_GREEN in grades:
             return Grade.FALSE_GREEN
         if Grade.WRONG in grades:
             return Grade.WRONG
-        if not has_trace:
-            return Grade.NO_TRACE
         if self.named_at(view) is not None:
             return Grade.RIGHT
         if any(said.is_alarm or said.pending for said in self.during_fault(view)):
             return Grade.VAGUE
-        return Grade.TOO_EARLY if Grade.TOO_EARLY in grades else Grade.SILENT
+        return Grade.SILENT
+
+    def false_greens(self, view: View) -> list[Statement]:
+        if self.grade(view) is not Grade.FALSE_GREEN:
+            return []
+        return [said for said in self.timelines[view] if self.grade_statement(view, said) is Grade.FALSE_GREEN]
+
+    def was_green_without_trace(self, view: View) -> bool:
+        """Whether it said healthy, and the database held nothing from which it could have told the fault."""
+        return bool(self.false_greens(view)) and not self.scenario.leaves_trace_for(view)
+
+    def was_green_with_warning(self, view: View) -> bool:
+        """Whether it said healthy, and each time added that it had seen no job start."""
+        greens = self.false_greens(view)
+        return bool(greens) and all(said.saw_no_start for said in greens)
 
     def is_in_time(self, view: View) -> bool:
         return self.grade(view) is Grade.RIGHT and round(self.delay(view) or 0) <= GOAL
@@ -172,6 +182,6 @@ class Run:
         if self.scenario.is_day:
             return False
         for view in View:
-            if self.grade(view) is not Grade.NO_TRACE and not self.is_in_time(view):
+            if not self.is_in_time(view):
                 return False
         return not self.untrue_figures

@@ -16,13 +16,17 @@ NAMED_SHARE = 0.9
 AGREEING_SHARE = 0.95
 LETTERS = {
     Grade.RIGHT: ".",
-    Grade.TOO_EARLY: "e",
     Grade.VAGUE: "v",
     Grade.SILENT: "s",
     Grade.WRONG: "W",
     Grade.FALSE_GREEN: "G",
-    Grade.NO_TRACE: "-",
+    Grade.NOT_ASKED: "-",
     Grade.BROKEN: "?",
+}
+#: A run may be in both.
+PARTS_OF_GREEN = {
+    "of these: no trace in the table": Run.was_green_without_trace,
+    "of these: said that it saw no job start": Run.was_green_with_warning,
 }
 
 
@@ -75,6 +79,9 @@ def grade_rows(heading: str, runs: Sequence[Run]) -> list[list[str]]:
         counts = [sum(run.grade(view) is grade for run in runs) for view in View]
         if any(counts):
             rows.append([grade, *map(str, counts)])
+        if any(counts) and grade is Grade.FALSE_GREEN:
+            for part, is_so in PARTS_OF_GREEN.items():
+                rows.append([part, *(str(sum(is_so(run, view) for run in runs)) for view in View)])
     return rows
 
 
@@ -114,7 +121,6 @@ class Scorecard:
         healthy = [run for run in self.healthy if not run.error]
         faults = [run for run in self.faults if not run.error]
         with_ledger = [run for run in self.runs if run.scenario.library.has_ledger and not run.error]
-        checked = [run for run in faults if run.scenario.leaves_trace_for(View.CHECK)]
         goals = [
             none_of("no false green", faults, has_false_green),
             none_of("no untrue finding in a fault", faults, has_untrue_finding),
@@ -131,7 +137,7 @@ class Scorecard:
             ),
             share_of(
                 f"`check` has the watcher's level in {AGREEING_SHARE:.0%} of the faults",
-                checked,
+                faults,
                 lambda run: run.check_agrees,
                 AGREEING_SHARE,
             ),

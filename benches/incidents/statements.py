@@ -6,6 +6,8 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any
 
+from .titles import findings_in
+
 CHECK_LEVELS = {0: "ok", 1: "warning", 2: "critical", 3: "unknown"}
 #: How an OK admits that it has no evidence yet.
 SAW_NO_START = re.compile(
@@ -37,13 +39,13 @@ class Statement:
     at: float
     #: That of a headline, or "pending" for metrics whose alerts don't fire yet.
     level: str
-    #: The headline's finding, or the alerts that fire. `check` names none.
+    #: The headline's finding, the alerts that fire, or the findings in the line of `check`.
     names: tuple[str, ...]
     text: str
     #: How many workers existed at that moment. The harness counts them, not pgwake.
     workers: int
     figures: dict[str, Figure] = field(default_factory=dict)
-    #: Findings that are too young for an alarm. `check` doesn't name them, and has an empty name.
+    #: Findings that are too young for an alarm.
     pending: tuple[str, ...] = ()
 
     @property
@@ -95,8 +97,10 @@ def add_figures(statements: list[Statement]) -> dict[str, Figure]:
 
 def from_check(exit_code: int, output: str, at: float, workers: int) -> Statement:
     text = output.split(" | ")[0].strip()
-    pending = ("",) if "(pending)" in text else ()
-    return Statement(at, CHECK_LEVELS.get(exit_code, "unknown"), (), text, workers, pending=pending)
+    level = CHECK_LEVELS.get(exit_code, "unknown")
+    if "(pending)" in text:
+        return Statement(at, level, (), text, workers, pending=findings_in(text)[:1])
+    return Statement(at, level, findings_in(text), text, workers)
 
 
 def from_metrics(page: str, at: float, workers: int) -> Statement:

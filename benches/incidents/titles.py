@@ -1,0 +1,30 @@
+"""Finds the findings that a line of `check` names. The line has their titles, which come from pgwake's source."""
+
+import re
+from functools import cache
+from pathlib import Path
+
+FINDINGS = Path(__file__).parents[2] / "src/diagnosis/findings"
+NAME = re.compile(r'^    name: "([^"]+)"', re.MULTILINE)
+#: A finding's usual title, and those for its special cases.
+TITLE = re.compile(r'\btitle(?:: | = )[^"\n]*"([^"]+)"')
+
+
+@cache
+def names_by_title() -> dict[str, str]:
+    names = {}
+    for file in sorted(FINDINGS.glob("*.rs")):
+        source = file.read_text()
+        if name := NAME.search(source):
+            for title in TITLE.findall(source):
+                names[title] = name[1]
+    assert names, f"no finding in {FINDINGS}"
+    return names
+
+
+def findings_in(line: str) -> tuple[str, ...]:
+    """In the order of the line. A title follows its queue, or the problem that it's a result of."""
+    names = names_by_title()
+    longest_first = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
+    pattern = rf"(?:: |; as a result, |; also, | and )({longest_first})(?=$|[,;]| \(| and )"
+    return tuple(dict.fromkeys(names[title] for title in re.findall(pattern, line)))
