@@ -9,10 +9,11 @@ use super::options::{hints, settings};
 use super::{
     Connect, Failure, Options, Outcome, first_contact, known_profiles, open_queues, print, print_err,
 };
-use crate::model::JobAction;
-use crate::postgres::{Purpose, Session};
+use crate::model::{JobAction, locker_name};
+use crate::postgres::{Conninfo, Purpose, Session};
 use crate::queue::profile::{BUILTIN, Profile};
 use crate::queue::{self, CheckedStatement, Queue, Reach, Rejected, WriteReview};
+use crate::sampler::{LockedTable, locked_tables};
 use crate::text::{clean, counted, quote_shell};
 
 #[derive(Debug, Args)]
@@ -116,29 +117,68 @@ async fn check(connect: &Connect, args: ProfileArgs) -> Outcome {
     let conninfo = options.conninfo()?;
     let session = Session::connect(&conninfo, Purpose::Stats).await?;
     let profiles = options.profiles()?;
-    report_mistakes(&session, &profiles, args.json).await?;
-    let queues = open_queues(&conninfo, &session, &profiles, Reach::Read).await?;
+    let outcome = check_profiles(&conninfo, &session, &profiles, args.sql, args.json).await;
+    if session.lock_timeouts() > 0 {
+        return Err(Failure::failed(describe_lock(&session, &profiles).await));
+    }
+    outcome
+}
+
+async fn check_profiles(
+    conninfo: &Conninfo,
+    session: &Session,
+    profiles: &[Profile],
+    prints_sql: bool,
+    is_json: bool,
+) -> Outcome {
+    report_mistakes(session, profiles, is_json).await?;
+    let queues = open_queues(conninfo, session, profiles, Reach::Read).await?;
     let (mut is_refused, mut values) = (false, Vec::new());
     for queue in &queues {
-        let statements = try_statements(&session, queue).await?;
+        ensure_unlocked(session)?;
+        let statements = try_statements(session, queue).await?;
+        ensure_unlocked(session)?;
         // Tolerate timeouts and missing privileges: another role may be allowed to change jobs.
-        let may_fail = |why: &String| ["42501", "55P03", "57014"].iter().any(|code| why.starts_with(code));
+        let may_fail = |why: &String| ["42501", "57014"].iter().any(|code| why.starts_with(code));
         is_refused |= statements.iter().filter_map(|s| s.trouble.as_ref()).any(|why| !may_fail(why));
-        let writes = write_warnings(&session, queue).await?;
-        if args.json {
+        let writes = write_warnings(session, queue).await?;
+        ensure_unlocked(session)?;
+        if is_json {
             values.push(as_json(queue, &statements, &writes));
             continue;
         }
-        let suggested = queue.suggested_indexes(&session).await;
-        print(&summary(queue, &statements, rows_in_no_state(&session, queue).await, &writes, &suggested))?;
-        if args.sql {
+        let suggested = queue.suggested_indexes(session).await;
+        print(&summary(queue, &statements, rows_in_no_state(session, queue).await, &writes, &suggested))?;
+        if prints_sql {
             print(&statement_texts(&statements))?;
         }
     }
-    if args.json {
+    if is_json {
         print(&format!("{:#}\n", json!(values)))?;
     }
     if is_refused { Err(Failure::failed("the server refuses a statement")) } else { Ok(()) }
+}
+
+/// Some steps go on after a lock timeout. Every later one would wait as long, and say nothing about the profile.
+fn ensure_unlocked(session: &Session) -> Outcome {
+    if session.lock_timeouts() > 0 { Err(Failure::failed("a table is locked")) } else { Ok(()) }
+}
+
+/// A statement may also use a library's other tables, so a lock on any table is better than none.
+async fn describe_lock(session: &Session, profiles: &[Profile]) -> String {
+    let locked = locked_tables(session).await.unwrap_or_default();
+    let own = locked.iter().find(|it| profiles.iter().any(|profile| profile.table == it.table));
+    let Some(LockedTable { table, lock }) = own.or(locked.first()) else {
+        return "the check stopped, because another session had locked a table; run it again".to_owned();
+    };
+    let probably = if own.is_some() { "" } else { "probably " };
+    let locker = locker_name(lock.pid, lock.prepared.as_ref(), &lock.application);
+    let has = if lock.granted { "holds" } else { "waits for" };
+    format!(
+        "the check stopped, {probably}because {locker} {has} the {} on the table {}; run it again when that lock is gone",
+        lock.mode,
+        clean(table)
+    )
 }
 
 /// The statements whose plans are checked, and all others that the server refuses.

@@ -281,6 +281,32 @@ fn parse_session(row: &Row) -> Result<Listed, Error> {
     })
 }
 
+pub(crate) struct LockedTable {
+    /// Without its schema.
+    pub table: String,
+    pub lock: TableLock,
+}
+
+/// The tables of this database with a lock that keeps writers waiting, each with the first such lock.
+pub(crate) async fn locked_tables(session: &Session) -> Result<Vec<LockedTable>, Error> {
+    let sql = "select c.oid::regclass::text as relation, c.relname::text as name from pg_class c
+               where c.relkind in ('r', 'p') and c.relpersistence <> 't' and has_schema_privilege(c.relnamespace, 'usage')
+                 and c.oid in (select relation from pg_locks where mode ~ '^(Share|ShareRowExclusive|Exclusive|AccessExclusive)Lock$')
+               order by c.oid limit 50";
+    let rows = session.query_catalog(sql, &[]).await?;
+    let mut relations = Vec::new();
+    for row in &rows {
+        relations.push(column::<String>(row, "relation")?);
+    }
+    let mut tables = Vec::new();
+    for (row, locks) in rows.iter().zip(list_table_locks(session, &relations).await?) {
+        if let Some(lock) = locks.into_iter().next() {
+            tables.push(LockedTable { table: column(row, "name")?, lock });
+        }
+    }
+    Ok(tables)
+}
+
 /// Lists locks that conflict with claims. The result has one entry for each relation, in the same order.
 pub(super) async fn list_table_locks(
     session: &Session,

@@ -43,6 +43,7 @@ pub(crate) use attention::Shown;
 pub use event_buffer::{EventBuffer, log_note};
 pub use fast_loop::{Sampler, pause};
 pub(crate) use fleet::{Crowdings, FleetSetup, Origin, Patterns, watch_fleet};
+pub(crate) use locks::{LockedTable, locked_tables};
 pub(crate) use own_releases::OwnReleases;
 pub(crate) use runner::{Controls, Depth, Progress, Runner};
 pub use setup::Setup;

@@ -350,3 +350,22 @@ async fn many_queues_give_a_list_to_pick_from() {
     assert_eq!(one["queues"].as_array().unwrap().len(), 1);
     assert_eq!(one["queues"][0]["queue"], "pgmq:orders");
 }
+
+#[tokio::test]
+async fn a_check_stops_at_a_lock_and_names_it() {
+    let db = with(RIVER).await;
+    ok(&["migrate", db.conninfo()]);
+    let locker = db.connect().await;
+    let pid = support::backend_pid(&locker).await;
+    for (profile, table, mode, named) in [
+        ("jobs", "pgwake.jobs", "share", "ShareLock on the table jobs"),
+        ("river", "river_job", "share", "ShareLock on the table river_job"),
+        ("river", "river_job", "access exclusive", "AccessExclusiveLock on the table river_job"),
+    ] {
+        locker.batch_execute(&format!("begin; lock {table} in {mode} mode")).await.unwrap();
+        let ran = program::run(&["profile", "check", "-d", db.conninfo(), profile], &[], "");
+        assert_eq!((ran.code, ran.out.as_str(), ran.err.lines().count()), (1, "", 1), "{ran:?}");
+        assert!(ran.err.contains(&format!("pid {pid} ")) && ran.err.contains(named), "{ran:?}");
+        locker.batch_execute("rollback").await.unwrap();
+    }
+}

@@ -20,7 +20,7 @@ pub(crate) struct Rejected {
 const CLAIM_TYPES: [&str; 5] = ["int8", "text", "float8", "unknown", "text"];
 
 impl Queue {
-    /// Fails only if the session is lost.
+    /// Fails only if the session is lost, or a table is locked.
     pub(crate) async fn check_other_statements(&self, session: &Session) -> Result<Vec<Rejected>, Error> {
         let mut rejected: Vec<Rejected> = Vec::new();
         for (name, sql) in self.other_statements() {
@@ -30,7 +30,7 @@ impl Queue {
                 _ => &[],
             };
             let Err(error) = session.ensure_parses(&sql, &types_of(&sql, known)).await else { continue };
-            if error.is_session_lost() {
+            if error.is_session_lost() || error.trouble() == Trouble::Locked {
                 return Err(error);
             }
             let why = error.to_string();

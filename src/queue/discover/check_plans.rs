@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::model::Trouble;
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::observe::explain_with_places;
@@ -55,7 +56,7 @@ impl CheckedStatement {
 impl Queue {
     /// Explains the queue's statements, except those of workers.
     ///
-    /// Fails only if the session is lost. A rejected statement is reported in [`CheckedStatement::trouble`].
+    /// Fails only if the session is lost, or a table is locked. A rejected statement is reported in [`CheckedStatement::trouble`].
     pub async fn check(&self, session: &Session) -> Result<Vec<CheckedStatement>, Error> {
         let mut out = Vec::new();
         for Shown { name, sql, usage } in self.inner.sql.shown() {
@@ -77,7 +78,7 @@ impl Queue {
                     checked.scans_table = scans(plan, &self.profile().table);
                 }
                 Ok(None) => {}
-                Err(e) if e.is_session_lost() => return Err(e),
+                Err(e) if e.is_session_lost() || e.trouble() == Trouble::Locked => return Err(e),
                 Err(e) => checked.trouble = Some(e.to_string()),
             }
             out.push(checked);
