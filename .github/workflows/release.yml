@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        machine: [ubuntu-latest, ubuntu-24.04-arm, macos-15-intel, macos-latest]
+        machine: [ubuntu-24.04, ubuntu-24.04-arm, macos-15-intel, macos-latest]
     runs-on: ${{ matrix.machine }}
     timeout-minutes: 60
     steps:
@@ -37,7 +37,7 @@ jobs:
           export TMPDIR=/tmp
           .ci/package
           .ci/try-packages
-      - uses: actions/upload-artifact@v5
+      - uses: actions/upload-artifact@v6
         with:
           name: ${{ matrix.machine }}
           path: target/package/pgwake*
@@ -46,7 +46,7 @@ jobs:
   release:
     if: github.event_name == 'push'
     needs: packages
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     permissions:
       contents: write
     steps:
@@ -55,7 +55,7 @@ jobs:
         run: |
           grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
           grep -Fx "repository = \"$GITHUB_SERVER_URL/$GITHUB_REPOSITORY\"" Cargo.toml
-      - uses: actions/download-artifact@v6
+      - uses: actions/download-artifact@v7
         with:
           path: target/package
       - name: Attach the files and their checksums to the release
@@ -74,7 +74,7 @@ jobs:
       fail-fast: false
       matrix:
         registry: [wheels, npm, crate]
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     environment: release
     permissions:
       contents: read
