@@ -53,6 +53,3 @@ extern crate self as pgwake;
 #[cfg(test)]
 #[path = "../tests/screens/mod.rs"]
 mod screens;
-#[cfg(test)]
-#[path = "../tests/support/sets.rs"]
-mod sets;

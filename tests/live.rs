@@ -1,58 +1,24 @@
-//! All tests that need a PostgreSQL server. They're one program, so that the support code is compiled once, and no
-//! folder waits for the slowest test of another.
+//! The tests of pgwake's main job that need a PostgreSQL server. `cargo test` runs them, and `more.rs` has the others.
+//! They're one program, so that the support code is compiled once, and no folder waits for the slowest test of another.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
-#[path = "support/advice.rs"]
-mod advice;
-#[path = "support/certs.rs"]
-mod certs;
-#[path = "support/checkup.rs"]
-mod checkup;
-#[path = "support/effort.rs"]
-mod effort;
 #[path = "support/exporter.rs"]
 mod exporter;
-#[path = "support/fixtures.rs"]
-mod fixtures;
-#[path = "support/flawed_worker.rs"]
-mod flawed_worker;
-#[path = "support/fleet.rs"]
-mod fleets;
-#[path = "support/meter.rs"]
-mod meter;
-#[path = "support/outage.rs"]
-mod outage;
 #[path = "support/pooler.rs"]
 mod pooler;
 #[path = "support/ports.rs"]
 mod ports;
 #[path = "support/program.rs"]
 mod program;
-#[path = "support/sets.rs"]
-mod sets;
-#[path = "support/shop.rs"]
-mod shop;
 mod support;
-#[path = "support/tls_proxy.rs"]
-mod tls_proxy;
-#[path = "support/wire.rs"]
-mod wire;
 #[path = "support/work.rs"]
 mod work;
 
-mod commands;
-mod connection;
-mod dashboard;
-mod demo;
 mod holds;
-mod hostile;
-mod outages;
-mod promises;
+mod keys;
+mod levels;
 mod queue;
-mod sampler;
-mod sizes;
 mod suite;
-mod traps;
-mod verdict;
+mod tables;
 mod worker;

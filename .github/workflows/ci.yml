@@ -7,22 +7,14 @@ permissions:
   contents: read
 jobs:
   checks:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
       - run: rustup update stable
       - run: .ci/run
-  second-set:
-    runs-on: ubuntu-latest
-    timeout-minutes: 45
-    steps:
-      - uses: actions/checkout@v6
-      - run: rustup update stable && ./setup --ci
-      - run: |
-          cargo test --locked --lib --test live -- --ignored ::also_
   packages:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
@@ -39,14 +31,14 @@ jobs:
           RUSTFLAGS: -D warnings
       - run: .ci/demo
   statements:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
       - run: rustup update stable && ./setup --ci
       - run: tests/versions/run --sql 15 19
   workflows:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v6
       - uses: docker://rhysd/actionlint:1.7.12

@@ -23,7 +23,9 @@ struct Run {
 
 fn live_tests() -> Command {
     let mut command = Command::new(env!("CARGO"));
-    command.args(["test", "--locked", "--test", "live", "--"]).current_dir(env!("CARGO_MANIFEST_DIR"));
+    command
+        .args(["test", "--locked", "--test", "live", "--test", "more", "--"])
+        .current_dir(env!("CARGO_MANIFEST_DIR"));
     command
 }
 

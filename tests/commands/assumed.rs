@@ -2,8 +2,8 @@
 
 use std::process::Stdio;
 
-use super::own_table::{Own, counts};
 use crate::program;
+use crate::support::own_table::{Own, counts};
 use crate::support::{DEADLINE, wait_until};
 
 const TASKS: &str = "

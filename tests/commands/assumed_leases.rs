@@ -1,8 +1,8 @@
 //! Leases whose end is a setting of the application, which the database doesn't hold.
 
-use super::library_scene::Scene;
 use crate::program::{self, Ran};
 use crate::support::library::fixture;
+use crate::support::library_scene::Scene;
 
 /// One job that has run for `running_s` seconds, with these fields in its payload.
 async fn laravel(running_s: u32, fields: &str) -> Scene {

@@ -6,7 +6,6 @@ use std::process::Command;
 use crate::checkup::{doctor, paste};
 use crate::effort::effort;
 use crate::program::{Ran, run};
-use crate::sets::{Set, in_two_sets};
 use crate::support::queue::{ask, by_hand, migrated, number, refusal, run as sql};
 use crate::support::{Db, connect, database, database_on, server};
 use pgwake::queue::{migrations, newest_version};
@@ -86,17 +85,14 @@ async fn fresh() -> (Vec<String>, Option<String>) {
     (definition(&db), ask(&client, HISTORY).await)
 }
 
-async fn a_schema_only_dump_of_every_version_is_upgraded_to_a_fresh_schema(set: Set) {
+#[tokio::test]
+async fn a_schema_only_dump_of_every_version_is_upgraded_to_a_fresh_schema() {
     let (expected, history) = fresh().await;
     let growing = database().await;
     for (version, (_, text)) in (1..).zip(migrations()) {
         by_hand(&growing.connect().await, &text).await.unwrap();
         // The first version, those that were released, and the first with queues of one's own.
         if effort(![1, 6, 9, 14].contains(&version) && version < 16, false) {
-            continue;
-        }
-        // These two have all kinds of dump: with and without a history, and with and without queues of one's own.
-        if [6, 9].contains(&version) != (set == Set::First) {
             continue;
         }
         let original = crate::support::copy_of(&growing.name, crate::support::server()).await;
@@ -121,23 +117,20 @@ async fn a_schema_only_dump_of_every_version_is_upgraded_to_a_fresh_schema(set: 
         assert_same(&definition(&db), &expected, &format!("V{version}"));
     }
 }
-in_two_sets!(a_schema_only_dump_of_every_version_is_upgraded_to_a_fresh_schema);
 
-async fn a_migration_that_was_half_applied_runs_again(set: Set) {
+#[tokio::test]
+async fn a_migration_that_was_half_applied_runs_again() {
     let (expected, _) = fresh().await;
     // The version, and the start of the first statement that didn't run.
-    for (version, cut) in set.share(
-        2,
-        [
-            (8, "create index concurrently outbox_pending_by_topic"),
-            (9, "revoke execute on function\n"),
-            (10, "create or replace trigger pgwake_plain_sql before update on pgwake.outbox"),
-            (11, "create or replace function pgwake.unpaused"),
-            (12, "create or replace function pgwake.claim_messages"),
-            (12, "drop index concurrently if exists pgwake.jobs_ready;"),
-            (14, "-- A queue's name becomes"),
-        ],
-    ) {
+    for (version, cut) in [
+        (8, "create index concurrently outbox_pending_by_topic"),
+        (9, "revoke execute on function\n"),
+        (10, "create or replace trigger pgwake_plain_sql before update on pgwake.outbox"),
+        (11, "create or replace function pgwake.unpaused"),
+        (12, "create or replace function pgwake.claim_messages"),
+        (12, "drop index concurrently if exists pgwake.jobs_ready;"),
+        (14, "-- A queue's name becomes"),
+    ] {
         let db = at_version(version - 1).await;
         let client = db.connect().await;
         let text = &migrations()[version - 1].1;
@@ -147,11 +140,11 @@ async fn a_migration_that_was_half_applied_runs_again(set: Set) {
         assert_same(&definition(&db), &expected, cut);
     }
 }
-in_two_sets!(a_migration_that_was_half_applied_runs_again);
 
-async fn queues_of_ones_own_that_the_files_left_behind_are_upgraded(set: Set) {
+#[tokio::test]
+async fn queues_of_ones_own_that_the_files_left_behind_are_upgraded() {
     let (expected, _) = fresh().await;
-    for made_at in set.share(1, [9, 11, 13]) {
+    for made_at in [9, 11, 13] {
         let db = at_version(made_at).await;
         let client = db.connect().await;
         sql(&client, OWN_QUEUES).await;
@@ -162,7 +155,6 @@ async fn queues_of_ones_own_that_the_files_left_behind_are_upgraded(set: Set) {
         assert_same(&definition(&db), &expected, &format!("made at V{made_at}"));
     }
 }
-in_two_sets!(queues_of_ones_own_that_the_files_left_behind_are_upgraded);
 
 #[tokio::test]
 async fn a_history_that_is_behind_is_completed_and_nothing_is_rebuilt() {

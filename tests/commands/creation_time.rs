@@ -1,7 +1,6 @@
 //! A table whose only time is that of a job's creation: nothing overwrites it.
 
 use crate::program::{Ran, run, state_dir};
-use crate::sets::{Set, in_two_sets};
 use crate::support::queue::{number, run as sql};
 use crate::support::{Db, database};
 
@@ -36,17 +35,15 @@ fn run_with(db: &Db, profile: &str, args: &[&str]) -> Ran {
     run(&[&["-d", db.conninfo(), "--profile", path.to_str().unwrap()], args].concat(), &[], "")
 }
 
-async fn no_action_and_no_worker_writes_the_time_of_creation(set: Set) {
-    for (column, is_named) in set.share(
-        2,
-        [
-            ("created_at", true),
-            ("created_at", false),
-            ("inserted_at", false),
-            ("enqueued_at", false),
-            ("createdAt", false),
-        ],
-    ) {
+#[tokio::test]
+async fn no_action_and_no_worker_writes_the_time_of_creation() {
+    for (column, is_named) in [
+        ("created_at", true),
+        ("created_at", false),
+        ("inserted_at", false),
+        ("enqueued_at", false),
+        ("createdAt", false),
+    ] {
         let db = mails(column).await;
         let suggested = suggest(&db);
         assert!(suggested.contains("cancelled = \"cancelled\""), "{suggested}");
@@ -64,7 +61,6 @@ async fn no_action_and_no_worker_writes_the_time_of_creation(set: Set) {
         assert_eq!(ran.code, 0, "{ran:?}");
     }
 }
-in_two_sets!(no_action_and_no_worker_writes_the_time_of_creation);
 
 #[tokio::test]
 async fn a_job_can_be_added_but_not_with_a_delay() {

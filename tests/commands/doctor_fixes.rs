@@ -1,7 +1,6 @@
 //! `pgwake doctor` in cases that a naive check gets wrong: settings overridden for a role or database, too few
 //! standbys, a server that stops answering.
 
-use crate::sets::{Set, in_two_sets};
 use crate::support;
 use std::time::Instant;
 
@@ -58,11 +57,12 @@ async fn a_role_gets_fixes_for_a_missing_connect_grant_and_a_connection_limit() 
     assert_eq!((after.code, left), (0, vec!["workers".to_owned(), "workers".to_owned()]));
 }
 
-async fn disabled_autovacuum_is_detected_in_every_spelling(set: Set) {
+#[tokio::test]
+async fn disabled_autovacuum_is_detected_in_every_spelling() {
     let server = quick_server(&[]);
     let db = migrated_on(&server).await;
     let admin = db.connect().await;
-    for off in set.share(1, ["off", "'OFF'", "f", "'No'", "0", "false"]) {
+    for off in ["off", "'OFF'", "f", "'No'", "0", "false"] {
         sql(&admin, &format!("alter table pgwake.jobs set (autovacuum_enabled = {off})")).await;
         let report = doctor(db.conninfo(), &["--profile", "jobs"]);
         paste(&admin, report.trouble("vacuum", "switched off for this table")).await;
@@ -71,7 +71,6 @@ async fn disabled_autovacuum_is_detected_in_every_spelling(set: Set) {
     sql(&admin, "alter table pgwake.jobs set (autovacuum_enabled = yes)").await;
     assert!(!doctor(db.conninfo(), &["--profile", "jobs"]).has_trouble("vacuum"));
 }
-in_two_sets!(disabled_autovacuum_is_detected_in_every_spelling);
 
 #[tokio::test]
 async fn time_columns_without_a_zone_are_reported_and_the_fix_converts_them() {

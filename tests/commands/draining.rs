@@ -10,8 +10,8 @@ use pgwake::queue::{ClaimRequest, Job};
 use pgwake::worker::{self, Handler, HandlerError, Setup, Stop};
 use tokio::sync::Notify;
 
-use super::own_table::Own;
 use crate::program::{self, Ran};
+use crate::support::own_table::Own;
 use crate::support::queue::{LONG, claim_one, conninfo, key, open_profile, session};
 use crate::support::{DEADLINE, wait_until};
 

@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::library_scene::Scene;
 use crate::support::library::fixture;
+use crate::support::library_scene::Scene;
 use crate::support::queue::{ask, run as sql};
 
 /// A table of one's own. Each job's type says which error it has. Jobs with an even number have a very long trace.

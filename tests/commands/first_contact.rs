@@ -1,7 +1,7 @@
 //! What the commands do with a table that pgwake has only guessed, and what they say if there's none.
 
-use super::own_table::{MAILS, Own, counts};
 use crate::program;
+use crate::support::own_table::{MAILS, Own, counts};
 use crate::support::queue::migrated;
 
 /// The words of the first command in backticks that contains `part`.

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::own_table::{MAILS, Own, counts, waits_ten_minutes};
+use crate::support::own_table::{MAILS, Own, counts, waits_ten_minutes};
 
 async fn read(sql: &str) -> Value {
     Own::new(sql).await.queue(&[])

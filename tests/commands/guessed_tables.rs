@@ -1,7 +1,6 @@
 //! `status` recognizes queues in tables that it has never seen, and each number is right or unknown.
 
-use super::own_table::{MAILS, Own, counts, waits_ten_minutes};
-use crate::sets::{Set, in_two_sets};
+use crate::support::own_table::{MAILS, Own, counts, waits_ten_minutes};
 use crate::support::{DEADLINE, wait_until};
 
 async fn assert_read(sql: &str, expected: &str) -> serde_json::Value {
@@ -92,8 +91,9 @@ fn without_zone(now: &str) -> String {
     )
 }
 
-async fn times_without_a_zone_are_read_in_the_zone_that_the_rows_show(set: Set) {
-    for zone in set.share(1, ["America/New_York", "Asia/Tokyo"]) {
+#[tokio::test]
+async fn times_without_a_zone_are_read_in_the_zone_that_the_rows_show() {
+    for zone in ["America/New_York", "Asia/Tokyo"] {
         for now in ["timezone('UTC', now())", "localtimestamp"] {
             let queue = Own::in_zone(zone, &without_zone(now)).await.queue(&[]);
             assert!(counts(&queue).starts_with("2 1 "), "{zone}, {now}: {}", counts(&queue));
@@ -101,7 +101,6 @@ async fn times_without_a_zone_are_read_in_the_zone_that_the_rows_show(set: Set) 
         }
     }
 }
-in_two_sets!(times_without_a_zone_are_read_in_the_zone_that_the_rows_show);
 
 #[tokio::test]
 async fn without_evidence_for_the_zone_the_age_is_unknown() {

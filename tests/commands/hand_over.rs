@@ -2,11 +2,9 @@
 
 use chrono::{DateTime, Utc};
 
-use super::library_scene::{Scene, come_to_rest};
-use super::own_table::{MAILS, Own};
-use crate::effort::every_third;
-use crate::sets::{Set, in_two_sets};
 use crate::support::library::fixture;
+use crate::support::library_scene::{Scene, come_to_rest};
+use crate::support::own_table::{MAILS, Own};
 use crate::support::queue::{ask, migrated, run as sql};
 
 /// Remembers the moment at which an incident began, eight minutes ago.
@@ -112,12 +110,13 @@ async fn a_report_on_somebody_elses_table_creates_nothing() {
     assert_eq!(own.text("select count(*) from pg_namespace where nspname = 'pgwake'").await, "0");
 }
 
-async fn the_last_hour_can_be_read_in_every_library(set: Set) {
+#[tokio::test]
+async fn the_last_hour_can_be_read_in_every_library() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/libraries/fixtures");
     let mut scenes = Vec::new();
     let mut files: Vec<_> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     files.sort();
-    for file in set.share(1, every_third(files)) {
+    for file in files {
         scenes.push((Scene::new(&std::fs::read_to_string(&file).unwrap(), "").await, file));
     }
     for some in scenes.chunks(6) {
@@ -133,4 +132,3 @@ async fn the_last_hour_can_be_read_in_every_library(set: Set) {
         });
     }
 }
-in_two_sets!(the_last_hour_can_be_read_in_every_library);

@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use super::own_table::Own;
 use crate::program::run;
+use crate::support::own_table::Own;
 use crate::support::queue::migrated;
 
 const RECORDING: &str = "tests/promises/stored/bec89912/recording.jsonl";

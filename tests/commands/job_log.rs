@@ -2,9 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::library_scene::Scene;
-use crate::sets::{Set, in_two_sets};
 use crate::support::library::fixture;
+use crate::support::library_scene::Scene;
 use crate::support::queue::{ask, run as sql};
 
 fn job(scene: &Scene, id: &str) -> Value {
@@ -67,14 +66,15 @@ async fn good_jobs_executions_are_read_unless_a_large_table_lacks_its_index() {
     );
 }
 
-async fn every_log_of_attempts_can_be_read(set: Set) {
+#[tokio::test]
+async fn every_log_of_attempts_can_be_read() {
     let others = [
         ("bullmq", include_str!("../libraries/fixtures/bullmq.sql")),
         ("hangfire", include_str!("../libraries/fixtures/hangfire.sql")),
         ("django-tasks", include_str!("../libraries/fixtures/django-tasks.sql")),
     ];
     let libraries = ["oban", "awa", "chancy", "underway", "absurd"].map(|name| (name, fixture(name)));
-    for (library, tables) in set.share(1, libraries.into_iter().chain(others)) {
+    for (library, tables) in libraries.into_iter().chain(others) {
         let scene = Scene::new(tables, "").await;
         let ran = scene.run(&["job", "failures", "--json"]);
         let failures: Value = serde_json::from_str(&ran.out).unwrap();
@@ -84,7 +84,6 @@ async fn every_log_of_attempts_can_be_read(set: Set) {
         assert!(failed["attempt_log"].is_array(), "{library}: {failed:#}");
     }
 }
-in_two_sets!(every_log_of_attempts_can_be_read);
 
 #[tokio::test]
 async fn procrastinates_events_make_up_its_attempts() {

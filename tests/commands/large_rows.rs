@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::migrated_tables::LARAVEL;
-use super::own_table::{MAILS, Own};
+use crate::support::own_table::{MAILS, Own};
 
 #[tokio::test]
 async fn a_lease_takes_its_end_only_from_the_start_of_the_payload() {

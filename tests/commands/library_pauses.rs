@@ -1,8 +1,8 @@
 //! Pauses that were made in a library, and what a resume says after a long pause.
 
-use super::library_scene::Scene;
 use crate::program;
 use crate::support::library::fixture;
+use crate::support::library_scene::Scene;
 use crate::support::queue::{ask, migrated, run as sql};
 
 impl Scene {
@@ -108,8 +108,7 @@ async fn chancy_queues_are_paused_until_their_time_to_resume() {
 }
 
 #[tokio::test]
-#[ignore = "second set"]
-async fn also_awa_queues_are_paused_and_resumed() {
+async fn awa_queues_are_paused_and_resumed() {
     let more = "create table awa.queue_meta (
                   queue text primary key, paused boolean not null, paused_at timestamptz, paused_by text);
                 insert into awa.queue_meta values ('mail', true, null, null);

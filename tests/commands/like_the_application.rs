@@ -2,8 +2,8 @@
 
 use std::process::Stdio;
 
-use super::own_table::Own;
 use crate::program;
+use crate::support::own_table::Own;
 use crate::support::{DEADLINE, wait_until};
 
 /// A table `tasks`, and the statements of its application. `NOW` stands for the application's clock.

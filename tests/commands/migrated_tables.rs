@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use super::own_table::Own;
 use crate::exporter::Exporter;
 use crate::program::{self, Ran};
+use crate::support::own_table::Own;
 use crate::support::{DEADLINE, wait_until};
 
 const DELAYED: &str = "

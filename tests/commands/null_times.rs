@@ -1,6 +1,6 @@
 //! A time that's null is no time, whatever the column's type or default.
 
-use super::own_table::{Own, waits_ten_minutes};
+use crate::support::own_table::{Own, waits_ten_minutes};
 
 const PROFILE: &str = "table = 'tasks'
 [states]

@@ -1,6 +1,6 @@
 //! Profiles that people write for their own tables: the shortest ones, and their mistakes.
 
-use super::own_table::{MAILS, Own};
+use crate::support::own_table::{MAILS, Own};
 
 const DOCUMENT: &str = include_str!("../../docs/profiles.md");
 

@@ -1,8 +1,8 @@
 //! Laravel's job table and its table of failed jobs are named independently.
 
-use super::library_scene::Scene;
 use crate::program::Ran;
 use crate::support::library::fixture;
+use crate::support::library_scene::Scene;
 
 const FAILED_JOB: &str = "00000000-0000-4000-8000-000000000001";
 

@@ -1,8 +1,8 @@
 //! A list chooses jobs, and an action gets their ids.
 
-use super::own_table::Own;
 use crate::program::{self, Ran};
 use crate::support::library::fixture;
+use crate::support::own_table::Own;
 
 const COLUMNS: &str = "
 job_type text not null default 'flood', run_at timestamptz not null default now(), finished_at timestamptz, last_error text,

@@ -6,10 +6,10 @@ use pgwake::demo::Server;
 use pgwake::model::Trouble;
 use pgwake::postgres::Purpose;
 
-use super::own_table::Own;
 use crate::fleets::Config;
 use crate::program::Screen;
 use crate::support::library::fixture;
+use crate::support::own_table::Own;
 use crate::support::queue::session_for;
 use crate::support::{self, DEADLINE, wait_until};
 

@@ -1,6 +1,6 @@
 //! A saved profile writes what it says. Where the rows speak against that, it gets a warning, and only a lease that's over is refused.
 
-use super::own_table::Own;
+use crate::support::own_table::Own;
 
 const TASKS: &str = "
 create table tasks (id serial primary key, status text not null default 'new', tries int not null default 0,

@@ -4,12 +4,10 @@ use std::path::Path;
 
 use tokio_postgres::Client;
 
-use super::library_scene::come_to_rest;
-use super::own_table::Own;
 use super::repeating::while_repeating;
-use crate::effort::every_third;
 use crate::program::{self, Ran};
-use crate::sets::{Set, in_two_sets};
+use crate::support::library_scene::come_to_rest;
+use crate::support::own_table::Own;
 
 const LIBRARIES: [&str; 7] =
     ["solid-queue", "good-job", "oban", "symfony-messenger", "delayed-job", "jobrunr", "cap"];
@@ -76,8 +74,9 @@ fn all_tables() -> impl Iterator<Item = &'static str> {
     LIBRARIES.into_iter().chain(["tasks"])
 }
 
-async fn rows_from_the_future_make_ages_unknown_until_the_printed_zone_is_set(set: Set) {
-    for name in set.share(1, every_third(all_tables())) {
+#[tokio::test]
+async fn rows_from_the_future_make_ages_unknown_until_the_printed_zone_is_set() {
+    for name in all_tables() {
         let app = App::new(name, "UTC", "Asia/Kolkata").await;
         app.sql("select add_ready(5, 'mail', '40 min'), add_ready(5, 'mail', '0 s')").await;
         let ran = app.run(&["check"]);
@@ -90,23 +89,20 @@ async fn rows_from_the_future_make_ages_unknown_until_the_printed_zone_is_set(se
         assert!(age.is_some_and(|age| (2399.0..3600.0).contains(&age)), "{name}: {age:?}");
     }
 }
-in_two_sets!(rows_from_the_future_make_ages_unknown_until_the_printed_zone_is_set);
 
-async fn rows_that_arrive_hours_ago_are_not_called_late(set: Set) {
-    for (name, server) in
-        set.share(1, every_third(all_tables()).zip(["UTC", "Asia/Tokyo"].into_iter().cycle()))
-    {
+#[tokio::test]
+async fn rows_that_arrive_hours_ago_are_not_called_late() {
+    for (name, server) in all_tables().zip(["UTC", "Asia/Tokyo"].into_iter().cycle()) {
         let app = App::new(name, server, "America/Phoenix").await;
         let ran = app.run_beside("select add_ready(1, 'mail', '0 s')", &["check"]).await;
         assert_eq!(ran.code, 3, "{name}: {ran:?}");
         assert!(ran.out.contains("zone = \"Etc/GMT+7\""), "{name}: {ran:?}");
     }
 }
-in_two_sets!(rows_that_arrive_hours_ago_are_not_called_late);
 
 #[tokio::test]
 async fn old_rows_alone_are_late() {
-    for name in every_third(all_tables()) {
+    for name in all_tables() {
         let app = App::new(name, "UTC", "UTC").await;
         app.sql("select add_ready(20, 'mail', '7 hours')").await;
         let ran = app.run(&["check"]);
@@ -114,10 +110,9 @@ async fn old_rows_alone_are_late() {
     }
 }
 
-async fn leases_are_listed_without_an_end_while_the_zone_is_unknown(set: Set) {
-    for name in
-        set.share(1, ["solid-queue", "good-job", "oban", "symfony-messenger", "delayed-job", "jobrunr"])
-    {
+#[tokio::test]
+async fn leases_are_listed_without_an_end_while_the_zone_is_unknown() {
+    for name in ["solid-queue", "good-job", "oban", "symfony-messenger", "delayed-job", "jobrunr"] {
         let app = App::new(name, "America/New_York", "Asia/Tokyo").await;
         app.sql("select add_running(5, 'mail')").await;
         let ran = app.run(&["job", "leases"]);
@@ -127,7 +122,6 @@ async fn leases_are_listed_without_an_end_while_the_zone_is_unknown(set: Set) {
         );
     }
 }
-in_two_sets!(leases_are_listed_without_an_end_while_the_zone_is_unknown);
 
 #[tokio::test]
 async fn a_lease_that_is_live_in_the_servers_zone_is_not_released() {

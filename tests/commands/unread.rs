@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::own_table::Own;
 use crate::fleets::Config;
 use crate::program::run;
+use crate::support::own_table::Own;
 use crate::support::queue::migrated;
 
 async fn own_queues(sql: &str) -> Own {

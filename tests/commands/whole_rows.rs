@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::own_table::Own;
+use crate::support::own_table::Own;
 
 const TASKS: &str = r"
 create table tasks (id serial primary key, status text not null default 'new', due timestamptz not null default now(),

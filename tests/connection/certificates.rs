@@ -3,7 +3,6 @@
 use crate::certs;
 use crate::certs::Files;
 #[allow(dead_code)]
-use crate::effort::effort;
 use crate::support;
 use crate::support::queue::conninfo;
 use crate::tls_proxy;
@@ -312,14 +311,13 @@ async fn certificates_that_psql_refuses_are_refused() {
         if !case.lists.is_empty() {
             text = format!("{text} sslcrl={}", files.path("list.crl").display());
         }
-        // The cases say what psql does, and a thorough run confirms that.
-        let theirs = if effort(false, true) { Some(psql(&text, &files).await) } else { None };
+        // The cases say what psql does, and psql confirms that.
+        let theirs = psql(&text, &files).await;
         let ours = Session::connect(&conninfo(&text), Purpose::Command)
             .await
             .map(|_| ())
             .map_err(|e| e.to_string());
-        if ours.is_ok() != case.pgwake || theirs.as_ref().is_some_and(|theirs| theirs.is_ok() != case.psql)
-        {
+        if ours.is_ok() != case.pgwake || theirs.is_ok() != case.psql {
             wrong.push(format!("{}\n  psql: {theirs:?}\n  pgwake: {ours:?}", case.what));
         }
     }

@@ -7,7 +7,6 @@ use tokio_postgres::Client;
 
 use crate::fleets::Config;
 use crate::program::Screen;
-use crate::sets::{Set, in_two_sets};
 use crate::support::queue::migrated;
 use crate::support::{DEADLINE, Db, wait_until};
 
@@ -98,8 +97,9 @@ async fn a_dashboard_that_quits_waits_for_a_slow_batch_and_says_how_far_it_got()
     scene.expect_report(&mut screen).await;
 }
 
-async fn a_signal_to_a_dashboard_leaves_the_result_in_the_terminal(set: Set) {
-    for signal in set.share(1, ["-TERM", "-HUP"]) {
+#[tokio::test(flavor = "multi_thread")]
+async fn a_signal_to_a_dashboard_leaves_the_result_in_the_terminal() {
+    for signal in ["-TERM", "-HUP"] {
         let scene = Scene::new(0.5).await;
         let mut screen = Screen::start(&[scene.db.conninfo(), "--queue", "jobs"], &[], SIZE);
         scene.release_in(&mut screen).await;
@@ -107,7 +107,6 @@ async fn a_signal_to_a_dashboard_leaves_the_result_in_the_terminal(set: Set) {
         scene.expect_report(&mut screen).await;
     }
 }
-in_two_sets!(a_signal_to_a_dashboard_leaves_the_result_in_the_terminal, flavor = "multi_thread");
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_fleet_reports_the_action_of_a_dashboard_that_was_left() {

@@ -1,7 +1,7 @@
 //! A replay shows exactly what the live dashboard showed, and a recording contains no payloads.
 
 #[allow(dead_code)]
-use crate::effort::{effort, every_third};
+use crate::effort::effort;
 use crate::fixtures;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -110,7 +110,7 @@ fn a_replay_draws_exactly_the_same_screens() {
     let mut playback = Playback::new(setup, recording.events);
     let mut app = playback.app();
     // Play forward, then backward.
-    for i in every_third((0..MOMENTS.len()).chain((0..MOMENTS.len()).rev())) {
+    for i in (0..MOMENTS.len()).chain((0..MOMENTS.len()).rev()) {
         playback.go(&mut app, Duration::from_millis(MOMENTS[i]));
         let again = looks(&app, playback.now());
         for (again, seen) in again.iter().zip(&seen[i]).filter(|(again, seen)| again != seen) {

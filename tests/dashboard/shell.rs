@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-use super::PATIENT_WORKER;
+use crate::program::PATIENT_WORKER;
 use crate::program::{Screen, run};
 use crate::support::figures::{report, report_time, sized};
 use crate::support::processes::children_of;

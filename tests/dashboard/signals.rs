@@ -5,7 +5,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
 
-use super::PATIENT_WORKER;
+use crate::program::PATIENT_WORKER;
 use crate::program::{Screen, run};
 use crate::support::queue::migrated;
 use crate::support::{DEADLINE, Db, wait_until};

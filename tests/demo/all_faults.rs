@@ -82,7 +82,6 @@ async fn number(client: &Client, sql: &str) -> i64 {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn a_frozen_listener_is_detected_by_its_heartbeat_and_replaced() {
     let demo = Broken::start().await;
     let said = demo.inject(Fault::FreezeListener).await;
@@ -113,7 +112,6 @@ async fn a_frozen_listener_is_detected_by_its_heartbeat_and_replaced() {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn jobs_committed_while_no_worker_ran_are_found_by_the_startup_scan() {
     let demo = Broken::with_fallback(2 * DEADLINE).await;
     demo.inject(Fault::PauseProducers).await;
@@ -155,7 +153,6 @@ async fn a_listener_in_a_transaction_blocks_the_notification_queue_until_ended()
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn a_worker_that_is_asked_to_stop_leaves_nothing_leased_and_comes_back() {
     let demo = Broken::start().await;
     let client = demo.client().await;
@@ -176,7 +173,6 @@ async fn a_worker_that_is_asked_to_stop_leaves_nothing_leased_and_comes_back() {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn messages_leased_by_a_crashed_publisher_are_sent_again() {
     let demo = Broken::start().await;
     let said = demo.inject(Fault::CrashPublisher).await;
@@ -217,8 +213,7 @@ async fn a_bad_deploy_breaks_one_type_until_it_is_rolled_back() {
 }
 
 #[tokio::test]
-#[ignore = "second set"]
-async fn also_a_stopped_scheduler_shows_as_an_overdue_job() {
+async fn a_stopped_scheduler_shows_as_an_overdue_job() {
     let demo = Broken::start().await;
     demo.inject(Fault::StopScheduler).await;
     let args = ["job", "--types", "--queue", "jobs", "-d", &demo.text];
@@ -229,7 +224,6 @@ async fn also_a_stopped_scheduler_shows_as_an_overdue_job() {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn a_poison_job_fails_after_five_attempts_and_other_jobs_keep_running() {
     let demo = Broken::start().await;
     let said = demo.inject(Fault::Poison).await;
@@ -250,7 +244,6 @@ async fn a_poison_job_fails_after_five_attempts_and_other_jobs_keep_running() {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn workers_recover_from_a_server_restart_and_a_server_crash() {
     let demo = Broken::start().await;
     for (fault, word) in [
@@ -290,14 +283,12 @@ async fn blocks_until_chosen_again(fault: Fault, says: &str, holds: &str) {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn a_listener_that_does_not_read_stays_until_the_fault_ends() {
     let holds = "select count(*) from pg_stat_activity where application_name = 'deaf-listener' and wait_event = 'ClientWrite'";
     blocks_until_chosen_again(Fault::DeafListener, "doesn't read", holds).await;
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn a_commit_waiting_for_a_standby_blocks_producers_until_the_fault_ends() {
     let holds =
         "select count(*) from pg_locks where locktype = 'object' and classid = 'pg_database'::regclass
@@ -306,7 +297,6 @@ async fn a_commit_waiting_for_a_standby_blocks_producers_until_the_fault_ends() 
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn locked_due_jobs_keep_waiting_until_the_fault_ends() {
     let holds = "select case when count(*) >= 200 then 1 else 0 end from pgwake.jobs where status = 'ready' and run_at <= now()";
     blocks_until_chosen_again(Fault::LockRows, "waiting jobs locked", holds).await;

@@ -188,7 +188,6 @@ const WARNING: i32 = 1;
 const CRITICAL: i32 = 2;
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn every_worker_was_killed() {
     let (demo, mut queue) = Watched::demo().await;
     let (client, reported) =
@@ -211,7 +210,6 @@ async fn no_worker_has_ever_run() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn due_rows_are_locked() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::LockRows).await.unwrap();
@@ -245,7 +243,6 @@ async fn wake_ups_are_muted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn a_foreign_listener_has_a_long_transaction() {
     let (_demo, mut queue) = Watched::demo().await;
     let client = queue.client().await;
@@ -255,7 +252,6 @@ async fn a_foreign_listener_has_a_long_transaction() {
 
 /// Its last statement isn't LISTEN, so it's only a long transaction that may be a listener.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn a_listener_that_ran_other_statements_has_a_long_transaction() {
     let (_demo, mut queue) = Watched::demo().await;
     queue.shorten(|settings| settings.thresholds.long_transaction_s = 3.0).await;
@@ -305,7 +301,6 @@ async fn the_notification_queue_is_full() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn a_listener_does_not_read() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::DeafListener).await.unwrap();
@@ -313,7 +308,6 @@ async fn a_listener_does_not_read() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn a_commit_waits_for_a_standby() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::HoldCommit).await.unwrap();
@@ -321,7 +315,6 @@ async fn a_commit_waits_for_a_standby() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn the_server_is_read_only() {
     let (_demo, mut queue) = Watched::demo().await;
     let client = queue.client().await;
@@ -336,7 +329,6 @@ async fn the_server_is_read_only() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn workers_were_killed_and_their_leases_have_not_expired() {
     let (demo, mut queue) = Watched::demo().await;
     let client = queue.client().await;
@@ -394,7 +386,6 @@ async fn a_worker_crashed_with_half_hour_leases() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn a_crash_with_short_leases_raises_worker_gone_and_a_clean_stop_does_not() {
     let options = DemoOptions { doomed_lease: 50 * SECOND, fallback: SECOND, ..light::options() };
     let (demo, mut queue) = Watched::demo_with(options).await;
@@ -439,7 +430,6 @@ async fn a_crash_with_short_leases_raises_worker_gone_and_a_clean_stop_does_not(
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn due_rows_are_locked_by_a_prepared_transaction() {
     let (demo, mut queue) = Watched::demo().await;
     sql(&queue.client().await, "alter system set max_prepared_transactions = 2").await;
@@ -459,7 +449,6 @@ async fn due_rows_are_locked_by_a_prepared_transaction() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn the_demos_listener_has_a_long_transaction() {
     let (demo, mut queue) = Watched::demo().await;
     demo.inject(Fault::HoldQueue).await.unwrap();
@@ -467,7 +456,6 @@ async fn the_demos_listener_has_a_long_transaction() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn an_old_snapshot_keeps_dead_rows_before_the_first_job() {
     let (_demo, mut queue) = Watched::demo().await;
     let (old, client) = (queue.client().await, queue.client().await);
@@ -511,7 +499,6 @@ impl Handler for OnlyTypes {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn nobody_claims_one_type_of_job() {
     let (demo, mut queue) = Watched::demo().await;
     let types = ["mail", "webhook", "thumbnail", "invoice", "report"].map(str::to_owned).to_vec();
@@ -535,7 +522,6 @@ async fn nobody_claims_one_type_of_job() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn a_worker_sends_heartbeats_and_claims_nothing() {
     let (demo, mut queue) = Watched::demo().await;
     queue.shorten(|settings| settings.worker.fallback = SECOND).await;

@@ -108,14 +108,12 @@ async fn late_commit_catches_a_worker_that_scans_before_it_listens() {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn late_commit_catches_a_worker_that_only_looks_at_later_jobs() {
     let wrong = Twin::with(Flaw::OnlyLaterJobs);
     breaks("late-commit", &wrong, "committed after a later job was claimed should be done").await;
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn late_commit_passes_with_network_latency() {
     let passes = async |ms| {
         let worker = FarAway { round_trip: Duration::from_millis(ms), ways: Mutex::default() };
@@ -127,13 +125,11 @@ async fn late_commit_passes_with_network_latency() {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn one_commit_catches_a_worker_that_claims_one_job_per_wakeup() {
     tells_apart("one-commit", Flaw::OneJobPerWakeup, "the queue should end with done 1001").await;
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn wakeups_lost_catches_a_worker_without_a_fallback_scan() {
     tells_apart("wakeups-lost", Flaw::NoFallback, "the oldest ready job should stay under").await;
 }
@@ -149,19 +145,16 @@ async fn late_completion_catches_a_worker_that_ignores_the_lease_token() {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn poison_catches_a_worker_that_retries_forever() {
     tells_apart("poison", Flaw::EndlessRetries, "the queue should end with done 50").await;
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn outbox_crash_catches_a_worker_that_marks_sent_before_publishing() {
     tells_apart("outbox-crash", Flaw::DoneFirst, "10 effects should be applied, not 5").await;
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn listener_cut_catches_a_worker_that_does_not_scan_after_reconnecting() {
     tells_apart(
         "listener-cut",
@@ -172,7 +165,6 @@ async fn listener_cut_catches_a_worker_that_does_not_scan_after_reconnecting() {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn listener_frozen_catches_a_worker_without_a_heartbeat() {
     // Wait longer than a heartbeat plus its deadline, since even a correct worker needs that long to notice.
     let (timeout, wrong) = (Duration::from_secs(30), Twin::with(Flaw::NoHeartbeat));
@@ -181,13 +173,11 @@ async fn listener_frozen_catches_a_worker_without_a_heartbeat() {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn server_restarted_catches_a_worker_that_does_not_reconnect() {
     tells_apart("server-restarted", Flaw::NoReconnect, "work should go on after the Fast restart").await;
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn failover_catches_a_worker_that_takes_an_id_for_an_identity() {
     let (patience, wrong) = (patience(), Twin::with(Flaw::TrustsIds));
     let ((), report) = tokio::join!(holds("failover"), run("failover", &wrong, patience));
@@ -195,14 +185,12 @@ async fn failover_catches_a_worker_that_takes_an_id_for_an_identity() {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn listener_holds_queue_catches_a_worker_that_listens_in_a_transaction() {
     let promise = "the end of that session should clear the queue";
     tells_apart("listener-holds-queue", Flaw::ListensInTransaction, promise).await;
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn worker_stopped_catches_a_worker_that_exits_with_jobs_still_leased() {
     let report = run("worker-stopped", &Tested, patience()).await;
     assert!(report.held(), "{report:?}");

@@ -154,7 +154,6 @@ async fn a_crash_reports_the_jobs_that_the_worker_held_even_if_there_were_none()
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn with_all_workers_dead_leases_stay_and_no_job_is_done_until_a_restart() {
     let (demo, client, screen) = start_on_screen(options()).await;
     until_at_least(&client, 20, "jobs flow", "select count(*) from pgwake.jobs where status = 'done'")
@@ -184,7 +183,6 @@ async fn with_all_workers_dead_leases_stay_and_no_job_is_done_until_a_restart() 
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn while_wakeups_are_muted_jobs_are_found_by_the_fallback_scan() {
     let (demo, client, screen) = start_on_screen(options()).await;
     assert!(demo.inject(Fault::MuteWakeups).await.unwrap().contains("muted"));
@@ -199,7 +197,6 @@ async fn while_wakeups_are_muted_jobs_are_found_by_the_fallback_scan() {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn a_burst_is_one_commit_and_one_wakeup_and_all_of_it_is_done() {
     let (demo, client, screen) = start_on_screen(options()).await;
     demo.inject(Fault::PauseProducers).await.unwrap();

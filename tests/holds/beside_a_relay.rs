@@ -116,8 +116,7 @@ async fn drain_beside_relay(application: Application, at_once: usize, faults: &[
 const ROW_LOCK: Application = Application { profile: "hold = 'row-lock'", begin: "begin", claim: "{next}" };
 
 #[tokio::test]
-#[ignore = "second set"]
-async fn also_with_a_row_lock_no_job_runs_twice() {
+async fn with_a_row_lock_no_job_runs_twice() {
     drain_beside_relay(ROW_LOCK, 1, &[Fault::None; 4]).await;
 }
 
@@ -133,8 +132,7 @@ const MARKER: Application = Application {
 };
 
 #[tokio::test]
-#[ignore = "second set"]
-async fn also_with_a_marker_no_job_runs_twice() {
+async fn with_a_marker_no_job_runs_twice() {
     drain_beside_relay(MARKER, 4, &[Fault::None; 4]).await;
 }
 

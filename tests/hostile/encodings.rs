@@ -97,7 +97,6 @@ async fn sizes(body: &'static str, large: &str, megabytes: u32) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn huge_text_payloads_are_not_fetched_in_full() {
     sizes("text", "$text", 300).await;
 }
@@ -108,7 +107,6 @@ async fn huge_jsonb_payloads_are_not_fetched_in_full() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn huge_bytea_payloads_are_not_fetched_in_full() {
     sizes("bytea", "convert_to($text, 'UTF8')", 100).await;
 }

@@ -114,8 +114,7 @@ async fn uuid_ids_and_an_enum_for_the_states() {
 }
 
 #[tokio::test]
-#[ignore = "second set"]
-async fn also_ids_of_a_domain_over_bigint_with_a_check() {
+async fn ids_of_a_domain_over_bigint_with_a_check() {
     let shop = shop(Shape {
         before: "create domain shop.\"Key\" as bigint check (value > 0); create sequence shop.keys start 9223372036854775801",
         id: "shop.\"Key\" primary key default nextval('shop.keys')",
@@ -128,16 +127,14 @@ async fn also_ids_of_a_domain_over_bigint_with_a_check() {
 }
 
 #[tokio::test]
-#[ignore = "second set"]
-async fn also_smallint_ids_below_zero() {
+async fn smallint_ids_below_zero() {
     let shop = shop(Shape { id: "smallint primary key", ..Shape::default() }).await;
     shop.sql("insert into shop.work (id) select n from unnest(array[-32768, -1, 0, 1, 9, 32767]) n").await;
     lives(&shop).await;
 }
 
 #[tokio::test]
-#[ignore = "second set"]
-async fn also_numeric_ids_with_more_digits_than_any_integer() {
+async fn numeric_ids_with_more_digits_than_any_integer() {
     let shop = shop(Shape { id: "numeric primary key", ..Shape::default() }).await;
     shop.sql("insert into shop.work (id) select n + 123456789012345678901234567890.5 from generate_series(1, 6) n").await;
     lives(&shop).await;

@@ -1,7 +1,6 @@
 //! Odd values in an application's own table: infinite and BC times, counters at the limits of their type, times without
 //! a zone. An odd row may only affect itself, never a panel or the whole queue.
 
-use crate::sets::{Set, in_two_sets};
 use crate::shop;
 use crate::shop::{Shape, figure, shop, unknown};
 use crate::support;
@@ -193,7 +192,6 @@ async fn lives_with(
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn attempt_counts_at_the_smallint_limits_do_not_block_the_queue() {
     lives_with("smallint", "token", "claims", ends(i16::MIN.into(), i16::MAX.into())).await;
 }
@@ -204,7 +202,6 @@ async fn attempt_counts_at_the_integer_limits_do_not_block_the_queue() {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn attempt_counts_at_the_bigint_limits_do_not_block_the_queue() {
     lives_with("bigint", "holder-attempts", "claims", ends(i64::MIN.into(), i64::MAX.into())).await;
 }
@@ -221,14 +218,14 @@ async fn huge_numeric_attempt_counts_do_not_block_the_queue() {
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn attempt_counts_of_a_domain_type_do_not_block_the_queue() {
     let shop_ends = ends(i16::MIN.into(), i16::MAX.into());
     lives_with("shop.tries", "token", "claims", shop_ends).await;
 }
 
-async fn times_without_a_zone_give_no_negative_age_in_any_time_zone(set: Set) {
-    for zone in set.share(1, ["Pacific/Kiritimati", "UTC", "Pacific/Marquesas"]) {
+#[tokio::test]
+async fn times_without_a_zone_give_no_negative_age_in_any_time_zone() {
+    for zone in ["Pacific/Kiritimati", "UTC", "Pacific/Marquesas"] {
         let shop = shop(Shape { time: "timestamp", ..Shape::default() }).await;
         shop.sql(&format!("alter database {} set timezone = '{zone}'", shop.db.name)).await;
         // The rows are written by a session whose time zone is UTC.
@@ -266,7 +263,6 @@ async fn times_without_a_zone_give_no_negative_age_in_any_time_zone(set: Set) {
         }
     }
 }
-in_two_sets!(times_without_a_zone_give_no_negative_age_in_any_time_zone);
 
 #[tokio::test]
 async fn claim_renew_finish_and_release_work_on_times_without_a_zone() {

@@ -22,7 +22,6 @@ fn an(name: &'static str, says: fn(&str) -> bool) -> Outage {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn the_server_is_stopped_gracefully() {
     let stage = Stage::new(&[], plainly).await;
     let (stop, start) = (

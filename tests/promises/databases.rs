@@ -5,7 +5,6 @@ use serde_json::Value;
 use tokio_postgres::Client;
 
 use super::stored::{assert_kept, differences, read, restore, side_by_side, succeed};
-use crate::effort::every_third;
 use crate::program::{Screen, home, run};
 use crate::support::queue::ask;
 use crate::support::{DEADLINE, Db, database, server, wait_until};
@@ -63,16 +62,33 @@ async fn the_database_and_the_profile_of_28309c1e_open_whole() {
     open_saved_profile("28309c1e").await;
 }
 
-/// A file of format 2 knows its rows by their values, so the copy gets only the new server and database.
+#[tokio::test]
+async fn the_database_and_the_profile_of_045be9c9_open_whole() {
+    assert_pauses_hold(&opens_whole("045be9c9").await);
+    open_saved_profile("045be9c9").await;
+}
+
 #[tokio::test]
 async fn the_file_that_28309c1e_wrote_undoes_its_give_up() {
-    let printed = read("28309c1e", "undo.txt");
+    let db = undo_by_values("28309c1e").await;
+    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "17", "18"], "job 19 is scheduled");
+}
+
+#[tokio::test]
+async fn the_file_that_045be9c9_wrote_undoes_its_give_up() {
+    let db = undo_by_values("045be9c9").await;
+    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "20", "21"], "job 22 is scheduled");
+}
+
+/// A file of format 2 knows its rows by their values, so the copy gets only the new server and database.
+async fn undo_by_values(commit: &str) -> Db {
+    let printed = read(commit, "undo.txt");
     let mut args: Vec<&str> = printed.trim_end().strip_prefix("pgwake ").unwrap().split(' ').collect();
-    let stored = read("28309c1e", args[2].rsplit('/').next().unwrap());
+    let stored = read(commit, args[2].rsplit('/').next().unwrap());
     let (head, jobs) = stored.split_once('\n').unwrap();
     let mut head: Value = serde_json::from_str(head).unwrap();
 
-    let db = restore("28309c1e", server()).await;
+    let db = restore(commit, server()).await;
     head["server"] =
         ask(&db.connect().await, "select system_identifier from pg_control_system()").await.into();
     head["database"] = db.name.clone().into();
@@ -82,7 +98,7 @@ async fn the_file_that_28309c1e_wrote_undoes_its_give_up() {
     args[2] = file.path().to_str().unwrap();
     let ran = run(&[&args[..], &["-d", db.conninfo()]].concat(), &[], "");
     assert_eq!(ran.code, 0, "{ran:?}");
-    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "17", "18"], "job 19 is scheduled");
+    db
 }
 
 /// A file of format 1 knows its rows by their server and transaction. A restored dump has others, so the copy gets those.
@@ -264,11 +280,7 @@ async fn all_rows(client: &Client) -> Value {
 }
 
 fn parse_expected(text: &str) -> Vec<Expected> {
-    let all = text.lines().map(|line| serde_json::from_str::<Expected>(line).unwrap());
-    // Each job's page takes the same path, and `status` counts the jobs of all states.
-    let (pages, mut expected): (Vec<_>, Vec<_>) = all.partition(|line| line.command.contains("--payload"));
-    expected.extend(every_third(pages));
-    expected
+    text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
 fn assert_shown(commit: &str, db: &Db, when: &str) {

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::sets::{Set, in_two_sets};
 use crate::support::queue::{
     LONG, OVER, ask, claim, claim_one, every_builtin, fill, ids, number, run, waiting_session, with_queue,
 };
@@ -81,12 +80,13 @@ async fn a_claim_skips_rows_locked_by_another_session() {
     }
 }
 
-async fn the_limit_holds_under_every_plan(set: Set) {
+#[tokio::test]
+async fn the_limit_holds_under_every_plan() {
     // With hashing, sorting and materializing off, a subquery in the WHERE clause would run again
     // for every row of the table and claim five more jobs each time.
     let switches =
         ["nestloop", "hashjoin", "mergejoin", "indexscan", "bitmapscan", "hashagg", "sort", "material"];
-    for name in set.share(1, ["jobs", "outbox"]) {
+    for name in ["jobs", "outbox"] {
         let (db, main, queue) = with_queue(name).await;
         let client = db.connect().await;
         let relation = queue.profile().relation();
@@ -113,7 +113,6 @@ async fn the_limit_holds_under_every_plan(set: Set) {
         }
     }
 }
-in_two_sets!(the_limit_holds_under_every_plan);
 
 #[tokio::test]
 async fn ready_jobs_and_expired_leases_are_claimed_in_one_order() {

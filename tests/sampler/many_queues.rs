@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::effort::{effort, every_third};
 use crate::exporter::value;
 use crate::program::{Ran, Screen, run_within};
 use crate::support::library::database_of;
@@ -73,16 +72,14 @@ async fn past_the_limit_the_list_says_it_is_cut_and_a_named_queue_is_found() {
     let check = crate::program::run(&["check", "-d", &reader], &[], "");
     assert_eq!(check.code, 3, "{}", check.err);
     assert!(check.out.starts_with(&format!("PGWAKE UNKNOWN - {cut}")), "{:.300}", check.out);
-    for name in every_third(["n1002", "pgmq:n1002"]) {
+    for name in ["n1002", "pgmq:n1002"] {
         let check = pgwake(&db, &["check", "-t", "200s", "--queue", name]);
         assert!(check.out.starts_with("PGWAKE CRITICAL - pgmq:n1002: "), "{check:?}");
         assert!(!check.out.contains("is cut"), "{check:?}");
     }
-    if effort(false, true) {
-        let metrics = pgwake(&db, &["metrics", "--once"]);
-        assert_eq!(value(&metrics.out, "pgwake_queues_unlisted"), Some(2.0));
-        assert!(metrics.err.contains(cut), "{}", metrics.err);
-    }
+    let metrics = pgwake(&db, &["metrics", "--once"]);
+    assert_eq!(value(&metrics.out, "pgwake_queues_unlisted"), Some(2.0));
+    assert!(metrics.err.contains(cut), "{}", metrics.err);
 }
 
 #[tokio::test]

@@ -8,7 +8,6 @@ use ratatui::backend::TestBackend;
 
 use super::effort::effort;
 use super::fixtures::*;
-use crate::sets::{Set, in_two_sets};
 
 /// The screen, one string per row.
 pub(super) fn rows(app: &App, width: u16, height: u16) -> Vec<String> {
@@ -38,10 +37,9 @@ fn all_rows(app: &mut App, key: Key, width: u16, height: u16) -> Vec<String> {
     all
 }
 
-fn the_help_lists_exactly_the_keys_of_its_screen_in_full(set: Set) {
-    for (width, height) in
-        set.share(1, effort(vec![(80, 24), (200, 60)], vec![(80, 24), (120, 36), (200, 60)]))
-    {
+#[test]
+fn the_help_lists_exactly_the_keys_of_its_screen_in_full() {
+    for (width, height) in effort(vec![(80, 24), (200, 60)], vec![(80, 24), (120, 36), (200, 60)]) {
         for screen in '1'..='7' {
             let mut app = busy();
             update(&mut app, Msg::Resize(width, height), end());
@@ -79,7 +77,6 @@ fn the_help_lists_exactly_the_keys_of_its_screen_in_full(set: Set) {
         }
     }
 }
-in_two_sets!(sync the_help_lists_exactly_the_keys_of_its_screen_in_full);
 
 #[test]
 fn the_palette_finds_every_action_and_shows_its_key() {

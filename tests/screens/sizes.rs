@@ -12,7 +12,6 @@ use ratatui::backend::TestBackend;
 
 use super::effort::effort;
 use super::fixtures::*;
-use crate::sets::{Set, in_two_sets};
 
 /// Every state, on every screen, with every dialog.
 fn apps() -> &'static [App] {
@@ -118,10 +117,11 @@ proptest! {
     }
 }
 
-fn every_screen_and_dialog_has_a_last_line_at_the_standard_sizes(set: Set) {
+#[test]
+fn every_screen_and_dialog_has_a_last_line_at_the_standard_sizes() {
     let theme = Theme::load("dark").unwrap();
     for app in apps() {
-        for (width, height) in set.share(1, [(60, 18), (80, 24), (120, 36), (200, 60)]) {
+        for (width, height) in [(60, 18), (80, 24), (120, 36), (200, 60)] {
             let terminal = render(app, &theme, width, height);
             let last: String = (0..width)
                 .map(|x| terminal.backend().buffer()[(x, height - 1)].symbol().to_owned())
@@ -130,7 +130,6 @@ fn every_screen_and_dialog_has_a_last_line_at_the_standard_sizes(set: Set) {
         }
     }
 }
-in_two_sets!(sync every_screen_and_dialog_has_a_last_line_at_the_standard_sizes);
 
 #[test]
 fn below_the_smallest_size_one_line_says_so() {

@@ -567,8 +567,7 @@ fn the_past_shows_its_own_listener_log_and_backlog() {
 }
 
 #[test]
-#[ignore = "second set"]
-fn also_an_hour_of_samples_stays_within_its_bound() {
+fn an_hour_of_samples_stays_within_its_bound() {
     let mut app = connected(setup());
     for t in 1..=4_000 {
         let mut s = flowing(t, 400.0, 400.0, 1_204);

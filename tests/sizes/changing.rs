@@ -380,14 +380,12 @@ async fn follow(library: &Library) {
 }
 
 #[tokio::test]
-#[ignore = "second set"]
-async fn also_figures_follow_a_library_that_keeps_its_successes() {
+async fn figures_follow_a_library_that_keeps_its_successes() {
     follow(&OBAN).await;
 }
 
 #[tokio::test]
-#[ignore = "second set"]
-async fn also_figures_follow_a_library_that_deletes_its_successes() {
+async fn figures_follow_a_library_that_deletes_its_successes() {
     follow(&GRAPHILE).await;
 }
 
@@ -397,7 +395,6 @@ async fn figures_follow_a_library_with_a_table_for_each_state() {
 }
 
 #[tokio::test]
-#[ignore = "second set"]
-async fn also_figures_follow_a_hand_written_table() {
+async fn figures_follow_a_hand_written_table() {
     follow(&HAND_WRITTEN).await;
 }

@@ -169,41 +169,27 @@ async fn try_sizes(name: &str) {
 }
 
 macro_rules! tables {
-    ($($test:ident)*; second set: $($also:ident)*; weekly: $($weekly:ident)*) => {
+    ($($test:ident)*) => {
         $(#[tokio::test]
         async fn $test() {
             try_sizes(&file_of(stringify!($test))).await;
         })*
 
-        $(#[tokio::test]
-        #[ignore = "second set"]
-        async fn $also() {
-            try_sizes(&file_of(stringify!($also))).await;
-        })*
-
-        $(#[tokio::test]
-        #[ignore = "weekly"]
-        async fn $weekly() {
-            try_sizes(&file_of(stringify!($weekly))).await;
-        })*
-
-        const TESTS: &[&str] = &[$(stringify!($test),)* $(stringify!($also),)* $(stringify!($weekly)),*];
+        const TESTS: &[&str] = &[$(stringify!($test)),*];
     };
 }
 
 /// `pg_boss_12_dot_12` has the file `pg-boss-12.12`.
 fn file_of(test: &str) -> String {
-    test.trim_start_matches("also_").replace("_dot_", ".").replace('_', "-")
+    test.replace("_dot_", ".").replace('_', "-")
 }
 
 tables! {
-    jobs oban own_status;
-    second set: also_absurd also_good_job also_graphile_worker also_laravel also_pg_boss also_pgmq
-    also_procrastinate also_river also_solid_queue;
-    weekly: apalis awa bullmq cap cap_received chancy db_scheduler dbos dbos_1 delayed_job django_tasks
-    good_job_3 graphile_worker_0_dot_15 hangfire jobrunr jobs_plain outbox own_processed_at own_uuid
-    pg_boss_10 pg_boss_11 pg_boss_12_dot_12 pg_boss_9 pgqueuer procrastinate_2 procrastinate_3_dot_0 quartz
-    que spring_modulith sqlxmq symfony_messenger underway
+    absurd apalis awa bullmq cap cap_received chancy db_scheduler dbos dbos_1 delayed_job django_tasks
+    good_job good_job_3 graphile_worker graphile_worker_0_dot_15 hangfire jobrunr jobs jobs_plain laravel
+    oban outbox own_processed_at own_status own_uuid pg_boss pg_boss_10 pg_boss_11 pg_boss_12_dot_12
+    pg_boss_9 pgmq pgqueuer procrastinate procrastinate_2 procrastinate_3_dot_0 quartz que river
+    solid_queue spring_modulith sqlxmq symfony_messenger underway
 }
 
 #[test]

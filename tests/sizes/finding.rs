@@ -8,7 +8,6 @@ use pgwake::queue::profile::BUILTIN;
 
 use super::table::Reach::Whole;
 use super::table::{Table, json};
-use crate::sets::{Set, in_two_sets};
 use crate::support::queue::{ask, run};
 
 struct Kind {
@@ -98,9 +97,10 @@ async fn a_search_finds_what_sql_does_while_jobs_get_done() {
     }
 }
 
-async fn every_profile_lists_the_jobs_of_each_state(set: Set) {
+#[tokio::test]
+async fn every_profile_lists_the_jobs_of_each_state() {
     let libraries = BUILTIN.iter().map(|(name, _)| *name).filter(|name| *name != "solid-queue");
-    for name in set.share(1, ["solid-queue"].into_iter().chain(libraries)) {
+    for name in ["solid-queue"].into_iter().chain(libraries) {
         let table = Table::of(name).await;
         table.add_late(2, "report").await;
         let mut expected = vec!["ready"; 2];
@@ -118,7 +118,6 @@ async fn every_profile_lists_the_jobs_of_each_state(set: Set) {
         assert_eq!(states, expected, "{name}");
     }
 }
-in_two_sets!(every_profile_lists_the_jobs_of_each_state);
 
 #[tokio::test]
 async fn a_list_has_what_an_action_takes_and_says_when_it_is_cut() {
@@ -163,8 +162,9 @@ async fn a_list_takes_a_column_of_another_table_and_says_that_done_jobs_are_gone
     assert!(none.code == 0 && none.err.contains("done jobs are deleted or archived"), "{none:?}");
 }
 
-async fn deleted_failures_and_unread_schedules_are_not_denied(set: Set) {
-    for name in set.share(1, ["delayed-job", "pgqueuer", "symfony-messenger", "quartz", "db-scheduler"]) {
+#[tokio::test]
+async fn deleted_failures_and_unread_schedules_are_not_denied() {
+    for name in ["delayed-job", "pgqueuer", "symfony-messenger", "quartz", "db-scheduler"] {
         let table = Table::of(name).await;
         table.add_late(1, "mail").await;
         let failures = table.run(Whole, &["job", "failures"]);
@@ -179,7 +179,6 @@ async fn deleted_failures_and_unread_schedules_are_not_denied(set: Set) {
         }
     }
 }
-in_two_sets!(deleted_failures_and_unread_schedules_are_not_denied);
 
 #[tokio::test]
 async fn a_filter_names_the_failed_jobs_of_laravel_that_have_no_time_of_adding() {

@@ -6,7 +6,6 @@ use serde_json::Value;
 use super::table::Reach::Whole;
 use super::table::{Table, json};
 use crate::program::{Ran, undo};
-use crate::sets::{Set, in_two_sets};
 use crate::support::queue::run;
 
 /// The tables belong to an application's role, and have row security without policies, as Graphile Worker's do.
@@ -107,21 +106,19 @@ async fn assert_doctor_suffices(name: &str) {
     assert_eq!(figures(&table), figures(&for_admin), "{name}");
 }
 
-async fn two_lists_of_grants_suffice_where_jobs_have_several_tables(set: Set) {
-    for name in set.share(1, ["graphile-worker", "laravel", "solid-queue"]) {
+#[tokio::test]
+async fn two_lists_of_grants_suffice_where_jobs_have_several_tables() {
+    for name in ["graphile-worker", "laravel", "solid-queue"] {
         assert_doctor_suffices(name).await;
     }
 }
-in_two_sets!(two_lists_of_grants_suffice_where_jobs_have_several_tables);
 
 #[tokio::test]
-#[ignore = "second set"]
-async fn also_two_lists_of_grants_suffice_for_a_guessed_table() {
+async fn two_lists_of_grants_suffice_for_a_guessed_table() {
     assert_doctor_suffices("own-status").await;
 }
 
 #[tokio::test]
-#[ignore = "weekly"]
 async fn two_lists_of_grants_suffice_on_every_profile() {
     for (name, _) in BUILTIN {
         assert_doctor_suffices(name).await;

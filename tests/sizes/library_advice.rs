@@ -5,8 +5,6 @@ use pgwake::queue::profile::all_builtin;
 use super::table::Reach::Whole;
 use super::table::{Table, json};
 use crate::advice::harmful;
-use crate::effort::every_third;
-use crate::sets::{Set, in_two_sets};
 
 /// Gives every table and sequence the problems for which a table of pgwake's gets DDL.
 const SPOIL: &str = "
@@ -32,11 +30,10 @@ do $$ declare r record; begin
   end loop;
 end $$";
 
-async fn a_library_is_only_advised_an_index_a_grant_vacuum_or_its_own_setting(set: Set) {
+#[tokio::test]
+async fn a_library_is_only_advised_an_index_a_grant_vacuum_or_its_own_setting() {
     let mut wrong = Vec::new();
-    for profile in
-        set.share(1, every_third(all_builtin().iter().filter(|profile| profile.library.is_some())))
-    {
+    for profile in all_builtin().iter().filter(|profile| profile.library.is_some()) {
         let table = Table::of(&profile.name).await;
         table.sql(SPOIL).await;
         let report = json(&table.run(Whole, &["doctor", "--json"]));
@@ -46,7 +43,6 @@ async fn a_library_is_only_advised_an_index_a_grant_vacuum_or_its_own_setting(se
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
 }
-in_two_sets!(a_library_is_only_advised_an_index_a_grant_vacuum_or_its_own_setting);
 
 #[tokio::test]
 async fn people_with_a_table_of_their_own_are_not_sent_to_migrate() {

@@ -4,7 +4,6 @@ use serde_json::Value;
 
 use super::table::Reach::Whole;
 use super::table::{Table, json};
-use crate::sets::{Set, in_two_sets};
 
 fn record(table: &Table, kind: &str) -> Value {
     let all = json(&table.run(Whole, &["job", "--types", "--json"]));
@@ -22,10 +21,9 @@ async fn add_ended(table: &Table, kind: &str, phase: &str, minutes: &str) {
     table.sql(&sql).await;
 }
 
-async fn a_type_that_ran_once_is_found_behind_many_newer_jobs(set: Set) {
-    for name in
-        set.share(2, ["oban", "pg-boss", "good-job", "solid-queue", "procrastinate", "river", "jobs"])
-    {
+#[tokio::test]
+async fn a_type_that_ran_once_is_found_behind_many_newer_jobs() {
+    for name in ["oban", "pg-boss", "good-job", "solid-queue", "procrastinate", "river", "jobs"] {
         let table = Table::of(name).await;
         table.add("done", 1, "'report'").await;
         table.add("failed", 2, "'report', 'no'").await;
@@ -40,7 +38,6 @@ async fn a_type_that_ran_once_is_found_behind_many_newer_jobs(set: Set) {
         );
     }
 }
-in_two_sets!(a_type_that_ran_once_is_found_behind_many_newer_jobs);
 
 #[tokio::test]
 async fn a_rare_type_that_keeps_dying_warns_unless_its_successes_may_be_pruned() {

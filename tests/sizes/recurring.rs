@@ -5,7 +5,6 @@ use serde_json::Value;
 
 use super::table::Reach::Whole;
 use super::table::{Table, json};
-use crate::sets::{Set, in_two_sets};
 use crate::support::library::in_manual;
 use crate::support::queue::ask;
 
@@ -100,8 +99,9 @@ fn time(value: &Value) -> Option<DateTime<Utc>> {
     value.as_str().map(|text| text.parse().unwrap())
 }
 
-async fn the_last_run_is_listed_and_a_stated_schedule_that_is_missed_warns(set: Set) {
-    for library in set.share(2, &LIBRARIES) {
+#[tokio::test]
+async fn the_last_run_is_listed_and_a_stated_schedule_that_is_missed_warns() {
+    for library in &LIBRARIES {
         let (table, last) = with_schedule(library).await;
         let ran = table.run_all(&[(Whole, &["job", "--types", "--json"]), (Whole, &["check"])]);
         let job = &json(&ran[0])[0]["recurring"][0];
@@ -116,7 +116,6 @@ async fn the_last_run_is_listed_and_a_stated_schedule_that_is_missed_warns(set: 
         assert_eq!(ran[1].out.contains("report was due"), library.is_stated, "{:?}", ran[1]);
     }
 }
-in_two_sets!(the_last_run_is_listed_and_a_stated_schedule_that_is_missed_warns);
 
 #[tokio::test]
 async fn without_the_right_to_read_schedules_the_verdict_says_so_and_the_doctor_has_the_grant() {

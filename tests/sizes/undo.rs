@@ -7,7 +7,6 @@ use pgwake::queue::profile::BUILTIN;
 use super::table::Reach::Whole;
 use super::table::Table;
 use crate::program::undo;
-use crate::sets::{Set, in_two_sets};
 use crate::support::queue::ask;
 
 /// These have no give-up, or one that can't be undone.
@@ -94,12 +93,12 @@ async fn assert_round_trip(profile: &str) {
     }
 }
 
-async fn a_give_up_and_its_undo_leave_waiting_jobs_as_they_were(set: Set) {
+#[tokio::test]
+async fn a_give_up_and_its_undo_leave_waiting_jobs_as_they_were() {
     let with_undo =
         BUILTIN.iter().filter(|(profile, _)| !WITHOUT_UNDO.split(' ').any(|name| name == *profile));
     // The first ones are pgwake's own tables, an application's, and a library's.
-    for (profile, _) in set.share(4, with_undo) {
+    for (profile, _) in with_undo {
         assert_round_trip(profile).await;
     }
 }
-in_two_sets!(a_give_up_and_its_undo_leave_waiting_jobs_as_they_were);

@@ -3,22 +3,17 @@
 //! An answer is right if it equals the story, or if the table doesn't record it and pgwake says so. Each table states
 //! what it records, so that pgwake can't pass by refusing.
 
-mod claims;
 mod hand_written;
 mod libraries;
-mod live;
 mod questions;
 mod story;
 mod table;
+mod writes;
 
 use std::ops::Range;
 use std::sync::Mutex;
 use std::thread;
 
-use pgwake::queue::profile::BUILTIN;
-
-use crate::effort::effort;
-use crate::sets::{Set, in_two_sets};
 use table::Table;
 
 /// Most commands wait for their samples.
@@ -50,31 +45,14 @@ fn ask_all<C: Send + std::fmt::Display>(cases: Vec<C>, store: impl AsyncFn(C) ->
     assert_eq!(*failed.lock().unwrap(), [""; 0], "these tables got wrong answers");
 }
 
-/// `PGWAKE_SEEDS` has seeds and ranges, such as `7,20..30`.
-fn chosen_seeds() -> Option<Vec<u64>> {
-    let parse = |text: &str| -> Range<u64> {
-        match text.split_once("..") {
-            Some((first, end)) => first.parse().unwrap()..end.parse().unwrap(),
-            None => text.parse().unwrap()..text.parse::<u64>().unwrap() + 1,
-        }
-    };
-    Some(std::env::var("PGWAKE_SEEDS").ok()?.split(',').flat_map(parse).collect())
+/// `cargo test` asks the tables of these seeds and profiles. The program `more` asks the others.
+pub const FIRST_SEEDS: Range<u64> = 0..3;
+pub const FIRST_PROFILES: [&str; 3] = ["laravel", "solid-queue", "river"];
+
+pub fn ask_hand_written(seeds: impl IntoIterator<Item = u64>) {
+    ask_all(Vec::from_iter(seeds), hand_written::store);
 }
 
-fn hand_written_tables(set: Set) {
-    let seeds = chosen_seeds().unwrap_or_else(|| set.share(effort(3, 300), 0..effort(6, 300)));
-    ask_all(seeds, hand_written::store);
+pub fn ask_built_in(profiles: &[&'static str]) {
+    ask_all(profiles.to_vec(), libraries::store);
 }
-in_two_sets!(sync hand_written_tables);
-
-/// `PGWAKE_PROFILES` has names, such as `river,oban`.
-fn built_in_profiles(set: Set) {
-    let first = ["laravel", "solid-queue", "river"];
-    let mut names: Vec<&str> = BUILTIN.iter().map(|(name, _)| *name).collect();
-    match std::env::var("PGWAKE_PROFILES") {
-        Ok(chosen) => names.retain(|name| chosen.split(',').any(|it| it == *name)),
-        Err(_) => names.retain(|name| first.contains(name) == (set == Set::First)),
-    }
-    ask_all(names, libraries::store);
-}
-in_two_sets!(sync built_in_profiles);

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use tokio_postgres::Client;
 
 use super::story::{Job, Story};
+use super::writes::Writes;
 use crate::program::{self, Ran};
 use crate::support::{Db, server};
 
@@ -52,6 +53,7 @@ pub struct Table {
     pub story: Story,
     pub records: Records,
     pub changes: Vec<Change>,
+    pub writes: Writes,
     pub has_unread_schedules: bool,
     /// A column that has the order number.
     pub order_column: Option<String>,
@@ -63,7 +65,7 @@ pub struct Table {
 pub struct Row {
     pub id: String,
     pub state: String,
-    /// All of its values.
+    /// All of its values, as a JSON object.
     pub whole: String,
 }
 

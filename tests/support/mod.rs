@@ -9,9 +9,12 @@
 mod cleanup;
 pub mod figures;
 pub mod library;
+pub mod library_fixture;
+pub mod library_scene;
 pub mod listening;
 pub mod notifications;
 pub mod one_sample;
+pub mod own_table;
 pub mod processes;
 pub mod proxy;
 pub mod queue;

@@ -36,7 +36,7 @@ pub struct Ran {
 
 /// Whether pgwake gets generous time limits. Other test binaries and the benchmark need the default ones.
 fn is_patient() -> bool {
-    env!("CARGO_CRATE_NAME") == "live" && std::env::var_os("PGWAKE_FIGURES").is_none()
+    matches!(env!("CARGO_CRATE_NAME"), "live" | "more") && std::env::var_os("PGWAKE_FIGURES").is_none()
 }
 
 /// Gives `check` a generous time limit, unless the test sets one.
@@ -51,6 +51,10 @@ fn with_patience<'a>(args: &[&'a str]) -> Vec<&'a str> {
 /// With these settings, a busy machine doesn't turn figures into unknowns, or claims into a finding.
 const PATIENT_SETTINGS: &str =
     "[sampling]\nprobe_timeout = '8s'\nbudget = 0.25\n[thresholds]\nclaim_p99 = '1h'\n";
+
+/// The start of a configuration file for a worker that must give its jobs back. With a long grace time, it waits for a
+/// slow server. The dashboard still gives running jobs only a second.
+pub const PATIENT_WORKER: &str = "[sampling]\nprobe_timeout = '8s'\n[worker]\ngrace = '1m'\n";
 
 /// The text of a configuration file with these settings, in which a busy machine doesn't make queries time out.
 pub fn patient_config(settings: &str) -> String {

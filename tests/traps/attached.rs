@@ -3,7 +3,7 @@
 use super::commands::{Command, READING, WRITING, run_all};
 use super::queues::fill_own;
 use super::scene::{self, Findings, Log, readers, session, sql};
-use crate::effort::{effort, every_third};
+use crate::effort::effort;
 use crate::program::{run, run_within};
 use crate::support::queue::{conninfo, open, session as program_session};
 use crate::support::{DEADLINE, Db};
@@ -147,7 +147,7 @@ async fn untrusted_functions_used_by_a_trusted_table_do_not_run() {
         .await;
     let mut findings = Findings::default();
     for &role in readers() {
-        run_all(&db, role, &Vec::from_iter(every_third(READING).cloned()), &[], &mut findings).await;
+        run_all(&db, role, READING, &[], &mut findings).await;
     }
     run_all(&db, "postgres", &WRITING[3..], &[], &mut findings).await;
     findings.only_traps().judge();

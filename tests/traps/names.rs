@@ -4,10 +4,8 @@ use super::commands::{Command, READING, WRITING, on_library, run_all, run_on};
 use super::queues::{Id, LIBRARIES, add_libraries, fill_own};
 use super::scene::{self, Findings, Log, readers, sql, wait_until_left};
 use super::tour::tour;
-use crate::effort::every_third;
 use crate::pooler::Pooler;
 use crate::program;
-use crate::sets::{Set, in_two_sets};
 use crate::support::{Db, connect};
 
 /// Runs `migrate`, the first command that meets the traps, and adds jobs.
@@ -18,7 +16,7 @@ async fn migrate_and_fill(db: &Db, findings: &mut Findings) {
 
 /// The writing commands, except those for the queue in `public`. That schema belongs to the database's owner.
 fn outside_public() -> Vec<Command> {
-    every_third(WRITING.iter().filter(|command| !command.line.contains("jobs-plain"))).cloned().collect()
+    WRITING.iter().filter(|command| !command.line.contains("jobs-plain")).cloned().collect()
 }
 
 /// A database with the traps in `public`, our own queues and those of these libraries.
@@ -36,48 +34,39 @@ async fn assert_reading_springs_no_trap(role: &str, commands: &[Command], librar
     findings.judge();
 }
 
-async fn no_command_that_reads_as_a_superuser_calls_a_function_or_operator_in_public(set: Set) {
-    assert_reading_springs_no_trap("postgres", READING, &set.share(1, LIBRARIES.to_vec())).await;
+#[tokio::test(flavor = "multi_thread")]
+async fn no_command_that_reads_as_a_superuser_calls_a_function_or_operator_in_public() {
+    assert_reading_springs_no_trap("postgres", READING, LIBRARIES).await;
 }
-in_two_sets!(
-    no_command_that_reads_as_a_superuser_calls_a_function_or_operator_in_public,
-    flavor = "multi_thread"
-);
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn no_command_that_reads_as_a_watcher_calls_a_function_or_operator_in_public() {
-    assert_reading_springs_no_trap("watcher", &Vec::from_iter(every_third(READING).cloned()), LIBRARIES)
-        .await;
+    assert_reading_springs_no_trap("watcher", READING, LIBRARIES).await;
 }
 
-async fn no_command_that_writes_calls_a_function_or_operator_in_public(set: Set) {
-    let libraries = set.share(1, every_third(LIBRARIES).copied());
-    let (db, mut findings) = with_queues(&libraries).await;
-    if set == Set::First {
-        run_all(&db, "postgres", WRITING, &[], &mut findings).await;
-    }
-    for (profile, id) in libraries {
+#[tokio::test(flavor = "multi_thread")]
+async fn no_command_that_writes_calls_a_function_or_operator_in_public() {
+    let (db, mut findings) = with_queues(LIBRARIES).await;
+    run_all(&db, "postgres", WRITING, &[], &mut findings).await;
+    for &(profile, id) in LIBRARIES {
         run_all(&db, "postgres", &on_library(profile, id), &[], &mut findings).await;
     }
     findings.judge();
 }
-in_two_sets!(no_command_that_writes_calls_a_function_or_operator_in_public, flavor = "multi_thread");
 
-async fn no_screen_calls_a_function_or_operator_in_public(set: Set) {
+#[tokio::test(flavor = "multi_thread")]
+async fn no_screen_calls_a_function_or_operator_in_public() {
     let (db, mut findings) = with_queues(LIBRARIES).await;
     for &role in readers() {
-        for profile in set.share(2, ["jobs", "river", "jobs-plain", "solid-queue"]) {
+        for profile in ["jobs", "river", "jobs-plain", "solid-queue"] {
             tour(&db, role, profile, &mut findings).await;
         }
     }
     findings.judge();
 }
-in_two_sets!(no_screen_calls_a_function_or_operator_in_public, flavor = "multi_thread");
 
 /// mallory owns the database and picks its settings: `public` comes before pg_catalog, and backslashes escape quotes.
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn objects_in_public_cannot_shadow_built_in_ones() {
     let db = scene::her_database().await;
     let mut findings = Findings::default();
@@ -89,7 +78,7 @@ async fn objects_in_public_cannot_shadow_built_in_ones() {
       create trigger a before insert or update on pgwake.jobs for each row execute function pgwake.on_change()";
     sql(&scene::session(&db, "postgres").await, trigger).await;
     for &role in readers() {
-        run_all(&db, role, &Vec::from_iter(every_third(READING).cloned()), &[], &mut findings).await;
+        run_all(&db, role, READING, &[], &mut findings).await;
     }
     run_all(&db, "postgres", &outside_public(), &[], &mut findings).await;
     findings.judge();
@@ -140,7 +129,7 @@ async fn no_command_uses_temporary_objects_left_in_a_transaction_pooler() {
         sql(&other, &include_str!("catalogs.sql").replace("public.", "pg_temp.")).await;
         sql(&other, "reset search_path; commit").await;
     }
-    for command in every_third(READING.iter().chain(&WRITING[3..])) {
+    for command in READING.iter().chain(&WRITING[3..]) {
         let what = format!("{} through a pooler", command.line);
         let log = Log::now().await;
         let ran = run_on(&conninfo, command, &[]);

@@ -7,9 +7,7 @@ use super::commands::{Command, READING, WRITING, on_library, run_all, run_on};
 use super::relations::{TRAPS, Trap};
 use super::scene::{self, Findings, Log, as_role, lay, readers, wait_until_left};
 use super::tour::tour;
-use crate::effort::every_third;
 use crate::program::{Ran, Screen, patient_config, run};
-use crate::sets::{Set, in_two_sets};
 use crate::support::Db;
 
 /// A queue that mallory owns, without a trap.
@@ -65,7 +63,6 @@ async fn a_superuser_skips_untrusted_relations() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "weekly"]
 async fn a_role_that_can_read_all_tables_skips_untrusted_relations() {
     assert_relations_of_others_are_left_out("watcher").await;
 }
@@ -81,9 +78,10 @@ async fn a_trusted_queue_works_alongside_untrusted_relations() {
     findings.judge();
 }
 
-async fn refusing_the_only_queue_names_its_owner_and_the_trust_option(set: Set) {
+#[tokio::test(flavor = "multi_thread")]
+async fn refusing_the_only_queue_names_its_owner_and_the_trust_option() {
     let mut findings = Findings::default();
-    for trap in set.share(1, every_third(TRAPS.iter().filter(|t| t.admin.is_empty()))) {
+    for trap in TRAPS.iter().filter(|t| t.admin.is_empty()) {
         let db = scene::bare_database().await;
         lay(&db, trap).await;
         for &role in readers() {
@@ -107,12 +105,11 @@ async fn refusing_the_only_queue_names_its_owner_and_the_trust_option(set: Set) 
         });
         let mut acted = Findings::default();
         run_all(&db, "postgres", &commands, &[], &mut acted).await;
-        run_all(&db, "postgres", &Vec::from_iter(every_third(actions)), &[], &mut acted).await;
+        run_all(&db, "postgres", &Vec::from_iter(actions), &[], &mut acted).await;
         findings.append(acted.only_traps());
     }
     findings.judge();
 }
-in_two_sets!(refusing_the_only_queue_names_its_owner_and_the_trust_option, flavor = "multi_thread");
 
 /// `--trust` lets pgwake read her table, but our own statements still must not call her functions.
 #[tokio::test(flavor = "multi_thread")]
@@ -163,7 +160,7 @@ async fn a_target_in_the_config_file_can_trust_an_owner() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_dashboard_asks_before_reading_an_untrusted_relation() {
     let db = scene::bare_database().await;
-    for trap in every_third(TRAPS.iter().filter(|t| t.admin.is_empty())) {
+    for trap in TRAPS.iter().filter(|t| t.admin.is_empty()) {
         lay(&db, trap).await;
     }
     let mut findings = Findings::default();

@@ -4,12 +4,10 @@
 
 use serde_json::Value;
 
-use crate::commands::library_scene::Scene;
-use crate::effort::every_third;
 use crate::program;
-use crate::sets::{Set, in_two_sets};
 use crate::support::database_on;
 use crate::support::library::fixture;
+use crate::support::library_scene::Scene;
 use crate::support::queue::run as sql;
 use crate::support::standby::pair;
 
@@ -47,7 +45,8 @@ impl Scene {
     }
 }
 
-async fn jobs_that_all_fail_and_wait_for_a_retry_are_named_with_their_error(set: Set) {
+#[tokio::test]
+async fn jobs_that_all_fail_and_wait_for_a_retry_are_named_with_their_error() {
     let error = r#"array['{"error": "no route to host"}']::jsonb[]"#;
     let river = format!(
         "truncate river_job;
@@ -90,26 +89,22 @@ async fn jobs_that_all_fail_and_wait_for_a_retry_are_named_with_their_error(set:
          insert into underway.task_attempt
            (task_id, task_queue_name, attempt_number, state, error_message, started_at, completed_at)
          select id, 'mail', 1, 'failed', 'no route to host', last_attempt_at, last_attempt_at from underway.task";
-    for (library, incident) in set.share(
-        1,
-        [
-            ("river", river.as_str()),
-            ("oban", &oban),
-            ("awa", &awa),
-            ("good-job", good_job),
-            ("que", que),
-            ("chancy", chancy),
-            ("apalis", apalis),
-            ("absurd", absurd),
-            ("underway", underway),
-        ],
-    ) {
+    for (library, incident) in [
+        ("river", river.as_str()),
+        ("oban", &oban),
+        ("awa", &awa),
+        ("good-job", good_job),
+        ("que", que),
+        ("chancy", chancy),
+        ("apalis", apalis),
+        ("absurd", absurd),
+        ("underway", underway),
+    ] {
         println!("{library}");
         let scene = scene(library, &format!("{TIMES} {incident}")).await;
         scene.assert_verdict("failing", &["no route to host"]);
     }
 }
-in_two_sets!(jobs_that_all_fail_and_wait_for_a_retry_are_named_with_their_error);
 
 /// Twenty moments of the last minute, and one in an hour.
 const TIMES: &str = "
@@ -131,7 +126,8 @@ async fn jobs_that_were_only_put_off_have_not_failed() {
     }
 }
 
-async fn scheduled_jobs_that_nobody_moves_are_overdue(set: Set) {
+#[tokio::test]
+async fn scheduled_jobs_that_nobody_moves_are_overdue() {
     let late = "now() - interval '3 hours'";
     let river = format!(
         "delete from river_job where id not between 6 and 9; update river_job set scheduled_at = {late}"
@@ -149,19 +145,15 @@ async fn scheduled_jobs_that_nobody_moves_are_overdue(set: Set) {
          update solid_queue_scheduled_executions set scheduled_at = {late};
          update solid_queue_processes set last_heartbeat_at = now() + interval '1 h'"
     );
-    for (library, incident, mover) in set.share(
-        1,
-        [
-            ("river", river, "scheduler"),
-            ("oban", oban, "stager"),
-            ("awa", awa, "maintenance leader"),
-            ("solid-queue", solid_queue, "the dispatcher makes such jobs ready, and none is running"),
-        ],
-    ) {
+    for (library, incident, mover) in [
+        ("river", river, "scheduler"),
+        ("oban", oban, "stager"),
+        ("awa", awa, "maintenance leader"),
+        ("solid-queue", solid_queue, "the dispatcher makes such jobs ready, and none is running"),
+    ] {
         scene(library, &incident).await.assert_verdict("scheduled-overdue", &["4 jobs", "3h00m", mover]);
     }
 }
-in_two_sets!(scheduled_jobs_that_nobody_moves_are_overdue);
 
 #[tokio::test]
 async fn overdue_retries_behind_a_batch_that_is_worked_off_do_not_page() {
@@ -179,7 +171,8 @@ async fn overdue_retries_behind_a_batch_that_is_worked_off_do_not_page() {
     assert_eq!(status["diagnosis"]["level"], "warning", "{:#}", status["work"]);
 }
 
-async fn a_job_that_keeps_coming_back_is_named(set: Set) {
+#[tokio::test]
+async fn a_job_that_keeps_coming_back_is_named() {
     let river = r#"delete from river_job where id <> 10;
          update river_job set attempted_at = now(), metadata = '{"river:rescue_count": 3}'"#;
     let outlived =
@@ -190,20 +183,16 @@ async fn a_job_that_keeps_coming_back_is_named(set: Set) {
          update good_job_processes set updated_at = now();
          update good_jobs set performed_at = now(), executions_count = 4, error = 'GoodJob::InterruptedError: x'";
     let pgmq = "delete from pgmq.q_orders where msg_id <> 10; update pgmq.q_orders set read_ct = 29";
-    for (library, incident, part) in set.share(
-        1,
-        [
-            ("river", river, "without a result 3 times"),
-            ("river", &outlived, "lease is too short"),
-            ("oban", oban, "without a result 3 times"),
-            ("good-job", good_job, "without a result 3 times"),
-            ("pgmq", pgmq, "29 times"),
-        ],
-    ) {
+    for (library, incident, part) in [
+        ("river", river, "without a result 3 times"),
+        ("river", &outlived, "lease is too short"),
+        ("oban", oban, "without a result 3 times"),
+        ("good-job", good_job, "without a result 3 times"),
+        ("pgmq", pgmq, "29 times"),
+    ] {
         scene(library, incident).await.assert_verdict("job-repeats", &["10 ", part]);
     }
 }
-in_two_sets!(a_job_that_keeps_coming_back_is_named);
 
 #[tokio::test]
 async fn a_job_that_the_claim_passes_over_says_why() {
@@ -283,16 +272,17 @@ async fn with_one_worker(library: &str, tables: &str, queue: &str, seen: &str) -
     scene(library, &format!("{} {tables}", if library == "oban" { OBAN_PYTHON } else { "" })).await
 }
 
-async fn a_worker_whose_heartbeat_has_stopped_is_not_alive(set: Set) {
-    for (library, tables) in set.share(1, ONE_WORKER) {
+#[tokio::test]
+async fn a_worker_whose_heartbeat_has_stopped_is_not_alive() {
+    for (library, tables) in ONE_WORKER {
         let scene = with_one_worker(library, tables, "mail", "-20 minutes").await;
         scene.assert_verdict("no-worker", &["was last seen 20m ago"]);
     }
 }
-in_two_sets!(a_worker_whose_heartbeat_has_stopped_is_not_alive);
 
-async fn a_live_worker_of_another_queue_is_told_apart_from_one_of_this_queue(set: Set) {
-    for (library, tables) in set.share(1, every_third(ONE_WORKER)) {
+#[tokio::test]
+async fn a_live_worker_of_another_queue_is_told_apart_from_one_of_this_queue() {
+    for (library, tables) in ONE_WORKER {
         for (queue, serves) in [("mail", true), ("reports", false)] {
             let verdict =
                 with_one_worker(library, tables, queue, "1 hour").await.status()["diagnosis"].clone();
@@ -301,7 +291,6 @@ async fn a_live_worker_of_another_queue_is_told_apart_from_one_of_this_queue(set
         }
     }
 }
-in_two_sets!(a_live_worker_of_another_queue_is_told_apart_from_one_of_this_queue);
 
 #[tokio::test]
 async fn an_oban_node_that_restarted_under_its_name_has_left_orphans() {
@@ -313,16 +302,14 @@ async fn an_oban_node_that_restarted_under_its_name_has_left_orphans() {
     scene.assert_verdict("worker-gone", &["gone@host10", "old process"]);
 }
 
-async fn a_lease_whose_worker_has_no_row_expired_no_earlier_than_its_job_started(set: Set) {
-    for (library, id, incident) in set.share(
-        1,
-        [
-            ("solid-queue", "10", "delete from solid_queue_processes"),
-            ("good-job", "00000000-0000-4000-8000-000000000010", "delete from good_job_processes"),
-            ("chancy", "00000000-0000-4000-8000-000000000002", ""),
-            ("apalis", "1", "update apalis.jobs set status = 'Running', lock_by = 'gone', lock_at = now()"),
-        ],
-    ) {
+#[tokio::test]
+async fn a_lease_whose_worker_has_no_row_expired_no_earlier_than_its_job_started() {
+    for (library, id, incident) in [
+        ("solid-queue", "10", "delete from solid_queue_processes"),
+        ("good-job", "00000000-0000-4000-8000-000000000010", "delete from good_job_processes"),
+        ("chancy", "00000000-0000-4000-8000-000000000002", ""),
+        ("apalis", "1", "update apalis.jobs set status = 'Running', lock_by = 'gone', lock_at = now()"),
+    ] {
         let ran = scene(library, incident).await.run(&["leases", "--json"]);
         let leases: Value = serde_json::from_str(&ran.out).unwrap_or_else(|e| panic!("{e}: {ran:?}"));
         let leases = leases.as_array().unwrap_or_else(|| panic!("{ran:?}"));
@@ -331,7 +318,6 @@ async fn a_lease_whose_worker_has_no_row_expired_no_earlier_than_its_job_started
         assert!((0..4).contains(&(chrono::Utc::now() - end).num_hours()), "{library}: {lease}");
     }
 }
-in_two_sets!(a_lease_whose_worker_has_no_row_expired_no_earlier_than_its_job_started);
 
 /// Jobs 2 to 5 wait for the key of job 1, which is ready. The worker is alive.
 const ONE_KEY: &str = "

@@ -1,6 +1,6 @@
 //! What heartbeats, `updated_at` and sessions show about an application's table.
 
-use crate::commands::own_table::{MAILS, Own};
+use crate::support::own_table::{MAILS, Own};
 
 /// Finished jobs took three seconds. One job has been running for ten minutes.
 const UPLOADS: &str = "

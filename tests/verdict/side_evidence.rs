@@ -2,10 +2,9 @@
 
 use serde_json::Value;
 
-use crate::commands::library_scene::Scene;
 use crate::program;
-use crate::sets::{Set, in_two_sets};
 use crate::support::library::fixture;
+use crate::support::library_scene::Scene;
 use crate::support::queue::{ask, migrated, run as sql};
 
 const HANGFIRE: &str = include_str!("../libraries/fixtures/hangfire.sql");
@@ -67,10 +66,9 @@ async fn a_leaked_advisory_lock_is_named_with_its_session() {
     scene.assert_job_says(FIRST_JOB, &[&lock]);
 }
 
-async fn older_releases_of_good_job_are_found(set: Set) {
-    for older in
-        set.share(1, ["", ", drop job_class, drop executions_count, drop labels, drop error_event"])
-    {
+#[tokio::test]
+async fn older_releases_of_good_job_are_found() {
+    for older in ["", ", drop job_class, drop executions_count, drop labels, drop error_event"] {
         let changes = format!(
             "alter table good_jobs drop locked_by_id, drop locked_at, drop lock_type{older};
              update good_jobs set retried_good_job_id = '{FIRST_JOB}' where id::text like '%12';
@@ -87,7 +85,6 @@ async fn older_releases_of_good_job_are_found(set: Set) {
         scene.assert_job_says(FIRST_JOB, &["default/MailJob"]);
     }
 }
-in_two_sets!(older_releases_of_good_job_are_found);
 
 #[tokio::test]
 async fn jobrunr_may_write_its_keys_in_any_order() {

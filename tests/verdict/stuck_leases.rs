@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use crate::commands::library_scene::Scene;
 use crate::support::library::fixture;
+use crate::support::library_scene::Scene;
 use crate::support::queue::run as sql;
 
 /// Checks the cause and the text of a job, and returns its JSON.

@@ -1,6 +1,5 @@
 //! Workers that run a command for each job, tested with real processes, signals and queues.
 
-use crate::sets::{Set, in_two_sets};
 use crate::support;
 use crate::support::processes::{children_of, state_of};
 use std::ffi::OsString;
@@ -99,19 +98,17 @@ async fn a_command_killed_by_a_signal_fails_with_the_signal_name() {
     assert!(killed.starts_with("killed by signal 11 (SIGSEGV)"), "{killed}");
 }
 
-async fn exit_75_defers_a_job_without_using_an_attempt(set: Set) {
-    for (queue, insert, table) in set.share(
-        1,
-        [
-            ("jobs", "insert into pgwake.jobs (job_type, max_attempts) values ('t', 2)", "pgwake.jobs"),
-            ("outbox", "insert into pgwake.outbox (topic, max_attempts) values ('t', 2)", "pgwake.outbox"),
-            (
-                "jobs-plain",
-                "insert into public.jobs (job_type, status, max_attempts) values ('t', 'ready', 2)",
-                "public.jobs",
-            ),
-        ],
-    ) {
+#[tokio::test]
+async fn exit_75_defers_a_job_without_using_an_attempt() {
+    for (queue, insert, table) in [
+        ("jobs", "insert into pgwake.jobs (job_type, max_attempts) values ('t', 2)", "pgwake.jobs"),
+        ("outbox", "insert into pgwake.outbox (topic, max_attempts) values ('t', 2)", "pgwake.outbox"),
+        (
+            "jobs-plain",
+            "insert into public.jobs (job_type, status, max_attempts) values ('t', 'ready', 2)",
+            "public.jobs",
+        ),
+    ] {
         let bench = Bench::new().await;
         let dir = tempfile::tempdir().unwrap();
         let runs = dir.path().join("runs");
@@ -136,7 +133,6 @@ async fn exit_75_defers_a_job_without_using_an_attempt(set: Set) {
         assert_eq!(error, "exit status 75, later: busy", "{queue}");
     }
 }
-in_two_sets!(exit_75_defers_a_job_without_using_an_attempt);
 
 #[tokio::test]
 async fn a_payload_of_a_megabyte_arrives_whole_or_is_left_unread() {

@@ -11,8 +11,6 @@ use pgwake::worker::Setup;
 use tokio::sync::Notify;
 
 use super::tables::{Table, count, insert};
-use crate::effort::every_third;
-use crate::sets::{Set, in_two_sets};
 use crate::support::figures::side_by_side;
 use crate::support::queue::{ask, migrated, number, run};
 use crate::support::{DEADLINE, wait_until};
@@ -62,7 +60,8 @@ async fn failed_types(bench: &Bench, p: &Profile) -> String {
     bench.text(&format!("coalesce(({types}), '')")).await
 }
 
-async fn only_the_job_that_kills_its_worker_fails(set: Set) {
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_job_that_kills_its_worker_fails() {
     let cases = [
         (Table::Jobs, 5, 1),
         (Table::Jobs, 3, 2),
@@ -72,7 +71,7 @@ async fn only_the_job_that_kills_its_worker_fails(set: Set) {
         (Table::NoToken, 5, 1),
         (Table::NoHolder, 2, 1),
     ];
-    side_by_side(set.share(1, every_third(cases)).into_iter().map(|(table, most, sessions)| async move {
+    side_by_side(cases.into_iter().map(|(table, most, sessions)| async move {
         let (bench, p) = table.create().await;
         for (job_type, n) in [("boom", 1), ("mail", 4), ("boom", 1), ("mail", 4)] {
             bench.run(&insert(&p, job_type, n)).await;
@@ -92,7 +91,6 @@ async fn only_the_job_that_kills_its_worker_fails(set: Set) {
     }))
     .await;
 }
-in_two_sets!(only_the_job_that_kills_its_worker_fails, flavor = "multi_thread");
 
 #[tokio::test(flavor = "multi_thread")]
 async fn good_jobs_get_done_in_a_table_that_cannot_count_crashes() {

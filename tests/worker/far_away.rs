@@ -3,7 +3,6 @@
 use std::future::pending;
 use std::time::{Duration, Instant};
 
-use crate::effort::every_third;
 use crate::support::figures::{report, side_by_side, sized};
 use crate::support::proxy::far_away;
 use crate::support::{DEADLINE, server, wait_until};
@@ -110,7 +109,7 @@ async fn a_late_commit_is_claimed_by_its_wake_up_without_latency() {
 #[tokio::test]
 async fn a_late_commit_is_claimed_by_its_wake_up_at_any_latency() {
     side_by_side(
-        every_third([110, 16, 200]).flat_map(|ms| [late_commits(ms, false), late_commits(ms, true)]),
+        [110, 16, 200].into_iter().flat_map(|ms| [late_commits(ms, false), late_commits(ms, true)]),
     )
     .await;
 }

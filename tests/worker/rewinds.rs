@@ -11,7 +11,6 @@ use pgwake::worker::Setup;
 use tokio::sync::{Semaphore, watch};
 
 use super::tables::{Table, count, insert};
-use crate::sets::{Set, in_two_sets};
 use crate::support::figures::side_by_side;
 use crate::support::queue::{LONG, act, key, open, open_profile, patient, run, session, shown};
 use crate::support::{DEADLINE, connect, premigrated, server, wait_until};
@@ -25,8 +24,9 @@ async fn until_note(events: &Mutex<Vec<Event>>, words: &str) {
     .await;
 }
 
-async fn results_from_before_an_outage_do_not_count_for_new_jobs_with_their_ids(set: Set) {
-    let cases = set.share(2, Table::ALL.into_iter().zip([1, 2, 2, 1, 1])).into_iter();
+#[tokio::test(flavor = "multi_thread")]
+async fn results_from_before_an_outage_do_not_count_for_new_jobs_with_their_ids() {
+    let cases = Table::ALL.into_iter().zip([1, 2, 2, 1, 1]);
     side_by_side(cases.map(|(table, sessions)| async move {
         let (bench, p) = table.create().await;
         bench.run(&insert(&p, "old", 10)).await;
@@ -65,10 +65,6 @@ async fn results_from_before_an_outage_do_not_count_for_new_jobs_with_their_ids(
     }))
     .await;
 }
-in_two_sets!(
-    results_from_before_an_outage_do_not_count_for_new_jobs_with_their_ids,
-    flavor = "multi_thread"
-);
 
 #[tokio::test]
 async fn an_old_result_does_not_end_a_new_job_that_another_worker_runs() {

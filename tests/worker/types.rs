@@ -1,7 +1,6 @@
 //! Workers that handle only some types of jobs.
 
 use crate::program;
-use crate::sets::{Set, in_two_sets};
 use crate::support;
 use std::time::Instant;
 
@@ -35,9 +34,10 @@ async fn a_worker_limited_to_some_types_leaves_other_jobs_untouched() {
     assert_eq!(bench.number(touched).await, 0);
 }
 
-async fn one_job_of_a_type_is_found_without_reading_the_others(set: Set) {
+#[tokio::test]
+async fn one_job_of_a_type_is_found_without_reading_the_others() {
     let others = sized(30_000, 1_000_000);
-    for (profile, column) in set.share(1, [("jobs", "job_type"), ("outbox", "topic")]) {
+    for (profile, column) in [("jobs", "job_type"), ("outbox", "topic")] {
         let (db, session, queue) = with_queue(profile).await;
         let sql = db.connect().await;
         let insert = format!("insert into pgwake.{profile} ({column})");
@@ -68,7 +68,6 @@ async fn one_job_of_a_type_is_found_without_reading_the_others(set: Set) {
         assert!(read < 1000, "{profile}: {read} rows and index entries for 9 jobs");
     }
 }
-in_two_sets!(one_job_of_a_type_is_found_without_reading_the_others);
 
 #[tokio::test]
 async fn an_unknown_type_goes_to_another_worker_without_using_an_attempt() {

@@ -93,13 +93,11 @@ fn failures_only_warn_where_successes_are_deleted() {
 }
 
 #[test]
-#[ignore = "second set"]
-fn also_in_a_whole_day_with_successes() {
+fn a_whole_day_with_successes_pages_three_times() {
     assert_eq!(pages_in_a_day(WHOLE_DAY, true, Level::Critical), 3);
 }
 
 #[test]
-#[ignore = "second set"]
-fn also_in_a_whole_day_without_successes() {
+fn a_whole_day_without_successes_pages_once() {
     assert_eq!(pages_in_a_day(WHOLE_DAY, false, Level::Warn), 1);
 }

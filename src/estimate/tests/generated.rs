@@ -5,7 +5,6 @@ use super::model::{Model, Watcher};
 use super::world::{Setting, Traffic, Workers};
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::Level;
-use crate::sets::{Set, in_two_sets};
 
 const MINUTE: i64 = 60;
 const STEP_S: i64 = 15;
@@ -247,20 +246,18 @@ impl Day {
     }
 }
 
-fn seeds(set: Set) -> std::ops::Range<u64> {
-    if set == Set::Second {
-        return 40..200;
-    }
+fn seeds() -> std::ops::Range<u64> {
     let Ok(text) = std::env::var("PGWAKE_SEEDS") else {
-        return if std::env::var_os("PGWAKE_THOROUGH").is_some() { 0..2_000 } else { 0..40 };
+        return if std::env::var_os("PGWAKE_THOROUGH").is_some() { 0..2_000 } else { 0..200 };
     };
     let (first, end) = text.split_once("..").expect("PGWAKE_SEEDS is FIRST..END");
     first.parse().unwrap()..end.parse().unwrap()
 }
 
-fn a_working_queue_does_not_page_and_a_fault_pages_once_in_time(set: Set) {
+#[test]
+fn a_working_queue_does_not_page_and_a_fault_pages_once_in_time() {
     let mut wrong = Vec::new();
-    for seed in seeds(set) {
+    for seed in seeds() {
         let mut day = Day::draw(seed);
         let folder = std::env::var_os("PGWAKE_SAVE_DAYS").map(std::path::PathBuf::from);
         day.model.watcher.transcript = folder.as_ref().map(|_| String::new());
@@ -278,4 +275,3 @@ fn a_working_queue_does_not_page_and_a_fault_pages_once_in_time(set: Set) {
     }
     assert!(wrong.is_empty(), "{} days went wrong:\n{}", wrong.len(), wrong.join("\n"));
 }
-in_two_sets!(sync a_working_queue_does_not_page_and_a_fault_pages_once_in_time);

@@ -9,15 +9,13 @@ mod world;
 
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::Level;
-use crate::sets::{Set, in_two_sets};
 use model::{Model, Watcher};
 use reads::at;
 use world::{Setting, Workers};
 
 /// Each setting is also its own seed.
-fn for_all(set: Set, test: impl Fn(&mut Model, Setting)) {
-    // In the first four, each switch is on and off, both with and without done jobs.
-    for seed in set.share(4, [0, 1, 14, 15].into_iter().chain(2..14)) {
+fn for_all(test: impl Fn(&mut Model, Setting)) {
+    for seed in 0..16 {
         let setting = Setting {
             keeps_done: seed & 1 > 0,
             reads_sequence: seed & 2 > 0,
@@ -52,8 +50,9 @@ fn run(model: &mut Model, seconds: i64, levels: &[Level]) -> Diagnosis {
 
 const ANY: &[Level] = &[Level::Ok, Level::Warn, Level::Critical];
 
-fn deploys_are_pending_and_raise_nothing(set: Set) {
-    for_all(set, |model, _| {
+#[test]
+fn deploys_are_pending_and_raise_nothing() {
+    for_all(|model, _| {
         for _ in 0..5 {
             model.workers = Workers::Work;
             run(model, 200, &[Level::Ok]);
@@ -64,10 +63,10 @@ fn deploys_are_pending_and_raise_nothing(set: Set) {
         }
     });
 }
-in_two_sets!(sync deploys_are_pending_and_raise_nothing);
 
-fn an_outage_warns_then_pages_and_outlasts_a_purge_until_jobs_start(set: Set) {
-    for_all(set, |model, _| {
+#[test]
+fn an_outage_warns_then_pages_and_outlasts_a_purge_until_jobs_start() {
+    for_all(|model, _| {
         run(model, 120, &[Level::Ok]);
         model.workers = Workers::Gone;
         model.add(0);
@@ -89,11 +88,11 @@ fn an_outage_warns_then_pages_and_outlasts_a_purge_until_jobs_start(set: Set) {
         assert!(usual <= Some(60.0), "the outage has become usual: {usual:?}");
     });
 }
-in_two_sets!(sync an_outage_warns_then_pages_and_outlasts_a_purge_until_jobs_start);
 
-fn starting_the_same_job_again_and_again_is_no_work(set: Set) {
+#[test]
+fn starting_the_same_job_again_and_again_is_no_work() {
     for workers in [Workers::Crash, Workers::CrashWithNewIds] {
-        for_all(set, |model, _| {
+        for_all(|model, _| {
             run(model, 120, &[Level::Ok]);
             model.workers = workers;
             run(model, 360, ANY);
@@ -101,10 +100,10 @@ fn starting_the_same_job_again_and_again_is_no_work(set: Set) {
         });
     }
 }
-in_two_sets!(sync starting_the_same_job_again_and_again_is_no_work);
 
-fn a_forgotten_job_only_warns_and_hides_no_outage(set: Set) {
-    for_all(set, |model, _| {
+#[test]
+fn a_forgotten_job_only_warns_and_hides_no_outage() {
+    for_all(|model, _| {
         model.add_forgotten(86_400);
         run(model, 400, ANY);
         assert_eq!(run(model, 900, &[Level::Warn]).name, "leftovers");
@@ -114,7 +113,6 @@ fn a_forgotten_job_only_warns_and_hides_no_outage(set: Set) {
         run(model, 60, &[Level::Critical]);
     });
 }
-in_two_sets!(sync a_forgotten_job_only_warns_and_hides_no_outage);
 
 #[test]
 fn an_old_backlog_pages_only_if_it_lasts_for_over_an_hour() {

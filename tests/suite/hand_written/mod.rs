@@ -2,6 +2,7 @@
 
 mod columns;
 mod design;
+mod writes;
 
 use super::story::{MOST_ATTEMPTS, State, Story};
 use super::table::Table;
@@ -51,6 +52,7 @@ pub async fn store(seed: u64) -> Table {
         story,
         records: Box::new(move |job, fact| design.records(job, fact)),
         changes: design.changes(),
+        writes: design.writes(),
         order_column: Some(design.name("order_no")),
         has_unread_schedules: true,
         select_rows: format!(

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `states: STATE=WORD …` | the story keeps these states. `retry` and `later-retry` give retries another word |
 //! | `changes: CHANGE …` | what pgwake must offer |
+//! | `writes CHANGE …: LIST` | [the columns](super::writes) that the library's own operation changes. All such lines count |
 //! | `lacks FACT …: CONDITION` | what isn't recorded for these jobs of the story. All such lines count |
 //! | `options: …` | without them, pgwake must find the table by itself |
 //! | `zone: ZONE` | the database's time zone, which is otherwise New York's |
@@ -14,11 +15,13 @@
 
 mod manual;
 
+use chrono::TimeDelta;
 use serde::de::DeserializeOwned;
 use tokio_postgres::Client;
 
 use super::story::Story;
 use super::table::{Fact, Table};
+use super::writes::Writes;
 use crate::support::database;
 use crate::support::library::in_manual;
 use crate::support::queue::{ask, run};
@@ -59,6 +62,20 @@ async fn lacks(client: &Client, sql: &str) -> Vec<Lack> {
         });
     }
     all
+}
+
+fn writes(sql: &str) -> Writes {
+    let mut writes = Writes::new(TimeDelta::zero());
+    for line in sql.lines().filter_map(|line| line.strip_prefix("-- writes ")) {
+        let (changes, list) = line.split_once(": ").unwrap();
+        for change in words(Some(changes)) {
+            for pair in list.split_whitespace() {
+                let (column, value) = pair.split_once('=').unwrap();
+                writes.add(change, column, value);
+            }
+        }
+    }
+    writes
 }
 
 /// An ordinary role that may use all tables.
@@ -108,6 +125,7 @@ pub async fn store(profile: &'static str) -> Table {
             !lacks.iter().any(|it| it.facts.contains(&fact) && it.jobs.contains(&job.n))
         }),
         changes: words(header(&sql, "changes")),
+        writes: writes(&sql),
         order_column: None,
         has_unread_schedules: in_manual(profile, "schedules").is_some_and(|said| said == "no"),
         select_rows: "select order_no::int, id::text, state, whole::text from stored".to_owned(),

@@ -1,11 +1,14 @@
-//! Each action changes the jobs that it names, as their application would, and no other row.
+//! Each action changes the jobs that it names, as their application would, and no other row. Repeated, it changes nothing.
 
 use std::collections::BTreeSet;
+
+use chrono::Utc;
 
 use super::exam::Exam;
 use crate::program::{Ran, undo};
 use crate::suite::story::{DECLINED, Job, State};
 use crate::suite::table::{Change, Fact, Rows};
+use crate::suite::writes::since;
 
 /// Stands for a row that was deleted.
 pub const GONE: &str = "gone";
@@ -48,11 +51,26 @@ async fn act(
     let jobs =
         table.jobs(|job| is_allowed && chosen(job) && is_untouched(job) && table.records(job, needs));
     let orders: Vec<i64> = jobs.iter().map(|job| job.order_no).collect();
-    let ran = table.run(&[&["job"], command, &["--yes"]].concat());
+    let command = [&["job"], command, &["--yes"]].concat();
+    let began = Utc::now();
+    let ran = table.run(&command);
+    let during = since(began);
     let what = format!("{command:?}: {ran:?}");
     exam.expect(ran.code == 0 || orders.is_empty(), || format!("a refusal of {what}"));
     has_changed(exam, &what, &before, &orders, if change == Change::GiveUp { STOPPED } else { READY })
         .await;
+    if orders.is_empty() {
+        return ran;
+    }
+
+    let after = table.rows().await;
+    for order in orders.iter().filter(|order| after.contains_key(order)) {
+        for fault in table.writes.faults(change, &before[order].whole, &after[order].whole, &during) {
+            exam.wrong(format!("after {change:?}, {fault}"));
+        }
+    }
+    let again = table.run(&command);
+    has_changed(exam, &format!("the second {command:?}: {again:?}"), &after, &[], &[]).await;
     ran
 }
 
@@ -80,6 +98,15 @@ async fn give_up_and_undo(exam: &Exam<'_>) {
     has_changed(exam, "the undo", &exam.rows, &[], &[]).await;
 }
 
+/// The worker that's gone comes first, so that its release could take the other's leases by mistake.
+async fn release_by_holder(exam: &Exam<'_>) {
+    for worker in ["w-gone", "w-west"] {
+        let command = ["release", "--live", "--worker", exam.table.story.holder(worker)];
+        let is_held = |job: &Job| job.state == State::Running && job.worker == Some(worker);
+        act(exam, Change::Release, &command, Fact::Worker, is_held).await;
+    }
+}
+
 pub async fn each_action(exam: &Exam<'_>) {
     let story = &exam.table.story;
     give_up_and_undo(exam).await;
@@ -89,6 +116,7 @@ pub async fn each_action(exam: &Exam<'_>) {
     act_by_id(exam, Change::RunNow, &["run-now"], State::Scheduled).await;
     act_by_id(exam, Change::Release, &["release", "--live"], State::Running).await;
     act(exam, Change::ReleaseExpired, &["release", "--all"], Fact::LeaseEnd, Job::is_expired).await;
+    release_by_holder(exam).await;
     act_by_id(exam, Change::Retry, &["retry"], State::Failed).await;
     act(exam, Change::Retry, &["retry", "--cause", story.error_line(DECLINED)], Fact::Error, |job| {
         job.error == Some(DECLINED)

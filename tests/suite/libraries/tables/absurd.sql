@@ -1,6 +1,9 @@
 -- Absurd: a task has a run for each attempt, and pgwake shows the last one.
 -- states: ready=pending scheduled=sleeping retry=pending running done=completed failed cancelled
 -- changes: Release GiveUp RunNow
+-- writes Release: state=pending last_attempt_run=* run=*
+-- writes GiveUp: state=cancelled run=*
+-- writes RunNow: run=*
 -- lacks Ended: state = 'cancelled'
 -- lacks Worker LeaseEnd: state <> 'running'
 -- lacks Error: is_retry
@@ -33,5 +36,6 @@ create function absurd.cancel_task(queue text, task uuid) returns void language 
   update absurd.r_mail set state = 'cancelled' where task_id = task and state <> 'failed' $$;
 
 create temporary view stored as
-select k.params ->> 'order' as order_no, r.run_id as id, pg_temp.state(r.state, r.available_at), concat(k, r) as whole
+select k.params ->> 'order' as order_no, r.run_id as id, pg_temp.state(r.state, r.available_at),
+  to_jsonb(k) || jsonb_build_object('run', r) as whole
 from absurd.t_mail k join absurd.r_mail r on r.run_id = k.last_attempt_run;

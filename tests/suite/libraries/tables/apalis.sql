@@ -1,6 +1,11 @@
 -- Apalis: JSON as bytes.
 -- states: ready=Pending scheduled=Pending retry=Failed running=Running done=Done failed=Failed cancelled=Killed
 -- changes: Release Retry GiveUp RunNow Undo
+-- writes Release Retry: status=Pending done_at=null lock_by=null lock_at=null
+-- writes Release: attempts=+1 last_result=*
+-- writes Retry RunNow: run_at=now
+-- writes Retry: max_attempts=4
+-- writes GiveUp: status=Killed done_at=now
 -- lacks Added: true
 -- lacks LeaseEnd: state <> 'running'
 update story set counter = ends;

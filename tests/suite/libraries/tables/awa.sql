@@ -1,6 +1,10 @@
 -- awa: scheduled jobs are in a second table.
 -- states: ready=available scheduled later-retry=retryable running done=completed failed cancelled
 -- changes: Release Retry RunNow
+-- writes Release Retry: state=available heartbeat_at=null deadline_at=null
+-- writes Release Retry RunNow: run_at=now
+-- writes Release: finalized_at=now errors=*
+-- writes Retry: attempt=0 finalized_at=null
 -- lacks Worker: true
 -- lacks LeaseEnd: state <> 'running'
 update story set type_name = 'default/' || kind, holder = case state when 'running' then 'lease 1' end;

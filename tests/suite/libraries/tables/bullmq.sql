@@ -1,6 +1,7 @@
 -- BullMQ, with named workers.
 -- states: ready=waiting scheduled=delayed retry=delayed running=active done=completed failed
 -- changes: Release Retry RunNow
+-- writes Release Retry RunNow: state=waiting process_at_ms=null finished_at_ms=null lock_token=null locked_until_ms=null
 -- lacks LeaseEnd: state <> 'running'
 -- lacks Ended: is_retry
 update story set counter = ends;

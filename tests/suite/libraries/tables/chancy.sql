@@ -1,6 +1,11 @@
 -- Chancy: a cancelled job is a failed one without a claim.
 -- states: ready=pending scheduled=pending retry=retrying running done=succeeded failed cancelled=failed
 -- changes: Release Retry GiveUp RunNow Undo
+-- writes Release Retry: taken_by=null claim_id=null started_at=null
+-- writes Release: state=pending max_attempts=+1
+-- writes Retry: state=retrying attempts=0 completed_at=null
+-- writes Retry RunNow: scheduled_at=now
+-- writes GiveUp: state=failed claim_id=null completed_at=now
 -- lacks LeaseEnd: state <> 'running'
 -- lacks Ended: is_retry
 update story set counter = ends;

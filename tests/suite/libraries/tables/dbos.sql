@@ -1,6 +1,9 @@
 -- DBOS for Python, whose inputs are pickled and in Base64. It doesn't retry workflows.
 -- states: ready=ENQUEUED scheduled=DELAYED running=PENDING done=SUCCESS failed=ERROR cancelled=CANCELLED
 -- changes: Release RetryCancelled GiveUp RunNow Undo
+-- writes Release: status=ENQUEUED started_at_epoch_ms=null owner_xid=null
+-- writes GiveUp: status=CANCELLED started_at_epoch_ms=null completed_at=now queue_name=kept|null
+-- writes RunNow: delay_until_epoch_ms=now
 -- lacks LeaseEnd Payload: true
 call pg_temp.never_retry();
 update story set type_name = 'default/' || kind;

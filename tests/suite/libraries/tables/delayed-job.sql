@@ -1,6 +1,10 @@
 -- delayed_job under Active Job: YAML, locks of four hours, and failed jobs are deleted.
 -- states: ready scheduled running done failed
 -- changes: Release Retry GiveUp RunNow Undo
+-- writes Release Retry: locked_by=null locked_at=null
+-- writes Retry: failed_at=null attempts=0
+-- writes Retry RunNow: run_at=now
+-- writes GiveUp: failed_at=now last_error=*
 -- lacks Row: state in ('done', 'failed')
 -- lacks Worker LeaseEnd: state <> 'running'
 update story set counter = failures;

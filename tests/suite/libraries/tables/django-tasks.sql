@@ -1,6 +1,7 @@
 -- django-tasks, which doesn't retry.
 -- states: ready=READY scheduled=READY running=RUNNING done=SUCCESSFUL failed=FAILED
 -- changes: Release
+-- writes Release: status=READY started_at=null
 -- lacks LeaseEnd: true
 call pg_temp.never_retry();
 update story set type_name = 'default/' || kind, error_line = 'OSError: ' || error;

@@ -1,5 +1,8 @@
 -- GoodJob 4, with advisory locks.
 -- changes: ReleaseExpired GiveUp RunNow Undo
+-- writes Release: locked_by_id=null locked_at=null
+-- writes GiveUp: finished_at=now error=* error_event=5
+-- writes RunNow: scheduled_at=now
 -- lacks Worker LeaseEnd: state <> 'running'
 update story set holder = md5(worker)::uuid;
 call pg_temp.lease_by_heartbeat();

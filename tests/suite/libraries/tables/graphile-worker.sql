@@ -1,6 +1,10 @@
 -- Graphile Worker: locks of four hours, and a failure puts a job off by e ^ attempts seconds.
 -- states: ready scheduled running done failed
 -- changes: Release Retry GiveUp RunNow Undo
+-- writes Release: locked_at=null locked_by=null is_available=true
+-- writes Retry: attempts=0 is_available=true
+-- writes Release Retry RunNow: run_at=now
+-- writes GiveUp: attempts=3 last_error=* is_available=false
 -- lacks Row: state = 'done'
 -- lacks Worker LeaseEnd: state <> 'running'
 -- lacks Ended: true

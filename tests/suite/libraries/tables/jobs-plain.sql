@@ -2,6 +2,11 @@
 -- options: --profile jobs-plain
 -- states: ready scheduled=ready running done failed
 -- changes: Release Retry GiveUp RunNow Undo Work
+-- writes Release: locked_by=null locked_until=null
+-- writes Release Retry: status=ready
+-- writes Release Retry RunNow: run_at=now
+-- writes Retry: max_attempts=4 finished_at=null
+-- writes GiveUp: status=failed last_error=* finished_at=now
 -- lacks Worker LeaseEnd: state <> 'running'
 -- lacks Ended: is_retry
 insert into jobs (job_type, payload, status, run_at, created_at, attempts, max_attempts, locked_by, locked_until, last_error, finished_at)

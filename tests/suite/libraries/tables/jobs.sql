@@ -2,6 +2,11 @@
 -- options: --queue jobs
 -- states: ready scheduled=ready running done failed
 -- changes: Release Retry GiveUp RunNow Undo Work
+-- writes Release: locked_by=null locked_until=null lease_token=null
+-- writes Release Retry: status=ready
+-- writes Release Retry RunNow: run_at=now
+-- writes Retry: max_attempts=4 finished_at=null
+-- writes GiveUp: status=failed last_error=* finished_at=now
 -- lacks Worker LeaseEnd: state <> 'running'
 -- lacks Ended: is_retry
 insert into pgwake.jobs (job_type, payload, status, run_at, created_at, attempts, max_attempts, started_at, finished_at,

@@ -1,6 +1,9 @@
 -- Laravel: serialized PHP inside JSON. The jobs have a long timeout of their own, so that a lease outlasts the test.
 -- states: ready scheduled running done failed
 -- changes: Release Retry GiveUp Undo
+-- writes Release: reserved_at=null
+-- writes Retry: attempts=0 reserved_at=null available_at=now created_at=now
+-- writes GiveUp: id=* uuid=* connection=database exception=* failed_at=now
 -- lacks Row: state = 'done'
 -- lacks Worker: true
 -- lacks Added Attempts: state = 'failed'

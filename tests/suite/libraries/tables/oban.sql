@@ -1,6 +1,10 @@
 -- Oban.
 -- states: ready=available scheduled later-retry=retryable running=executing done=completed failed=discarded cancelled
 -- changes: Release Retry GiveUp RunNow Undo
+-- writes Release Retry RunNow: state=available
+-- writes Retry RunNow: scheduled_at=now
+-- writes Retry: discarded_at=null max_attempts=4
+-- writes GiveUp: state=cancelled cancelled_at=now
 -- lacks LeaseEnd: state <> 'running'
 update story set type_name = 'default/' || kind;
 insert into oban_jobs (state, worker, args, errors, attempt, max_attempts, inserted_at, scheduled_at, attempted_at, attempted_by,

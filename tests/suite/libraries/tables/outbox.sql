@@ -2,6 +2,11 @@
 -- options: --queue outbox
 -- states: ready=PENDING scheduled=PENDING running=PROCESSING done=SENT failed=FAILED
 -- changes: Release Retry GiveUp RunNow Undo Work
+-- writes Release: locked_by=null locked_until=null lease_token=null expiries=kept|+1
+-- writes Release Retry: status=PENDING
+-- writes Retry RunNow: next_attempt_at=now
+-- writes Retry: max_attempts=kept|+1 expiries=0
+-- writes GiveUp: status=FAILED last_error=*
 -- lacks Worker LeaseEnd: state <> 'running'
 -- lacks Ended: state <> 'done'
 update story set counter = failures;

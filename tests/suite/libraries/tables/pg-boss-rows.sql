@@ -1,6 +1,10 @@
 -- What the releases of pg-boss share. The jobs may run for an hour.
 -- states: ready=created scheduled=created retry running=active done=completed failed cancelled
 -- changes: Release Retry GiveUp Undo
+-- writes Release: state=retry start_after=now keep_until=* output=* heartbeat_on=null
+-- writes Retry: state=retry retry_limit=+1 completed_on=null
+-- writes Retry RunNow: start_after=now keep_until=*
+-- writes GiveUp: state=cancelled completed_on=now
 -- lacks Worker: true
 -- lacks LeaseEnd: state <> 'running'
 -- lacks Ended: is_retry

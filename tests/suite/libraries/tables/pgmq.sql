@@ -1,6 +1,8 @@
 -- pgmq: a message that was read is hidden for a while, and then ready again.
 -- states: ready scheduled running done
 -- changes: Release GiveUp RunNow
+-- writes Release RunNow: vt=now
+-- writes GiveUp: archived_at=now
 -- lacks Row: state = 'done'
 -- lacks Type Worker Error Ended: true
 -- lacks LeaseEnd: state <> 'running'

@@ -1,6 +1,10 @@
 -- PgQueuer: JSON as bytes. Finished jobs are only in the log.
 -- states: ready=queued scheduled=queued running=picked done=successful failed=exception
 -- changes: Release Retry RunNow
+-- writes Release Retry: status=queued queue_manager_id=null
+-- writes Release Retry RunNow: updated=now
+-- writes Retry RunNow: execute_after=now
+-- writes Retry: attempts=0
 -- lacks Row: state in ('done', 'failed')
 -- lacks Worker LeaseEnd: state <> 'running'
 update story set counter = failures;

@@ -1,6 +1,9 @@
 -- What the releases of Procrastinate share. Times are in its events, and errors are nowhere.
 -- states: ready=todo scheduled=todo running=doing done=succeeded failed cancelled=aborted
 -- changes: Release GiveUp
+-- writes Release Retry: status=todo attempts=+1
+-- writes Release Retry RunNow: scheduled_at=now
+-- writes GiveUp: status=cancelled
 -- lacks Error: true
 -- lacks Worker LeaseEnd: state <> 'running'
 update story set counter = ends;

@@ -1,6 +1,9 @@
 -- Que 2, with keyword arguments. A job runs while a session has its advisory lock, and a done one is deleted.
 -- states: ready scheduled running done failed
 -- changes: Retry GiveUp RunNow Undo
+-- writes Retry: error_count=0 expired_at=null
+-- writes GiveUp: error_count=+1 expired_at=now last_error_message=*
+-- writes RunNow: run_at=now
 -- lacks Row: state = 'done'
 -- lacks Added LeaseEnd: true
 -- lacks Worker: state <> 'running'

@@ -1,6 +1,11 @@
 -- River.
 -- states: ready=available scheduled later-retry=retryable running done=completed failed=discarded cancelled
 -- changes: Release Retry GiveUp RunNow Undo
+-- writes Release: state=retryable errors=*
+-- writes Retry RunNow: state=available
+-- writes Release Retry RunNow: scheduled_at=now
+-- writes Retry: finalized_at=null max_attempts=4
+-- writes GiveUp: state=cancelled finalized_at=now metadata=*
 -- lacks LeaseEnd: state <> 'running'
 update story set type_name = 'default/' || kind;
 insert into river_job (state, kind, args, errors, attempt, max_attempts, created_at, scheduled_at, attempted_at, attempted_by, finalized_at)

@@ -1,6 +1,10 @@
 -- Solid Queue: a table of executions for each state. A retry is a new job.
 -- states: ready scheduled running done failed
 -- changes: Release Retry GiveUp RunNow Undo
+-- writes Release Retry RunNow: execution=ready
+-- writes Retry: arguments=* updated_at=now
+-- writes RunNow: scheduled_at=now updated_at=kept|now
+-- writes GiveUp: execution=failed
 -- lacks Attempts: true
 -- lacks Worker LeaseEnd: state <> 'running'
 -- lacks Error: is_retry
@@ -19,7 +23,7 @@ insert into solid_queue_failed_executions (job_id, error, created_at)
 select n, format('{"exception_class":"IOError","message":"%s","backtrace":[]}', error), ended from story where state = 'failed' order by n;
 
 create temporary view stored as
-select id + 4700 as order_no, id, state, concat(t, state) as whole
+select id + 4700 as order_no, id, state, to_jsonb(t) || jsonb_build_object('execution', state) as whole
 from solid_queue_jobs t join (
   select job_id, 'ready' from solid_queue_ready_executions
   union all select job_id, pg_temp.by_due(scheduled_at) from solid_queue_scheduled_executions

@@ -1,6 +1,7 @@
 -- Symfony Messenger with a failure transport: serialized PHP with backslashes added. Each failure makes a new row.
 -- states: ready scheduled running done failed
 -- changes: Release
+-- writes Release: delivered_at=null
 -- lacks Row: state = 'done'
 -- lacks Worker: true
 -- lacks LeaseEnd: state <> 'running'

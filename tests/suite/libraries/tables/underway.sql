@@ -1,6 +1,9 @@
 -- Underway, with a row for each attempt.
 -- states: ready=pending scheduled=pending running=in_progress done=succeeded failed cancelled
 -- changes: Release GiveUp RunNow Undo
+-- writes Release: state=pending
+-- writes GiveUp: state=cancelled completed_at=now
+-- writes RunNow: delay=*
 -- lacks Worker: true
 -- lacks LeaseEnd: state <> 'running'
 update story set holder = case state when 'running' then 'a worker of ' || kind end;

@@ -1,0 +1,59 @@
+//! Actions on jobs that a key, a lock or a missing process holds back.
+
+use crate::program::undo;
+use crate::support::library_fixture::{Fixture, uuid};
+
+#[tokio::test]
+async fn a_running_good_job_is_given_up_only_after_its_holder_has_gone() {
+    let f = Fixture::of("good-job", "good_jobs").await;
+    let give_up = format!("give-up {} --live", uuid(10));
+    f.run(&format!(
+        "select pg_advisory_lock(('x' || left(md5('good_jobs-{}'), 16))::bit(64)::bigint)",
+        uuid(10)
+    ))
+    .await;
+    f.refuses(&give_up, "holds its advisory lock").await;
+    f.run("select pg_advisory_unlock_all(); update good_job_processes set updated_at = now() at time zone 'UTC'").await;
+    f.run("update good_jobs set lock_type = 1").await;
+    f.refuses(&give_up, "may be alive").await;
+    f.run("update good_jobs set lock_type = null").await;
+    let said = f.act(&give_up);
+    f.is(10, "finished_at is not null and error_event = 5").await;
+    assert_eq!(undo(&said).code, 0);
+    f.is(10, "finished_at is null and error is null").await;
+}
+
+#[tokio::test]
+async fn a_blocked_solid_queue_job_goes_to_the_dispatcher_only_if_its_key_is_free() {
+    let f = Fixture::of("solid-queue", "solid_queue_blocked_executions").await;
+    f.run(
+        "create table solid_queue_semaphores (id bigserial, key varchar unique, value int, expires_at timestamp, created_at timestamp);
+         update solid_queue_jobs set concurrency_key = 'one' where id in (1, 10);
+         delete from solid_queue_ready_executions;
+         insert into solid_queue_blocked_executions values (1, 1, 'default', 0, 'one', now(), now())",
+    )
+    .await;
+    // The semaphore has expired, but its job still runs.
+    f.refuses("run-now 1", "job 10 is in the way").await;
+    f.run("insert into solid_queue_semaphores (key, value) values ('one', 0)").await;
+    f.refuses("run-now --state blocked", "job 10 is in the way").await;
+    f.refuses("release 1", "behind job 10").await;
+    f.run("update solid_queue_semaphores set value = 1").await;
+    f.act("run-now 1");
+    f.holds(
+        "scheduled_at <= now() at time zone 'UTC' from solid_queue_scheduled_executions where job_id = 1",
+    )
+    .await;
+    f.holds("not exists (select from solid_queue_blocked_executions union all select from solid_queue_ready_executions)").await;
+    f.holds("value = 1 from solid_queue_semaphores").await;
+}
+
+#[tokio::test]
+async fn an_overdue_solid_queue_job_needs_the_dispatcher_only_for_its_limit() {
+    let f = Fixture::of("solid-queue", "solid_queue_scheduled_executions").await;
+    f.run("update solid_queue_scheduled_executions set scheduled_at = scheduled_at - interval '2 h'").await;
+    f.refuses("run-now 9", "only the dispatcher").await;
+    f.act("run-now 6");
+    f.holds("exists (select from solid_queue_ready_executions where job_id = 6)").await;
+    f.holds("not exists (select from solid_queue_scheduled_executions where job_id = 6)").await;
+}

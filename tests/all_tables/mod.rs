@@ -1,0 +1,35 @@
+//! The suite on the tables that `cargo test` leaves out, and the claims of every library.
+
+mod claims;
+
+use pgwake::queue::profile::BUILTIN;
+
+use crate::effort::effort;
+use crate::suite::{FIRST_PROFILES, FIRST_SEEDS, ask_built_in, ask_hand_written};
+
+/// `PGWAKE_SEEDS` chooses other tables, by seeds and ranges such as `7,20..30`.
+#[test]
+fn hand_written_tables() {
+    let Ok(chosen) = std::env::var("PGWAKE_SEEDS") else {
+        return ask_hand_written(FIRST_SEEDS.end..effort(12, 300));
+    };
+    let mut seeds = Vec::new();
+    for text in chosen.split(',') {
+        match text.split_once("..") {
+            Some((first, end)) => seeds.extend(first.parse::<u64>().unwrap()..end.parse().unwrap()),
+            None => seeds.push(text.parse().unwrap()),
+        }
+    }
+    ask_hand_written(seeds);
+}
+
+/// `PGWAKE_PROFILES` chooses some by their names, such as `river,oban`.
+#[test]
+fn built_in_profiles() {
+    let mut names: Vec<&str> = BUILTIN.iter().map(|(name, _)| *name).collect();
+    match std::env::var("PGWAKE_PROFILES") {
+        Ok(chosen) => names.retain(|name| chosen.split(',').any(|it| it == *name)),
+        Err(_) => names.retain(|name| !FIRST_PROFILES.contains(name)),
+    }
+    ask_built_in(&names);
+}

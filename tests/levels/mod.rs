@@ -1,0 +1,6 @@
+//! The level of the verdict on real tables: what pages, what warns, and what counts as work.
+
+mod failure_levels;
+mod harm;
+mod proof;
+mod recovery;

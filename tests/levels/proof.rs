@@ -1,0 +1,97 @@
+//! Ids, counters and sessions that only look like work.
+
+use pgwake::model::Sample;
+use pgwake::sampler::{Sampler, Setup};
+
+use crate::support::own_table::Own;
+use crate::support::queue::{conninfo, run as sql};
+
+const LARAVEL: &str = r#"
+create table jobs (id bigserial primary key, queue varchar(255) not null default 'default',
+  payload text not null default '{"displayName":"Mail"}', attempts smallint not null default 0, reserved_at int,
+  available_at int not null default extract(epoch from now()) - 120, created_at int not null default extract(epoch from now()) - 120);
+create table failed_jobs (id bigserial primary key, uuid varchar(255) not null unique, connection text not null, queue text not null,
+  payload text not null, exception text not null, failed_at timestamp(0) not null default now());
+insert into jobs (attempts) select 0 from generate_series(1, 20);"#;
+
+async fn watch(own: &Own) -> Sampler {
+    let mut setup = Setup::new(conninfo(own.db.conninfo()));
+    setup.sampling.probe_timeout = std::time::Duration::from_secs(8);
+    let mut sampler = Sampler::connect(setup).await.unwrap();
+    sampler.sample().await.unwrap();
+    sampler
+}
+
+async fn after(own: &Own, sampler: &mut Sampler, change: &str) -> Sample {
+    own.execute(change).await;
+    sampler.sample().await.unwrap().remove(0)
+}
+
+fn has_moved(sample: &Sample) -> bool {
+    sample.activity.pace.as_ref().unwrap().last_progress.is_some()
+}
+
+#[tokio::test]
+async fn upserts_and_a_purge_are_no_progress_but_a_claim_is() {
+    let own = Own::new(LARAVEL).await;
+    let mut sampler = watch(&own).await;
+    for _ in 0..4 {
+        let sample = after(
+            &own,
+            &mut sampler,
+            "update jobs set available_at = available_at + 25; select nextval('jobs_id_seq')",
+        )
+        .await;
+        assert!(!has_moved(&sample));
+        assert_eq!(sample.flow.done.current(), Some(&0.0));
+        assert!(sample.activity.line.unwrap().others_s > Some(119.0));
+    }
+    assert!(!has_moved(&after(&own, &mut sampler, "delete from jobs where id <= 5").await));
+    assert!(has_moved(&after(&own, &mut sampler, "update jobs set attempts = 1").await));
+}
+
+#[tokio::test]
+async fn a_sequence_with_steps_or_a_cache_counts_no_arrivals() {
+    for option in ["increment 50", "cache 50"] {
+        let own = Own::new(&format!(
+            "{LARAVEL} alter sequence jobs_id_seq {option}; create table more () inherits (jobs)"
+        ))
+        .await;
+        let mut sampler = watch(&own).await;
+        let sample = after(&own, &mut sampler, "insert into more default values").await;
+        assert_eq!(sample.activity.seen_ends.unwrap().arrived, 1, "{option}");
+    }
+}
+
+#[tokio::test]
+async fn a_session_that_only_reads_the_table_is_no_worker() {
+    let own = Own::new(LARAVEL).await;
+    let client = own.db.connect().await;
+    for (statement, workers) in [
+        ("select min(available_at) from jobs where reserved_at is null", 0),
+        ("select * from jobs where reserved_at is null order by id limit 1", 0),
+        ("select * from jobs where reserved_at is null order by id limit 1 for update", 1),
+    ] {
+        sql(&client, statement).await;
+        let sample = watch(&own).await.sample().await.unwrap().remove(0);
+        assert_eq!(sample.activity.sessions.value().unwrap().workers, workers, "{statement}");
+    }
+}
+
+#[tokio::test]
+async fn doctor_gives_a_reader_the_grants_that_it_lacks() {
+    let own = Own::new(LARAVEL).await;
+    let role = format!("{}_reader", own.db.name);
+    own.execute(&format!("create role {role} login; grant select on jobs to {role}")).await;
+    let reader = format!("{} user={role}", own.db.conninfo());
+    let doctor = || crate::program::run(&["doctor", "-d", &reader], &[], "").out;
+    for grant in [
+        "select on public.failed_jobs",
+        "select on sequence public.jobs_id_seq",
+        "update, delete on public.jobs",
+    ] {
+        let said = doctor();
+        assert!(said.contains(grant) && !said.contains("can watch and change jobs"), "{said}");
+        own.execute(&format!("grant {grant} to {role}")).await;
+    }
+}

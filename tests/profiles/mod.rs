@@ -1,0 +1,6 @@
+//! Profiles on tables that differ from the usual: other releases, names and types.
+
+mod library_details;
+mod library_variants;
+mod releases;
+mod unusual_tables;
