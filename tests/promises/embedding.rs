@@ -56,6 +56,11 @@ mod public_items_of_c9d01924;
 #[path = "stored/28309c1e/items.rs"]
 mod public_items_of_28309c1e;
 
+#[allow(unused, clippy::all)]
+#[rustfmt::skip]
+#[path = "stored/045be9c9/items.rs"]
+mod public_items_of_045be9c9;
+
 // The later commits have the same example, byte for byte.
 #[allow(non_local_definitions, clippy::all)]
 #[rustfmt::skip]

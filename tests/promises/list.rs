@@ -44,7 +44,7 @@ impl List {
         if !may_add {
             return Err(format!(
                 "these are new. If they're meant to stay for good, list them with \
-                 PGWAKE_WRITE_DOCS=1 cargo test --test live promises::\n{new}"
+                 PGWAKE_WRITE_DOCS=1 cargo test --test more promises::\n{new}"
             ));
         }
         fs::write(&self.path, HEADER.to_owned() + &one_per_line(self.listed.union(offered))).unwrap();
@@ -67,7 +67,7 @@ fn writing_a_list_adds_lines_and_never_removes_one() {
     for may_add in [false, true] {
         assert!(compare(&["a", "c"], may_add).unwrap_err().ends_with("Bring them back:\nb\n"));
     }
-    assert!(compare(&["a", "b", "c"], false).unwrap_err().ends_with("--test live promises::\nc\n"));
+    assert!(compare(&["a", "b", "c"], false).unwrap_err().ends_with("--test more promises::\nc\n"));
     assert_eq!(fs::read_to_string(&file).unwrap(), "a\nb\n");
     compare(&["a", "b", "c"], true).unwrap();
     assert_eq!(fs::read_to_string(&file).unwrap(), format!("{HEADER}a\nb\nc\n"));
@@ -75,7 +75,7 @@ fn writing_a_list_adds_lines_and_never_removes_one() {
 
 #[test]
 fn the_lists_have_every_line_of_earlier_commits() {
-    let stored = ["17509d3e", "202ce220", "c9d01924", "28309c1e"]
+    let stored = ["17509d3e", "202ce220", "c9d01924", "28309c1e", "045be9c9"]
         .map(|commit| super::stored::read(commit, "interface.txt"))
         .concat();
     let mut listed = Lines::new();
