@@ -35,8 +35,14 @@ impl Scene {
     }
 
     fn dashboard_with(&self, options: &[&str]) -> Screen {
+        self.dashboard_with_worker("", options)
+    }
+
+    /// `settings` are more lines for the configuration's `[worker]`.
+    fn dashboard_with_worker(&self, settings: &str, options: &[&str]) -> Screen {
         let config = program::home().join(format!("{}-first-key.toml", self.db.name));
-        std::fs::write(&config, format!("{}command = ['true']", super::PATIENT_WORKER)).unwrap();
+        std::fs::write(&config, format!("{}command = ['true']\n{settings}", program::PATIENT_WORKER))
+            .unwrap();
         Screen::start(
             &[&["-d", self.db.conninfo(), "--config", config.to_str().unwrap()], options].concat(),
             &[],
@@ -154,7 +160,10 @@ async fn no_worker_is_helped_by_worker() {
 #[tokio::test]
 async fn type_waits_is_helped_by_worker() {
     let scene = Scene::own(&[ready("mail", 20, "-2 min"), worker("box", "1 h", "charge")]).await;
-    scene.is_helped("one type of job waits", "w start", "", FIRST_IS_DONE).await;
+    // The worker's row never changes. With the usual interval, it would soon be a second problem, above this one.
+    let mut screen = scene.dashboard_with_worker("fallback = '1h'", &[]);
+    press_first_key(&mut screen, "one type of job waits", "w start", "");
+    scene.until(FIRST_IS_DONE).await;
 }
 
 #[tokio::test]
