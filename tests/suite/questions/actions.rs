@@ -101,7 +101,9 @@ async fn give_up_and_undo(exam: &Exam<'_>) {
 /// The worker that's gone comes first, so that its release could take the other's leases by mistake.
 async fn release_by_holder(exam: &Exam<'_>) {
     for worker in ["w-gone", "w-west"] {
-        let command = ["release", "--live", "--worker", exam.table.story.holder(worker)];
+        let has_names = exam.table.records_all(&exam.in_state(State::Running), Fact::Worker);
+        let holder = if has_names { exam.table.story.holder(worker) } else { worker };
+        let command = ["release", "--live", "--worker", holder];
         let is_held = |job: &Job| job.state == State::Running && job.worker == Some(worker);
         act(exam, Change::Release, &command, Fact::Worker, is_held).await;
     }

@@ -101,11 +101,15 @@ impl Application {
         self.log.reconnects += 1;
     }
 
-    /// Asks for a job in a transaction, and gets none. Afterwards the server shows only the `COMMIT`.
-    pub async fn poll(&self, worker: &str) {
-        for statement in ["begin", "select id from mails where false for update skip locked", "commit"] {
+    /// Asks for a job in a transaction, and gets none. Until [`Application::end_poll`], the server shows the claim.
+    pub async fn begin_poll(&self, worker: &str) {
+        for statement in ["begin", "select id from mails where false for update skip locked"] {
             run(&self.sessions[worker], statement).await;
         }
+    }
+
+    pub async fn end_poll(&self, worker: &str) {
+        run(&self.sessions[worker], "commit").await;
     }
 
     /// An earlier time stands for a job that has run since then.

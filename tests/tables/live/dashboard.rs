@@ -85,12 +85,14 @@ fn reconnects_in(text: &str) -> Option<u32> {
     }
 }
 
-/// The manual promises to follow sessions that keep running transactions, so this worker polls meanwhile.
+/// The manual promises to follow a session once one of its claims was seen, so this worker polls slowly meanwhile.
 pub async fn compare_reconnects(screen: &mut Screen, application: &Application, worker: &str) {
     screen.press("1");
     let reconnects = application.log.reconnects;
     wait_until(&format!("the dashboard counts {reconnects} reconnects"), DEADLINE, async || {
-        application.poll(worker).await;
+        application.begin_poll(worker).await;
+        tokio::time::sleep(std::time::Duration::from_millis(700)).await;
+        application.end_poll(worker).await;
         (reconnects_in(&screen.text()) == Some(reconnects)).then_some(())
     })
     .await;

@@ -1,7 +1,7 @@
 -- River.
 -- states: ready=available scheduled later-retry=retryable running done=completed failed=discarded cancelled
 -- changes: Release Retry GiveUp RunNow Undo
--- writes Release: state=retryable errors=*
+-- writes Release: state=retryable errors=* metadata=*
 -- writes Retry RunNow: state=available
 -- writes Release Retry RunNow: scheduled_at=now
 -- writes Retry: finalized_at=null max_attempts=4
