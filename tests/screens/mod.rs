@@ -9,7 +9,7 @@ mod checklists;
 mod culprits;
 mod diagnosis;
 #[path = "../support/effort.rs"]
-mod effort;
+pub(crate) mod effort;
 mod estimated;
 mod evidence;
 mod fixtures;

@@ -121,7 +121,9 @@ proptest! {
 fn every_screen_and_dialog_has_a_last_line_at_the_standard_sizes() {
     let theme = Theme::load("dark").unwrap();
     for app in apps() {
-        for (width, height) in [(60, 18), (80, 24), (120, 36), (200, 60)] {
+        for (width, height) in
+            effort(vec![(60, 18), (80, 24)], vec![(60, 18), (80, 24), (120, 36), (200, 60)])
+        {
             let terminal = render(app, &theme, width, height);
             let last: String = (0..width)
                 .map(|x| terminal.backend().buffer()[(x, height - 1)].symbol().to_owned())

@@ -5,6 +5,7 @@ use super::model::{Model, Watcher};
 use super::world::{Setting, Traffic, Workers};
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::Level;
+use crate::screens::effort::effort;
 
 const MINUTE: i64 = 60;
 const STEP_S: i64 = 15;
@@ -248,7 +249,7 @@ impl Day {
 
 fn seeds() -> std::ops::Range<u64> {
     let Ok(text) = std::env::var("PGWAKE_SEEDS") else {
-        return if std::env::var_os("PGWAKE_THOROUGH").is_some() { 0..2_000 } else { 0..200 };
+        return 0..effort(40, 2_000);
     };
     let (first, end) = text.split_once("..").expect("PGWAKE_SEEDS is FIRST..END");
     first.parse().unwrap()..end.parse().unwrap()

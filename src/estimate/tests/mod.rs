@@ -9,13 +9,15 @@ mod world;
 
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::Level;
+use crate::screens::effort::effort;
 use model::{Model, Watcher};
 use reads::at;
 use world::{Setting, Workers};
 
 /// Each setting is also its own seed.
 fn for_all(test: impl Fn(&mut Model, Setting)) {
-    for seed in 0..16 {
+    // In the first four, each switch is on and off, both with and without done jobs.
+    for seed in effort(vec![0, 1, 14, 15], (0..16).collect()) {
         let setting = Setting {
             keeps_done: seed & 1 > 0,
             reads_sequence: seed & 2 > 0,
