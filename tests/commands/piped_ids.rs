@@ -131,6 +131,27 @@ async fn ids_are_refused_only_if_the_action_would_find_them_in_another_queue() {
 }
 
 #[tokio::test]
+async fn ids_of_a_queue_that_the_action_reaches_are_listed_and_the_action_compares_them() {
+    let own = Own { db: crate::support::queue::migrated().await };
+    own.execute(
+        "insert into pgwake.jobs (job_type, status, finished_at) values ('mail', 'failed', now());
+         select pgwake.publish('order', '{}')",
+    )
+    .await;
+    let ids = own.ok(&["job", "--list", "--state", "failed", "--ids"]);
+    let retry = |options: &[&str]| {
+        program::run(
+            &[&["job", "retry", "-", "--yes", "-d", own.db.conninfo()], options].concat(),
+            &[],
+            &ids,
+        )
+    };
+    assert_eq!((retry(&[]).code, own.text("select status from pgwake.jobs").await.as_str()), (2, "failed"));
+    assert_eq!(retry(&["--queue", "jobs"]).code, 0);
+    assert_eq!(own.text("select status from pgwake.jobs").await, "ready");
+}
+
+#[tokio::test]
 async fn a_retry_by_id_warns_of_a_cancelled_job() {
     let jobs = Jobs::new(
         "create table tasks (id serial primary key, {columns});

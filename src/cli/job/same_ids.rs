@@ -46,7 +46,7 @@ impl SameIds {
     }
 }
 
-/// Fails if an action with these profiles would find one of the ids in another queue than `listed`.
+/// Fails if an action with these profiles can't reach `listed`, and would find one of the ids in another queue.
 pub(super) async fn ensure_unambiguous(
     session: &Session,
     profiles: &[Profile],
@@ -54,13 +54,14 @@ pub(super) async fn ensure_unambiguous(
     ids: &[String],
 ) -> Result<(), Failure> {
     let in_reach = queue::find_within(session, profiles, &[], Reach::Change).await?.queues;
-    let is_listed = |queue: &Queue| queue.name() == listed.name();
+    // An action that reaches both queues compares them itself.
+    if in_reach.iter().any(|queue| queue.name() == listed.name()) {
+        return Ok(());
+    }
     let advice = clean(&format!("add {} to both the list and the action", option_for(listed)));
-    for other in in_reach.iter().filter(|queue| !is_listed(queue)) {
+    for other in &in_reach {
         let known = match other.known_ids(session, ids).await {
             Ok(known) => known,
-            // An action that reaches both queues compares them itself.
-            Err(_) if in_reach.iter().any(is_listed) => continue,
             Err(e) => {
                 return Err(Failure::failed(format!(
                     "job: can't check whether queue {} has the same ids: {}; {advice}",
