@@ -1,7 +1,9 @@
 //! A profile is refused until a person says how its jobs are held and ended. The refusal has the lines to add.
 
 use super::scene::Scene;
+use crate::program;
 use crate::support::server;
+use crate::support::server_errors::NoServerErrors;
 
 async fn assert_drains_only_with(columns: &str, profile: &str, lines: &[&str], left: &str) {
     let sql = format!(
@@ -48,4 +50,23 @@ async fn nothing_is_deleted_unless_the_profile_says_so() {
     assert_drains_only_with("body text", "every_row_waits = true", &[r#"hold = "row-lock""#, delete], "")
         .await;
     assert_drains_only_with("body text", "every_row_waits = true\nhold = 'row-lock'", &[delete], "").await;
+}
+
+#[tokio::test]
+async fn a_generated_state_is_refused_before_anything_runs() {
+    let sql = "create table outbox (id serial primary key, code int not null,
+                 status text generated always as (case code when 0 then 'new' when 1 then 'ok' else 'dead' end) stored);
+               insert into outbox (code) values (0), (2)";
+    let profile =
+        "table = 'outbox'\nhold = 'row-lock'\nstates = { ready = 'new', done = 'ok', failed = 'dead' }";
+    let scene = Scene::on(server(), sql, profile).await;
+    let _log = NoServerErrors::of(&scene.db);
+    scene.drain("true").ends_with(1, "status, which is a generated column").await;
+    assert!(scene.ran().is_empty());
+    let file = scene.file("profile.toml");
+    for action in [["retry", "2"], ["give-up", "1"]] {
+        let options = ["--dry-run", "-d", scene.db.conninfo(), "--profile", file.to_str().unwrap()];
+        let ran = program::run(&[&["job"], &action[..], &options].concat(), &[], "");
+        assert!(ran.code == 1 && ran.err.contains("status, which is a generated column"), "{ran:?}");
+    }
 }

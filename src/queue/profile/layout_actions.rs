@@ -26,6 +26,9 @@ impl Update<'_> {
             return refuse(refusal);
         }
         self.mark(Role::UpdatedAt);
+        if let Some(why) = self.why_generated() {
+            return ActionSql { refuse: Some(why), ..ActionSql::default() };
+        }
         let set = self.items();
         let names: Vec<String> = self.columns().map(|column| clean(&column.name)).collect();
         let mut effect = effect.to_owned();

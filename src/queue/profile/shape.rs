@@ -95,6 +95,7 @@ pub(crate) struct Column {
     /// The type's modifier, such as the digits after the seconds of a time. -1 if the table doesn't say.
     pub precision: i32,
     pub not_null: bool,
+    pub is_generated: bool,
     pub default: Option<String>,
     pub comment: Option<String>,
     /// All values that an enum or a CHECK allows. Empty if any value may occur.
@@ -113,7 +114,6 @@ pub(crate) struct Traits {
     /// A type for casts that isn't a domain, whose checks may call functions.
     pub plain_type: String,
     pub is_foreign_key: bool,
-    pub is_generated: bool,
     pub leads_index: bool,
     pub is_indexed_descending: bool,
 }

@@ -2,6 +2,7 @@
 select jsonb_build_object(
   'name', a.attname, 'type_name', format_type(a.atttypid, -1), 'base_type', b.typname,
   'precision', greatest(a.atttypmod, t.typtypmod), 'not_null', a.attnotnull,
+  'is_generated', a.attgenerated <> '',
   'kind', case when b.typtype = 'e' then 'enum'
                when b.typcategory = 'S' then 'text'
                when b.typname in ('int2', 'int4', 'int8') then 'integer'

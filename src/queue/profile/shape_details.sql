@@ -28,7 +28,6 @@ select jsonb_build_object(
                        where t.oid = a.atttypid),
         'is_foreign_key', exists (select from pg_constraint k
                                   where k.contype = 'f' and k.conrelid = c.oid and a.attnum = any (k.conkey)),
-        'is_generated', a.attgenerated <> '',
         'leads_index', exists (select from pg_index i where i.indrelid = c.oid and i.indkey[0] = a.attnum),
         'is_indexed_descending', exists (
           select from pg_index i

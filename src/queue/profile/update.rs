@@ -48,6 +48,14 @@ impl<'a> Update<'a> {
         self.assignments.iter().map(|assignment| assignment.column)
     }
 
+    /// Why the server would reject it, if one of its columns is generated.
+    pub(super) fn why_generated(&self) -> Option<String> {
+        let name = clean(&self.columns().find(|column| column.is_generated)?.name);
+        Some(format!(
+            "that would write {name}, which is a generated column; in the profile, name the columns that it's made from"
+        ))
+    }
+
     fn set_if_known(&mut self, column: &'a Column, value: Option<impl Into<String>>) {
         if let Some(value) = value {
             self.set(column, value);

@@ -136,6 +136,11 @@ impl LayoutSql<'_> {
         if let Some(mistake) = self.write_mistakes().into_iter().next() {
             return Err(mistake);
         }
+        if !layout.deletes_done()
+            && let Some(why) = self.finishing(&[]).why_generated()
+        {
+            return Err(format!("it can't mark a job as done: {why}"));
+        }
         for state in [JobState::Running, JobState::Done, JobState::Failed] {
             if layout.words(state).first().is_some_and(|word| layout.words(JobState::Ready).contains(word))
             {

@@ -37,7 +37,7 @@ pub(super) fn compare(table: LayoutSql<'_>, rows: &Rows) -> Vec<Difference> {
         let is_settled = table.layout.is(&column.name, &[Role::LockedUntil])
             || table.layout.written(Transition::Claim, &column.name).is_some();
         let is_time = column.kind != Kind::Date && table.now_in(column).is_some();
-        if is_settled || !is_time || !table.is_writable(column) || column.traits.is_generated {
+        if is_settled || !is_time || !table.is_writable(column) || column.is_generated {
             continue;
         }
         if let Some(harm) = leases.ends_lease(column) {

@@ -51,7 +51,7 @@ pub(super) fn compare(table: LayoutSql<'_>, rows: &Rows, at: Transition) -> Vec<
     for column in &table.shape.columns {
         let is_settled = table.layout.written(at, &column.name).is_some();
         let is_compared = table.is_writable(column)
-            && !column.traits.is_generated
+            && !column.is_generated
             && !table.layout.is(&column.name, &NOT_COMPARED)
             && !is_cancel_mark(column);
         if is_settled || !is_compared {
@@ -92,7 +92,7 @@ impl Columns<'_> {
 
     fn rejected_column(self, column: &Column) -> Option<Difference> {
         let is_name = self.table.layout.is(&column.name, &[Role::LockedBy, Role::LeaseToken]);
-        let theirs = if column.traits.is_generated {
+        let theirs = if column.is_generated {
             "that column is generated"
         } else if is_name && column.traits.is_foreign_key {
             "that column is a foreign key"
