@@ -80,11 +80,23 @@ impl Run {
                     "the command of job {id} updates its own row: {session} waited for the lock that the worker holds. \
                      That update may still go through. Remove it from the command, because the worker writes the result"
                 );
-                self.inflight.remove(key);
-                self.note_for_trial(&why);
-                self.stop_with_error(*at, &why);
+                self.stop_without_result(key, &why);
+            }
+            Interruption::KeptUpdateWaiting(session) => {
+                let why = format!(
+                    "job {id} reached its time limit while {session} waited to update its row. That update may still go \
+                     through. If it's the command's, remove it from the command, because the worker writes the result"
+                );
+                self.stop_without_result(key, &why);
             }
         }
+    }
+
+    /// Frees the job's row, and leaves it as it was.
+    fn stop_without_result(&mut self, key: &Key, why: &str) {
+        self.inflight.remove(key);
+        self.note_for_trial(&why);
+        self.stop_with_error(key.0, why);
     }
 
     /// Each goes into the transaction that has locked its row. If that fails, it's sent again like any other result.

@@ -9,6 +9,7 @@ use crate::support::queue::run;
 use crate::support::server_errors::NoServerErrors;
 use crate::support::{DEADLINE, backend_pid, server, wait_until};
 
+const UPDATE_OWN_ROW: &str = "sql \"update outbox set payload = '' where id = $id\"";
 const FREE_ROWS: &str = "select count(*) from (select from outbox for update skip locked) free";
 
 #[tokio::test]
@@ -77,12 +78,37 @@ async fn attempts_are_counted_with_the_result_which_has_the_time_of_the_end() {
 
 #[tokio::test]
 async fn a_command_that_updates_its_own_row_is_stopped_with_that_reason() {
-    for driver in ["", "unset PGAPPNAME;"] {
-        let scene = Scene::with_rows(2).await;
-        let script = format!("{driver} sql \"update outbox set payload = '' where id = $id\"");
-        scene.drain(&script).ends_with(1, "job 1 updates its own row").await;
-        assert_eq!((scene.ran(), scene.unsent().await.as_str()), (vec![1], "1 2"));
-    }
+    let scene = Scene::with_rows(2).await;
+    scene.drain(UPDATE_OWN_ROW).ends_with(1, "job 1 updates its own row").await;
+    assert_eq!((scene.ran(), scene.unsent().await.as_str()), (vec![1], "1 2"));
+}
+
+#[tokio::test]
+async fn an_update_that_waits_until_the_time_limit_stops_the_drain_even_if_failures_are_recorded() {
+    let scene = Scene::with_rows(2).await;
+    scene.sql("alter table outbox add failed_at timestamptz").await;
+    scene.set_profile(&format!("hold = 'row-lock'\n{COLUMNS}\ncolumns.failed_at = 'failed_at'"));
+    let worker = scene.work(&["--job-timeout", "12s"], &format!("unset PGAPPNAME; {UPDATE_OWN_ROW}"));
+    worker.ends_with(1, "waited to update its row").await;
+    assert_eq!(
+        (scene.ran(), scene.text("select count(failed_at) from outbox").await.as_str()),
+        (vec![1], "0")
+    );
+}
+
+#[tokio::test]
+async fn the_update_of_a_new_session_waits_for_the_job() {
+    let scene = Scene::with_rows(2).await;
+    let worker = scene.drain(AT_GATE);
+    scene.until_ran(1).await;
+    let job = async {
+        // Nothing must happen meanwhile.
+        tokio::time::sleep(Duration::from_secs(9)).await;
+        scene.open_gate();
+    };
+    tokio::join!(scene.sql("update outbox set payload = 'new' where id = 1"), job);
+    worker.ends_with(0, "").await;
+    assert_eq!((scene.ran(), scene.unsent().await.as_str()), (vec![1, 2], ""));
 }
 
 #[tokio::test]

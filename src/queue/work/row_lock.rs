@@ -25,8 +25,8 @@ pub(crate) struct Waiter {
     pub application: String,
     /// Otherwise it needs the whole table, as a migration does, or it waits behind such a session.
     pub wants_row: bool,
-    /// It has connected since the job began, and changes the row without locking it first. A relay would lock it.
-    pub is_new_writer: bool,
+    /// It changes the row without locking it first, as a relay would. Or this role can't see what it does.
+    pub may_update: bool,
 }
 
 impl Queue {
@@ -83,7 +83,7 @@ pub(crate) async fn read_waiters(session: &Session, patience: Duration) -> Resul
             pid: column(&row, "pid")?,
             application: clean(column(&row, "application")?),
             wants_row: column(&row, "wants_row")?,
-            is_new_writer: column(&row, "is_new_writer")?,
+            may_update: column(&row, "may_update")?,
         });
     }
     Ok(all)

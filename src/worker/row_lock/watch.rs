@@ -18,14 +18,14 @@ tokio::task_local! {
 }
 
 const BETWEEN_LOOKS: Duration = Duration::from_secs(1);
-/// A new session that has waited this long to change the row is taken for the command's.
-const WRITER_WAITS: Duration = Duration::from_secs(5);
 
 /// Why a handler was stopped without a result.
 pub(in crate::worker) enum Interruption {
     LockLost(Error),
     /// Each further job would end the same way. Holds the evidence.
     WaitsForOwnLock(String),
+    /// The job has reached its time limit while this session waited to update its row. It may be the command's own.
+    KeptUpdateWaiting(String),
 }
 
 type Outcome = Result<Result<(), HandlerError>, Interruption>;
@@ -44,15 +44,27 @@ impl Watch {
     pub(in crate::worker) async fn run(&self, handler: &dyn AnyHandler, job: Job) -> Outcome {
         let title = format!("{}: job {}", job.queue, clean(&job.id));
         let name = format!("pgwake-job-{:016x}", random_u64());
+        let began = Instant::now();
+        let mut updater = None;
         let outcome = tokio::select! {
             biased;
             loss = self.lock.session().wait_ended() => Err(self.lost(Error::Statement(loss))),
-            result = APPLICATION_NAME.scope(name.clone(), async { handler.start(job).await }) => return Ok(result),
-            outcome = self.until_trouble(&title, &name) => outcome,
+            result = APPLICATION_NAME.scope(name.clone(), async { handler.start(job).await }) => match result {
+                Ok(()) => return Ok(result),
+                Err(_) => Ok(result),
+            },
+            outcome = self.until_trouble(&title, &name, &mut updater) => outcome,
         };
         // Nobody should get the job while its command still runs.
         let _ = timeout(self.cleanup, handler.wait_for_leftovers()).await;
-        outcome
+        let is_at_limit =
+            self.time_limit.or(handler.time_limit()).is_some_and(|limit| began.elapsed() >= limit);
+        match updater {
+            Some(updater) if is_at_limit && outcome.is_ok() => {
+                Err(Interruption::KeptUpdateWaiting(describe(&updater)))
+            }
+            _ => outcome,
+        }
     }
 
     fn lost(&self, error: Error) -> Interruption {
@@ -60,9 +72,9 @@ impl Watch {
         Interruption::LockLost(error)
     }
 
-    async fn until_trouble(&self, title: &str, name: &str) -> Outcome {
+    /// `updater` gets the session that waited to update the row at the last look.
+    async fn until_trouble(&self, title: &str, name: &str, updater: &mut Option<Waiter>) -> Outcome {
         let began = Instant::now();
-        let mut writer_since = None;
         let mut has_named_migration = false;
         loop {
             // A pause, the wait for an answer and the command's exit together take less than the lease.
@@ -89,16 +101,7 @@ impl Watch {
                 }
                 (None, _) => {}
             }
-            match waiters.iter().find(|waiter| waiter.is_new_writer) {
-                Some(writer) if writer_since.get_or_insert_with(Instant::now).elapsed() >= WRITER_WAITS => {
-                    return Err(Interruption::WaitsForOwnLock(format!(
-                        "{}, probably its own,",
-                        describe(writer)
-                    )));
-                }
-                Some(_) => {}
-                None => writer_since = None,
-            }
+            *updater = waiters.iter().find(|waiter| waiter.may_update).cloned();
             if let Some(limit) = self.time_limit
                 && began.elapsed() >= limit
             {

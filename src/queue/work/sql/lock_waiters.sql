@@ -9,8 +9,8 @@ with waiting as materialized (
   select pid from waiting where pg_backend_pid() = any (blockers)
 )
 select w.pid, coalesce(a.application_name, '') as application, w.locktype <> 'relation' as wants_row,
-       coalesce(w.locktype <> 'relation' and a.backend_start > now()
-                and a.query ~* '\m(update|delete)\M' and a.query !~* '\mfor\s+(no\s+key\s+)?update\M', false) as is_new_writer
+       w.locktype <> 'relation' and (a.state is null or a.query ~* '\m(update|delete)\M'
+                                     and a.query !~* '\mfor\s+(no\s+key\s+)?update\M') as may_update
 from waiting w left join pg_stat_activity a on a.pid = w.pid
 where w.pid in (select pid from direct) or w.blockers && array(select pid from direct)
 order by w.pid not in (select pid from direct)
