@@ -3,6 +3,7 @@
 mod beside_a_relay;
 mod dashboard;
 mod holders;
+mod new_profiles;
 mod refusals;
 mod row_locks;
 mod scene;

@@ -57,6 +57,13 @@ impl Scene {
         std::fs::write(self.file("profile.toml"), profile).unwrap();
     }
 
+    /// The profile that pgwake suggests for `outbox`, with row locks.
+    pub fn suggested(&self) -> String {
+        let ran = crate::program::run(&["profile", "suggest", "outbox", "-d", self.db.conninfo()], &[], "");
+        assert_eq!(ran.code, 0, "{ran:?}");
+        format!("hold = 'row-lock'\n{}", ran.out)
+    }
+
     pub fn file(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }

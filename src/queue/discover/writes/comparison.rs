@@ -7,7 +7,7 @@ use super::{attempts, lease, values};
 use crate::model::JobState;
 use crate::postgres::{Error, Session};
 use crate::queue::discover::recognize::{ServerTime, clocks_to_write};
-use crate::queue::profile::{Layout, LayoutSql, Role, Shape, Transition};
+use crate::queue::profile::{Hold, Layout, LayoutSql, Role, Shape, Transition};
 
 #[derive(Debug, Default)]
 pub(in crate::queue) struct Comparison {
@@ -103,8 +103,12 @@ pub(in crate::queue) async fn fit(
     let mut all: Vec<Fitted> = Vec::new();
     for wanted in rounds {
         let is_for_worker = !wanted.contains(&Transition::Release);
-        let used = if is_for_worker { layout_for_work(layout, shape, &[]) } else { layout.clone() };
+        let mut used = if is_for_worker { layout_for_work(layout, shape, &[]) } else { layout.clone() };
         let clocks = clocks_to_write(&used, shape, time);
+        // A result has the same columns, however a person will say that jobs are held.
+        if is_for_worker && (LayoutSql { layout: &used, shape, clocks: &clocks }).needs_hold() {
+            used.hold = Some(Hold::RowLock);
+        }
         let table = LayoutSql { layout: &used, shape, clocks: &clocks };
         if is_for_worker && table.ensure_workable().is_err() {
             continue;

@@ -183,15 +183,29 @@ impl Columns<'_> {
             !layout.has(Role::LockedBy) && (layout.fencing.is_none() || layout.has(Role::LockedUntil));
         let is_past = column.kind == Kind::Bool || theirs.iter().all(|row| row.get(column) <= Some(1.0));
         let mut fix = None;
+        let mut harm = Harm::Slight;
         if takes_name && may_get_holder && self.is_holder(column) {
             fix = Some(Fix::Holder(column.name.clone()));
+        } else if self.is_time_of_success(column) && is_past {
+            // The application may go by it, and not by the state.
+            harm = Harm::Likely;
+            fix = self.table.mark_of(column).map(|_| self.write(column, Written::Now));
         } else if self.is_step(column) && is_past && self.table.mark_of(column).is_some() {
             fix = Some(self.write(column, Written::Now));
         } else if self.table.is_due_time(column) || theirs.len() < SEVERAL && !self.is_holder(column) {
             return None;
         }
         let theirs = format!("{} jobs have it", adjective(state));
-        Some(self.differs(Harm::Slight, format!("leaves {} empty", column.name), theirs, fix))
+        Some(self.differs(harm, format!("leaves {} empty", column.name), theirs, fix))
+    }
+
+    /// Whether a time that every done job has comes with the success, whatever it's called.
+    fn is_time_of_success(self, column: &Column) -> bool {
+        let is_time = column.kind.is_time() || self.table.now_in(column).is_some();
+        self.at == Transition::Done
+            && is_time
+            && !self.table.is_due_time(column)
+            && filled(self.rows.theirs(JobState::Ready), column) == 0
     }
 
     fn left_set(self, column: &Column) -> Option<Difference> {
