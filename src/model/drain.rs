@@ -8,6 +8,8 @@ pub struct WorkReview {
     pub queue: String,
     pub takes: String,
     pub order: String,
+    #[serde(default)]
+    pub holds: String,
     pub writes: String,
     /// What the command gets. Empty for other handlers.
     pub gives: String,
@@ -33,6 +35,7 @@ impl WorkReview {
         let mut terms: Vec<(&str, &str)> = vec![
             ("takes", &self.takes),
             ("order", &self.order),
+            ("holds", &self.holds),
             ("writes", &self.writes),
             ("passes on", &self.gives),
             ("ignores", &self.ignores),

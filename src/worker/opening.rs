@@ -78,8 +78,10 @@ pub(super) async fn open(
         if !handler.types().is_empty() {
             review.takes += &clean(&format!("; only of type {}", handler.types().join(", ")));
         }
-        review.order +=
-            &format!("; {} at a time", if keeps_order { 1 } else { setup.settings.concurrency });
+        review.order += &match if keeps_order { 1 } else { setup.settings.concurrency } {
+            1 => ", one at a time".to_owned(),
+            jobs => format!(", {jobs} at a time"),
+        };
         if queue.locks_rows() {
             row_lock::add_terms(&mut review, queue, handler);
         }

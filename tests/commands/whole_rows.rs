@@ -32,9 +32,10 @@ async fn rows_of_any_size_arrive_beside_the_payload_and_leave_no_file() {
             assert!(!std::fs::exists(job["file"].as_str().unwrap()).unwrap());
         }
         for said in [
-            "'new' jobs",
-            "earliest due first",
-            "'busy', then 'ok'",
+            " is 'new'",
+            "by due",
+            "by writing 'busy'",
+            "'ok' after a success",
             "recipient, attachment",
             "order for each key",
         ] {

@@ -25,7 +25,11 @@ async fn the_oldest_row_comes_first_even_if_another_session_has_it() {
         .await;
     assert_eq!(scene.ran(), [0; 0]);
     run(&relay, "rollback").await;
-    assert!(worker.ends_with(0, "the order is kept").await.contains("stop it first"));
+    let said = worker.ends_with(0, "by created_at, one at a time").await;
+    assert!(
+        said.contains("Stop all other workers first") && said.contains("SKIP LOCKED finds none"),
+        "{said}"
+    );
     assert_eq!((scene.ran(), scene.unsent().await.as_str()), (vec![3, 2, 1], ""));
 }
 

@@ -1,7 +1,8 @@
 //! Puts into words which jobs a worker takes from a hand-written table, and what it writes. No I/O.
 
+use super::recognize::{find_order, is_default_order};
 use crate::model::{JobState, WorkReview};
-use crate::queue::profile::{Basis, LayoutSql, Role, Transition, Written};
+use crate::queue::profile::{Basis, LayoutSql, Role, Transition, Written, toml_text};
 use crate::text::{clean, counted};
 
 /// `is_like_own`: the worker uses the statements of pgwake's own queue.
@@ -12,69 +13,111 @@ pub(super) fn describe_work(table: LayoutSql<'_>, is_like_own: bool) -> WorkRevi
         .filter(|name| !layout.uses(name) && !table.shape.key.contains(name))
         .map(String::as_str)
         .collect();
-    WorkReview {
+    let mut review = WorkReview {
         takes: clean(&taken_jobs(table, is_like_own)),
         order: clean(&order(table)),
+        holds: clean(&hold(table)),
         writes: clean(&writes(table)),
         gives: clean(&format!("{} on standard input", layout.column(Role::Payload).unwrap_or("nothing"))),
         ignores: if unused.is_empty() { "no column".to_owned() } else { clean(&unused.join(", ")) },
         warnings: endless_retries(table).into_iter().collect(),
         notes: about_failures(table).into_iter().chain(ageing_lock(table)).collect(),
         ..WorkReview::default()
-    }
+    };
+    // Only a worker with row locks runs its jobs one after the other by itself.
+    let remarks = if layout.locks_rows() { &mut review.warnings } else { &mut review.notes };
+    remarks.extend(better_order(table));
+    review.notes.extend(ties(table));
+    review
 }
 
 fn taken_jobs(table: LayoutSql<'_>, is_like_own: bool) -> String {
     let layout = table.layout;
-    let mut words = layout.words(JobState::Ready).to_vec();
-    if is_like_own {
-        words.truncate(1);
+    let mut conditions = Vec::new();
+    if let Some(status) = layout.column(Role::Status) {
+        let mut words = layout.words(JobState::Ready).to_vec();
+        if is_like_own {
+            words.truncate(1);
+        }
+        conditions.push(format!("{status} is '{}'", words.join("' or '")));
     }
-    let mut text = if words.is_empty() {
-        "waiting jobs".to_owned()
-    } else {
-        format!("'{}' jobs", words.join("' or '"))
+    for rule in table.rules() {
+        let Basis::Column(role) = rule.basis else { continue };
+        if role == Role::Attempts || rule.state == JobState::Running && layout.has(Role::LockedUntil) {
+            continue;
+        }
+        for column in layout.all(role).iter().filter_map(|name| table.shape.column(name)) {
+            let condition = format!("{} is {}", column.name, column.no_mark().unwrap_or("unset"));
+            if !conditions.contains(&condition) {
+                conditions.push(condition);
+            }
+        }
+    }
+    conditions.extend(table.due_columns().map(|column| format!("{} is due", column.name)));
+    let mut text = match conditions.as_slice() {
+        [] => "every row".to_owned(),
+        all => format!("rows where {}", all.join(" and ")),
     };
-    let due: Vec<&str> = table.due_columns().map(|column| column.name.as_str()).collect();
-    if !due.is_empty() {
-        text += &format!(" that are due by {}", due.join(" and "));
-    }
     if let Some(end) = layout.column(Role::LockedUntil)
         && !layout.locks_rows()
     {
         text += &format!(", and running ones whose {end} has passed");
     }
-    let mut marks = Vec::new();
-    for rule in table.rules() {
-        if let Basis::Column(role) = rule.basis
-            && role != Role::Attempts
-            && (rule.state != JobState::Running || !layout.has(Role::LockedUntil))
-        {
-            marks.extend(
-                layout.all(role).iter().filter(|name| !marks.contains(*name)).cloned().collect::<Vec<_>>(),
-            );
-        }
-    }
-    if !marks.is_empty() {
-        text += &format!("; none with {}", marks.join(" or "));
-    }
     if layout.conditions != Default::default() {
-        text += "; none that [conditions] names";
+        text += ", but none that [conditions] names";
     }
     text
 }
 
-fn order(table: LayoutSql<'_>) -> String {
-    let mut keys = Vec::new();
+/// The columns by which a claim sorts, up to the first that's unique.
+fn sort_columns(table: LayoutSql<'_>) -> Vec<String> {
+    let mut names = Vec::new();
     for key in table.layout.sort_keys() {
-        keys.push(format!("{} {}", if key.is_descending { "highest" } else { "lowest" }, key.column));
+        names.push(if key.is_descending {
+            format!("highest {}", key.column)
+        } else {
+            key.column.to_owned()
+        });
+        if table.shape.column(key.column).is_some_and(|column| column.traits.is_serial) {
+            return names;
+        }
     }
-    keys.push(match table.column(Role::RunAt).or(table.column(Role::CreatedAt)) {
-        Some(time) => format!("earliest {}", time.name),
-        None => "lowest id".to_owned(),
-    });
-    keys[0] += " first";
-    keys.join(", then ")
+    let time = table.column(Role::RunAt).or(table.column(Role::CreatedAt));
+    let last = time.map_or("id", |time| &time.name).to_owned();
+    if !names.contains(&last) {
+        names.push(last);
+    }
+    names
+}
+
+fn order(table: LayoutSql<'_>) -> String {
+    format!("by {}", sort_columns(table).join(", then "))
+}
+
+fn better_order(table: LayoutSql<'_>) -> Option<String> {
+    let better = find_order(table.shape, table.layout);
+    if table.layout.sort_keys().next().is_some() || is_default_order(&better, table.shape, table.layout) {
+        return None;
+    }
+    let values: Vec<String> = better.iter().map(|key| toml_text(key)).collect();
+    let value =
+        if let [one] = values.as_slice() { one.clone() } else { format!("[{}]", values.join(", ")) };
+    Some(clean(&format!("Jobs may run out of order. To prevent that, add to the profile: order = {value}")))
+}
+
+/// Without a serial column, nothing says which of two rows was added first.
+fn ties(table: LayoutSql<'_>) -> Option<String> {
+    if table.shape.columns.iter().any(|column| column.traits.is_serial) {
+        return None;
+    }
+    Some("No column numbers the rows, so those of one transaction may run in any order.".to_owned())
+}
+
+fn hold(table: LayoutSql<'_>) -> String {
+    match table.layout.locks_rows() {
+        true => "the lock on the row while the job runs".to_owned(),
+        false => format!("by writing {}", sign_of(table, JobState::Running, table.lock_marker())),
+    }
 }
 
 /// How a row shows a state: by its word, or else by this marker.
@@ -100,15 +143,12 @@ fn writes(table: LayoutSql<'_>) -> String {
             }
             (None, _, Some(_)) => format!(", or {failed} at the first failure"),
         };
-    let running = match layout.locks_rows() {
-        true => "nothing while the row is locked".to_owned(),
-        false => sign_of(table, JobState::Running, table.lock_marker()),
-    };
+    let running = sign_of(table, JobState::Running, table.lock_marker());
     let done = match layout.deletes_done() {
         true => "deletes the row".to_owned(),
         false => sign_of(table, JobState::Done, table.done_marker()),
     };
-    let mut text = format!("{running}, then {done}{end}");
+    let mut text = format!("{done} after a success{end}");
     let mut updates = vec![table.claiming()];
     if !layout.deletes_done() {
         updates.push(table.finishing(&[]));

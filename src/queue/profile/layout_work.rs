@@ -140,6 +140,10 @@ impl LayoutSql<'_> {
                 (true, false) => " desc nulls last",
             };
             keys.push(column.sql() + direction);
+            // Later keys would only keep the key's index from giving the order.
+            if self.shape.key == [column.name.as_str()] {
+                return Some(keys.join(", "));
+            }
         }
         (!keys.is_empty()).then(|| format!("{}, {}", keys.join(", "), self.due_order(library)))
     }

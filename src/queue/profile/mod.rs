@@ -66,7 +66,7 @@ pub(crate) use like::add_older_releases;
 pub use parse::ProfileError;
 pub(in crate::queue) use partner::{FoundPartner, Partner};
 pub(in crate::queue) use sections::{BlockedSql, HistorySql, LookupSql, RecurringSql};
-pub(super) use shape::{COLUMNS, Code, Column, Kind, Shape, literals};
+pub(super) use shape::{COLUMNS, Code, Column, Index, Kind, Shape, literals};
 pub(in crate::queue) use template::JOB_ID;
 pub(in crate::queue) use update::Update;
 pub(super) use vocabulary::{

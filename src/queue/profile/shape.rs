@@ -63,6 +63,7 @@ pub(crate) struct Shape {
     pub columns: Vec<Column>,
     /// The conditions of partial indexes.
     pub predicates: Vec<String>,
+    pub indexes: Vec<Index>,
     pub code: Vec<Code>,
     /// The CHECK constraints that call no function, so that it's safe to evaluate them.
     pub rules: Vec<Check>,
@@ -72,6 +73,14 @@ pub(crate) struct Shape {
 pub(crate) struct Check {
     pub name: String,
     pub condition: String,
+}
+
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+pub(crate) struct Index {
+    /// An expression has an empty name.
+    pub columns: Vec<String>,
+    pub is_unique: bool,
+    pub predicate: Option<String>,
 }
 
 /// A function or rule that may run when a row is added.
@@ -114,6 +123,8 @@ pub(crate) struct Traits {
     /// A type for casts that isn't a domain, whose checks may call functions.
     pub plain_type: String,
     pub is_foreign_key: bool,
+    /// Whether a sequence numbers it.
+    pub is_serial: bool,
     pub leads_index: bool,
     pub is_indexed_descending: bool,
 }
@@ -224,6 +235,7 @@ impl Shape {
         }
         (self.predicates, self.code) = (details.predicates, details.code);
         self.rules = details.rules;
+        self.indexes = details.indexes;
     }
 
     pub(crate) fn relation(&self) -> String {

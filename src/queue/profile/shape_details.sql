@@ -28,6 +28,9 @@ select jsonb_build_object(
                        where t.oid = a.atttypid),
         'is_foreign_key', exists (select from pg_constraint k
                                   where k.contype = 'f' and k.conrelid = c.oid and a.attnum = any (k.conkey)),
+        'is_serial', a.attidentity <> '' or exists (
+          select from pg_attrdef d
+          where d.adrelid = c.oid and d.adnum = a.attnum and pg_get_expr(d.adbin, d.adrelid) like 'nextval(%'),
         'leads_index', exists (select from pg_index i where i.indrelid = c.oid and i.indkey[0] = a.attnum),
         'is_indexed_descending', exists (
           select from pg_index i
@@ -40,6 +43,13 @@ select jsonb_build_object(
     order by a.attnum limit 200),
   'predicates', array(select left(pg_get_expr(i.indpred, c.oid), 1000) from pg_index i
                       where i.indrelid = c.oid and i.indpred is not null limit 20),
+  'indexes', array(
+    select jsonb_build_object(
+      'is_unique', i.indisunique, 'predicate', left(pg_get_expr(i.indpred, c.oid), 1000),
+      'columns', array(select coalesce(a.attname, '') from unnest(i.indkey::int2[]) with ordinality k(nr, place)
+                       left join pg_attribute a on a.attrelid = c.oid and a.attnum = k.nr
+                       where k.place <= i.indnkeyatts order by k.place))
+    from pg_index i where i.indrelid = c.oid and i.indisvalid order by i.indexrelid limit 40),
   'rules', array(select jsonb_build_object('name', k.conname, 'condition', pg_get_expr(k.conbin, c.oid))
                  from pg_constraint k
                  where k.contype = 'c' and k.conrelid = c.oid and 0 < all (k.conkey) and length(k.conbin::text) < 100000

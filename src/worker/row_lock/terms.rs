@@ -16,16 +16,17 @@ pub(in crate::worker) fn default_time_limit(handler: &dyn AnyHandler) -> Option<
 }
 
 pub(in crate::worker) fn add_terms(review: &mut WorkReview, queue: &Queue, handler: &dyn AnyHandler) {
-    review.order += match (queue.keeps_order(), queue.records_failures()) {
-        (true, false) => ", so the order is kept",
-        (true, true) => ", so the order is kept, unless a job fails",
-        (false, _) => ", and locked rows are skipped, so the order isn't kept",
-    };
-    review.warnings.insert(
-        0,
-        "If your relay doesn't lock the rows that it sends, stop it first, or they're sent twice."
-            .to_owned(),
-    );
+    if !queue.keeps_order() {
+        review.order += ", and locked rows are skipped, so the order isn't kept";
+    } else if queue.records_failures() {
+        review.notes.push("Later jobs overtake one that has failed.".to_owned());
+    }
+    let warnings = [
+        "Stop all other workers first, unless they select their rows FOR UPDATE. With advisory locks or no lock, they \
+         run jobs twice.",
+        "A command that takes its own row with SKIP LOCKED finds none, and the job is lost.",
+    ];
+    review.warnings.splice(0..0, warnings.map(str::to_owned));
     review.notes.push(format!(
         "A job's transaction holds back VACUUM and migrations, so its time limit is {} (job_timeout). \
          The command mustn't update its own row.",

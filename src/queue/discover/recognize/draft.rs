@@ -264,10 +264,10 @@ impl Draft {
                 "pgwake's worker writes no status that it would have to guess, and doesn't start if the table rejects its writes."
                     .into(),
             ),
-            None if key == "order" && layout.order.0.is_empty() => {
-                let name = &names::priority(&self.shape)?.name;
+            None if key == "order" => {
+                let name = &names::priority(&self.shape).filter(|column| !layout.uses(&column.name))?.name;
                 Some(format!(
-                    "To claim by priority, add: order = \"{name} desc\", or \"{name}\" for low numbers first"
+                    "To claim by priority, begin the order with \"{name} desc\", or with \"{name}\" for low numbers first"
                 ))
             }
             Some(("states", state)) => {

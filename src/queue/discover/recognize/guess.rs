@@ -6,6 +6,7 @@ use super::assumptions::note_assumptions;
 use super::clocks::{self, is_too_small, units_of};
 use super::fencing::choose_fencing;
 use super::names::{self, fits, is_aside, is_expiry, starts_unset};
+use super::order::{find_order, is_default_order};
 use super::retries::MANY_ATTEMPTS;
 use super::sample::{Group, Sample};
 use super::states::{LOCKS, PARTLY_RETRIED, USUAL, Words, known_words, missing_usual_words};
@@ -65,7 +66,6 @@ fn read_as(shape: &Shape, sample: &Sample, with_status: bool) -> Reading {
     guess.read_dropouts();
     guess.fill_in_due();
     guess.allow_usual_words();
-    guess.read_order();
     let Reading { layout, why_clock, .. } = &mut guess.found;
     for (name, settled) in clocks::settle(shape, layout, sample, sample.is_read && sample.groups.is_empty())
     {
@@ -73,6 +73,11 @@ fn read_as(shape: &Shape, sample: &Sample, with_status: bool) -> Reading {
         layout.times.insert(name, settled.value);
     }
     choose_fencing(layout, shape);
+    let order = find_order(shape, layout);
+    // Any order would cost a table with `fencing` its faster claim.
+    if layout.fencing.is_none() || !is_default_order(&order, shape, layout) {
+        layout.order.0 = order;
+    }
     note_assumptions(shape, sample, layout);
     guess.found
 }
@@ -472,15 +477,6 @@ impl<'a> Guesser<'a> {
             if layout.words(state).is_empty() && !layout.has_unclear.contains(&state) {
                 layout.usual_words.push(state);
             }
-        }
-    }
-
-    /// An ascending index says nothing, because that's how every index starts out.
-    fn read_order(&mut self) {
-        if let Some(priority) = names::priority(self.shape)
-            && priority.traits.is_indexed_descending
-        {
-            self.found.layout.order.0.push(format!("{} desc", priority.name));
         }
     }
 
