@@ -214,7 +214,7 @@ async fn try_statements(session: &Session, queue: &Queue) -> Result<Vec<CheckedS
 async fn write_warnings(session: &Session, queue: &Queue) -> Result<WriteReview, Failure> {
     let mut all = WriteReview::default();
     if queue.work_refusal().is_none()
-        && let Some(review) = queue.review_work(session).await?
+        && let Some(review) = queue.review_work(session, false).await?
     {
         all.warnings.extend(review.refusal.map(|why| format!("A worker can't start: {why}.")));
         all.warnings.extend(review.warnings);

@@ -65,7 +65,9 @@ pub(super) async fn open(
         let has_rows = support.as_ref().is_some_and(|support| support.has_rows);
         let keeps_order = queue.locks_rows() && !is_parallel;
         *queue = queue.with_claims(SentRows { claimed: has_rows, before: is_trial }, keeps_order);
-        let Some(mut review) = queue.review_work(session).await? else { continue };
+        let Some(mut review) = queue.review_work(session, setup.settings.keep.is_some()).await? else {
+            continue;
+        };
         if let Some(why) = review.refusal {
             return Err(WorkerError::UnfitQueue(review.queue, why));
         }

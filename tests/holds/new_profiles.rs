@@ -54,3 +54,12 @@ async fn a_saved_profile_keeps_its_order_and_the_worker_names_a_better_one() {
     scene.drain("true").ends_with(0, "add to the profile: order = \"id\"").await;
     assert_eq!(scene.ran(), [3, 1, 2]);
 }
+
+#[tokio::test]
+async fn a_worker_that_deletes_names_the_foreign_key_that_cascades() {
+    let sql = "create table outbox (id serial primary key);
+               create table receipts (job int constraint of_job references outbox on delete cascade)";
+    let profile = "table = 'outbox'\nevery_row_waits = true\nhold = 'row-lock'\nfinish = 'delete'";
+    let scene = Scene::on(server(), sql, profile).await;
+    scene.drain("true").ends_with(0, "its rows in public.receipts, by the foreign key of_job").await;
+}

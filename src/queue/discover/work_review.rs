@@ -101,7 +101,12 @@ impl Queue {
     }
 
     /// What a worker would do here. `None` unless the table is hand-written. Its profile must allow a worker.
-    pub(crate) async fn review_work(&self, session: &Session) -> Result<Option<WorkReview>, Error> {
+    /// `prunes`: the worker's settings make it delete done jobs.
+    pub(crate) async fn review_work(
+        &self,
+        session: &Session,
+        prunes: bool,
+    ) -> Result<Option<WorkReview>, Error> {
         let Some(mut table) = self.written_table(session, true).await? else { return Ok(None) };
         let unknown = table.unknown(session, WriteNeed::Work).await?;
         let is_like_own = self.inner.completed.work.sql().is_none();
@@ -110,6 +115,14 @@ impl Queue {
         let comparison =
             Box::pin(Comparison::read(session, table.sql(), &table.sql().worker_transitions())).await?;
         review.warnings.extend(self.zone_warning());
+        if prunes || table.layout.deletes_done() {
+            for key in &table.shape.cascades {
+                review.warnings.push(clean(&format!(
+                    "Deleting a job also deletes its rows in {}, by the foreign key {}.",
+                    key.table, key.name
+                )));
+            }
+        }
         let mut refusals = Vec::new();
         for difference in &comparison.differences {
             let text = difference.describe();

@@ -64,6 +64,9 @@ pub(crate) struct Shape {
     /// The conditions of partial indexes.
     pub predicates: Vec<String>,
     pub indexes: Vec<Index>,
+    /// Whether other tables inherit from it. Its unique indexes don't cover their rows.
+    pub has_children: bool,
+    pub cascades: Vec<Cascade>,
     pub code: Vec<Code>,
     /// The CHECK constraints that call no function, so that it's safe to evaluate them.
     pub rules: Vec<Check>,
@@ -81,6 +84,13 @@ pub(crate) struct Index {
     pub columns: Vec<String>,
     pub is_unique: bool,
     pub predicate: Option<String>,
+}
+
+/// A foreign key by which a delete also deletes rows of `table`.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+pub(crate) struct Cascade {
+    pub name: String,
+    pub table: String,
 }
 
 /// A function or rule that may run when a row is added.
@@ -236,6 +246,8 @@ impl Shape {
         (self.predicates, self.code) = (details.predicates, details.code);
         self.rules = details.rules;
         self.indexes = details.indexes;
+        self.has_children = details.has_children;
+        self.cascades = details.cascades;
     }
 
     pub(crate) fn relation(&self) -> String {

@@ -50,6 +50,11 @@ select jsonb_build_object(
                        left join pg_attribute a on a.attrelid = c.oid and a.attnum = k.nr
                        where k.place <= i.indnkeyatts order by k.place))
     from pg_index i where i.indrelid = c.oid and i.indisvalid order by i.indexrelid limit 40),
+  'has_children', c.relkind = 'r' and exists (select from pg_inherits i where i.inhparent = c.oid),
+  'cascades', array(select jsonb_build_object('name', k.conname, 'table', k.conrelid::regclass::text)
+                    from pg_constraint k
+                    where k.contype = 'f' and k.confrelid = c.oid and k.confdeltype = 'c' and k.conparentid = 0
+                    order by k.conname limit 5),
   'rules', array(select jsonb_build_object('name', k.conname, 'condition', pg_get_expr(k.conbin, c.oid))
                  from pg_constraint k
                  where k.contype = 'c' and k.conrelid = c.oid and 0 < all (k.conkey) and length(k.conbin::text) < 100000
