@@ -50,7 +50,8 @@ impl Run {
                 left = self.budget.left(now);
             }
             let left = usize::try_from(left).unwrap_or(usize::MAX);
-            let batch = if self.served[at].queue.locks_rows() { 1 } else { s.batch };
+            let queue = &self.served[at].queue;
+            let batch = if queue.locks_rows() || queue.may_repeat_ids() { 1 } else { s.batch };
             let limit = batch.min(room).min(left).min(self.served[at].claim_limit);
             if limit == 0 {
                 return;

@@ -64,7 +64,8 @@ pub(super) async fn open(
         let support = handler.runs_command().then(row_file::support);
         let has_rows = support.as_ref().is_some_and(|support| support.has_rows);
         let keeps_order = queue.locks_rows() && !is_parallel;
-        *queue = queue.with_claims(SentRows { claimed: has_rows, before: is_trial }, keeps_order);
+        let ids = queue.read_ids(session).await?;
+        *queue = queue.with_claims(SentRows { claimed: has_rows, before: is_trial }, keeps_order, ids);
         let Some(mut review) = queue.review_work(session, setup.settings.keep.is_some()).await? else {
             continue;
         };

@@ -226,6 +226,10 @@ impl Run {
         if matches!(results.kind, Kind::Failed | Kind::Deferred) && self.served[at].scan.is_none() {
             self.served[at].scan_by(Instant::now() + self.setup.settings.backoff);
         }
+        // Claims have passed over the other rows with these ids.
+        if self.served[at].queue.may_repeat_ids() {
+            self.served[at].scan_by(Instant::now());
+        }
         let lost: HashSet<&str> = finished.lost.iter().map(String::as_str).collect();
         let mut again: HashSet<&str> = finished.busy.iter().map(String::as_str).collect();
         for (id, why) in &finished.refused {

@@ -5,5 +5,6 @@ mod dashboard;
 mod holders;
 mod new_profiles;
 mod refusals;
+mod repeated_ids;
 mod row_locks;
 mod scene;

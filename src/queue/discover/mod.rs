@@ -7,6 +7,7 @@ mod check_plans;
 mod claim_index;
 mod complete;
 mod detect;
+mod job_ids;
 mod last_change;
 mod listing;
 mod open;

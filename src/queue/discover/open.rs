@@ -173,6 +173,7 @@ impl Table {
         let is_integer = |column: &&Column| ["smallint", "integer", "bigint"].contains(&&*column.type_name);
         Types {
             keeps_order: false,
+            ids: crate::queue::sql::Ids::Unique,
             id: type_of(&profile.columns.id),
             status: type_of(&profile.columns.status),
             job_type: type_of(profile.columns.job_type.as_deref().unwrap_or_default()),

@@ -4,7 +4,7 @@ use super::work_plan::WorkPlan;
 use crate::postgres::{Error, Session};
 use crate::queue::observe::place_states;
 use crate::queue::plans::MissingFigures;
-use crate::queue::sql::{Builder, LibraryBuilder, SentRows, Statements, Types};
+use crate::queue::sql::{Builder, Ids, LibraryBuilder, SentRows, Statements, Types};
 use crate::queue::{Inner, Queue};
 
 impl Statements {
@@ -39,11 +39,11 @@ impl Queue {
     }
 
     /// The same queue, with claims that also return whole rows, or that keep the order.
-    pub(crate) fn with_claims(&self, sent_rows: SentRows, keeps_order: bool) -> Self {
-        self.rebuilt(
-            self.inner.missing.clone(),
-            Types { sent_rows, keeps_order, ..self.inner.types.clone() },
-        )
+    pub(crate) fn with_claims(&self, sent_rows: SentRows, keeps_order: bool, ids: Ids) -> Self {
+        let mut types = Types { sent_rows, keeps_order, ids, ..self.inner.types.clone() };
+        // A child table may have a row with the same id at the same place.
+        types.is_partitioned |= ids == Ids::MayRepeat;
+        self.rebuilt(self.inner.missing.clone(), types)
     }
 
     fn rebuilt(&self, missing: MissingFigures, types: Types) -> Self {

@@ -168,7 +168,7 @@ impl LayoutSql<'_> {
     fn claim_token(self) -> Option<String> {
         if self.layout.locks_rows() {
             // A lock changes neither. So a result that has lost its connection can still be written, if nobody else has.
-            return Some("concat(t.xmin, t.ctid)".to_owned());
+            return Some("concat(t.xmin, t.ctid, t.tableoid)".to_owned());
         }
         let mut is_unique = self.is_own().is_some();
         let mut parts = Vec::new();

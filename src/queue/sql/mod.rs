@@ -41,8 +41,17 @@ pub(super) struct Types {
     pub sent_rows: SentRows,
     /// With row locks: whether a claim waits for the first job, instead of skipping it.
     pub keeps_order: bool,
+    pub ids: Ids,
     /// For a plain profile.
     pub writes: WorkWrites,
+}
+
+/// What a worker can rely on when it names a job by its id.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Ids {
+    /// No index says that they're unique. A worker holds only one row of an id at a time.
+    MayRepeat,
+    Unique,
 }
 
 /// Which versions of a job's whole row come with its claim.

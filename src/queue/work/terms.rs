@@ -3,6 +3,7 @@
 use crate::model::WorkFacts;
 use crate::queue::Queue;
 use crate::queue::profile::{HAVE_USUAL_WORDS, Profile, Role, WorkSql};
+use crate::queue::sql::Ids;
 use crate::text::clean;
 
 impl Queue {
@@ -56,6 +57,11 @@ impl Queue {
 
     pub(crate) fn has_heartbeat_column(&self) -> bool {
         self.work_profile().layout.as_ref().is_some_and(|layout| layout.has(Role::HeartbeatAt))
+    }
+
+    /// Whether two rows may have the same id, so that a claim mustn't take more than one job.
+    pub(crate) fn may_repeat_ids(&self) -> bool {
+        self.inner.types.ids == Ids::MayRepeat
     }
 
     /// Whether the rows show which worker has claimed them.
