@@ -2,11 +2,13 @@
 //!
 //! The loop has prepared statements, and sends BEGIN, SELECT, UPDATE and COMMIT for each row. Both connect as the table's
 //! owner, and their times include that. They take turns, and medians are printed.
+//!
+//! Then the worker drains a small and a large backlog from a table that has only its primary key.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use pgwake::config::WorkerSettings;
 use pgwake::demo::{Options, Server};
@@ -29,6 +31,11 @@ const PROFILE: &str = "
     table = 'outbox'
     hold = 'row-lock'
     columns = { payload = 'payload', created_at = 'created_at', done_at = 'published_at' }";
+
+const BACKLOGS: [u32; 2] = [3_000, 300_000];
+const KEYS: [&str; 2] = ["bigserial", "uuid default gen_random_uuid()"];
+/// A large backlog is drained only for this long.
+const LONGEST_DRAIN: Duration = Duration::from_secs(10);
 
 struct Nothing;
 
@@ -88,6 +95,21 @@ async fn measure(admin: &Client, drain: impl Future<Output = ()>) -> f64 {
     f64::from(JOBS) / (took - end.get::<_, f64>("idle"))
 }
 
+/// Jobs a second, between the first row's time of publication and the last one's.
+async fn pace_without_index(admin: &Client, as_owner: &str, key: &str, rows: u32) -> f64 {
+    let table = format!(
+        "drop table outbox;
+         create table outbox (id {key} primary key, payload jsonb not null default '{{}}',
+                              created_at timestamptz not null default clock_timestamp(), published_at timestamptz);
+         insert into outbox select from generate_series(1, {rows}); alter table outbox owner to app"
+    );
+    admin.batch_execute(&table).await.unwrap();
+    admin.batch_execute("vacuum analyze outbox").await.unwrap();
+    let _ = tokio::time::timeout(LONGEST_DRAIN, Box::pin(pgwake(as_owner))).await;
+    let pace = "select count(published_at) / date_part('epoch', max(published_at) - min(published_at)) as pace from outbox";
+    admin.query_one(pace, &[]).await.unwrap().get("pace")
+}
+
 fn median(mut rates: Vec<f64>) -> f64 {
     rates.sort_by(f64::total_cmp);
     rates[rates.len() / 2]
@@ -114,5 +136,15 @@ async fn main() {
             "fsync {fsync}: plain SQL {plain:.0} jobs/s, pgwake {ours:.0} jobs/s, {:.2} of it",
             ours / plain
         );
+        for key in KEYS {
+            let small = pace_without_index(&admin, &as_owner, key, BACKLOGS[0]).await;
+            let large = pace_without_index(&admin, &as_owner, key, BACKLOGS[1]).await;
+            println!(
+                "  {key}, no index: {small:.0} jobs/s with {} waiting, {large:.0} with {}, {:.2} of it",
+                BACKLOGS[0],
+                BACKLOGS[1],
+                large / small
+            );
+        }
     }
 }

@@ -149,6 +149,7 @@ struct Inner {
     missing: MissingFigures,
     refused: work::Refused,
     postponed: work::Postponed,
+    upcoming: work::Upcoming,
 }
 
 #[doc(hidden)]

@@ -1,5 +1,6 @@
 //! The worker on tables that hold a job by a row lock or a marker.
 
+mod backlog;
 mod beside_a_relay;
 mod dashboard;
 mod holders;

@@ -14,7 +14,15 @@ impl Queue {
         let named = profile.layout.as_ref().map_or(&[][..], |layout| layout.all(Role::Id));
         let names = if named.is_empty() { &shape.key } else { named };
         let columns = Vec::from_iter(names.iter().filter_map(|name| shape.column(name)));
-        Ok(if are_unique(&shape, &columns) { Ids::Unique } else { Ids::MayRepeat })
+        if !are_unique(&shape, &columns) {
+            return Ok(Ids::MayRepeat);
+        }
+        // Of several columns, only the first narrows the search for an id.
+        let is_quick = columns.len() == 1 || columns[0].traits.is_serial && columns[0].traits.leads_index;
+        // The claims of pgwake's own queue skip what they have passed, if they have their indexes.
+        let reads_backlog = self.inner.completed.work.sql().is_some()
+            || !self.missing_claim_indexes(session).await?.is_empty();
+        Ok(if is_quick && reads_backlog { Ids::Listed } else { Ids::Unique })
     }
 }
 

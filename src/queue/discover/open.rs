@@ -399,6 +399,7 @@ impl Queue {
             missing,
             refused: Default::default(),
             postponed: Default::default(),
+            upcoming: Default::default(),
         };
         Ok(Self::of(inner))
     }

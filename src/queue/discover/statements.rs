@@ -63,6 +63,7 @@ impl Queue {
             index_schema: old.index_schema.clone(),
             refused: Default::default(),
             postponed: Default::default(),
+            upcoming: Default::default(),
             ..*old
         })
     }

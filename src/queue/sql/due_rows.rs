@@ -134,6 +134,13 @@ impl Rows<'_> {
         self.in_order(&p.live(), &p.due(), &self.since_mark(), &is_it)
     }
 
+    /// The jobs that are due among the ids in the array `list`.
+    pub(in crate::queue) fn among(&self, list: &str, types: Listed) -> String {
+        let p = self.b.p;
+        let is_listed = format!(" and {} = any ({list}::text[]::{}[])", p.id(), self.b.types.id);
+        self.in_order(&p.live(), &p.due(), &self.since_mark(), &(is_listed + &self.filter(types)))
+    }
+
     /// The first ready jobs of type `k.job_type`.
     ///
     /// The row comparison forces the planner to use the index on type and due time. With `job_type = …`, it would pick

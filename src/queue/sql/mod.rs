@@ -52,6 +52,8 @@ pub(crate) enum Ids {
     /// No index says that they're unique. A worker holds only one row of an id at a time.
     MayRepeat,
     Unique,
+    /// They're unique, and an index finds each quickly. In a backlog, claims go by a list of them.
+    Listed,
 }
 
 /// Which versions of a job's whole row come with its claim.

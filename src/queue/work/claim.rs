@@ -252,8 +252,11 @@ impl Queue {
         let (types, is_typed) = request.which.types();
         let mut args = request.args(&skipped, &types);
         let looks_for_postponed = request.due.is_empty() && postponed.has_due_job(now);
-        if looks_for_postponed {
+        if looks_for_postponed || self.passes_over_jobs() {
             args[3] = Arg::Float(Mark::HEAD.0);
+        }
+        if let Some(claim) = self.claim_listed(session, request, &args, is_typed).await? {
+            return Ok(claim);
         }
         let sql = &self.inner.sql;
         let claim = match (request.due.is_empty(), request.only_waiting, is_typed) {
@@ -275,11 +278,57 @@ impl Queue {
             Err(e) if e.is_about_a_row() => self.claim_singly(session, pick, &args, &skipped, e).await?,
             claimed => claimed?,
         };
+        self.inner.upcoming.note_claim(claim.jobs.len() >= request.limit);
         if looks_for_postponed && claim.jobs.len() < request.limit {
             postponed.forget_due(now);
         }
         claim.jobs.iter_mut().for_each(|job| job.lease = request.lease);
         Ok(claim)
+    }
+
+    /// Whether due jobs may be below the mark: those that a list lacks, or that share the id of a running job.
+    fn passes_over_jobs(&self) -> bool {
+        self.lists_ids() || self.may_repeat_ids()
+    }
+
+    /// `None` if the list of upcoming jobs has none to take.
+    async fn claim_listed(
+        &self,
+        session: &Session,
+        request: &ClaimRequest,
+        args: &[Arg<'_>; 8],
+        is_typed: bool,
+    ) -> Result<Option<Claim>, Error> {
+        self.list_upcoming(session, args, is_typed).await?;
+        let upcoming = &self.inner.upcoming;
+        for misses in 0.. {
+            let ids = upcoming.first(request.limit, misses);
+            if ids.is_empty() {
+                break;
+            }
+            let list = Vec::from_iter(ids.iter().map(String::as_str));
+            let args = [&args[..], &[Arg::Texts(&list)]].concat();
+            let mut claim = match self.run_claim(session, self.claim_listed_sql(is_typed), &args).await {
+                // A claim without the list finds out which row it is.
+                Err(e) if e.is_about_a_row() => {
+                    upcoming.forget();
+                    break;
+                }
+                claimed => claimed?,
+            };
+            if claim.jobs.is_empty() && claim.suspects.is_empty() && claim.gave_up == 0 {
+                upcoming.pass(&ids);
+                continue;
+            }
+            for job in &mut claim.jobs {
+                job.lease = request.lease;
+            }
+            if let Some(last) = ids.iter().rfind(|id| claim.jobs.iter().any(|job| job.id == **id)) {
+                upcoming.skip_to(last);
+            }
+            return Ok(Some(claim));
+        }
+        Ok(None)
     }
 
     pub(super) async fn run_claim(
@@ -398,6 +447,7 @@ impl Queue {
             (true, true) => &sql.earliest_waiting_types,
         };
         let small = Arg::Int(which.only_small.into());
+        let from = if self.passes_over_jobs() { Mark::HEAD } else { from };
         let args = [Arg::Float(from.0), Arg::Texts(&skipped), Arg::Texts(&types), small];
         let lines = session.query_prepared(sql, &args).await?;
         let in_table = match lines.first().map(|line| line.number::<f64>(0).unwrap_or(0.0)) {

@@ -17,6 +17,7 @@ mod sql;
 mod steps;
 mod terms;
 mod unclaimable;
+mod upcoming;
 mod whole_rows;
 
 pub use claim::{Claim, ClaimRequest, Job, JobFilter, NextDue};
@@ -32,4 +33,5 @@ pub(crate) use row_lock::{Locked, Waiter, read_waiters};
 pub use scratch::{Tally, mark_scratch};
 pub use steps::{ServerClock, ask_for_watchers, write_steps};
 pub(super) use unclaimable::Refused;
+pub(super) use upcoming::Upcoming;
 pub(crate) use whole_rows::{ClaimedRow, RowExcerpt};

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use crate::postgres::{Error, Session, column};
+use crate::postgres::{Arg, Error, Session, column};
 use crate::queue::{Claim, ClaimRequest, Queue};
 use crate::text::clean;
 
@@ -62,7 +62,41 @@ impl Queue {
         let sql = &self.inner.sql;
         let lock = if is_typed { &sql.claim_types } else { &sql.claim };
         let args = request.args(&skipped, &types);
-        let lines = session.begin_prepared(lock, &args, &sql.done_at_once, &["text[]", "text[]"]).await?;
+        self.list_upcoming(session, &args, is_typed).await?;
+        let upcoming = &self.inner.upcoming;
+        for misses in 0.. {
+            let ids = upcoming.first(1, misses);
+            if ids.is_empty() {
+                break;
+            }
+            let list = Vec::from_iter(ids.iter().map(String::as_str));
+            let args = [&args[..], &[Arg::Texts(&list)]].concat();
+            let locked = self.begin_job(session, self.claim_listed_sql(is_typed), &args, request).await?;
+            match &locked {
+                Locked::Job(claim) => upcoming.skip_to(&claim.jobs[0].id),
+                Locked::Behind(id) => upcoming.skip_to(id),
+                Locked::Nothing => {
+                    session.abandon_transaction();
+                    upcoming.pass(&ids);
+                    continue;
+                }
+            }
+            return Ok(locked);
+        }
+        let locked = self.begin_job(session, lock, &args, request).await?;
+        upcoming.note_claim(matches!(locked, Locked::Job(_)));
+        Ok(locked)
+    }
+
+    async fn begin_job(
+        &self,
+        session: &Session,
+        lock: &str,
+        args: &[Arg<'_>],
+        request: &ClaimRequest,
+    ) -> Result<Locked, Error> {
+        let end = &self.inner.sql.done_at_once;
+        let lines = session.begin_prepared(lock, args, end, &["text[]", "text[]"]).await?;
         let mut claim = self.read_claim(&lines);
         if let Some(job) = claim.jobs.first_mut() {
             job.lease = request.lease;

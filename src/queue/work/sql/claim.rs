@@ -4,7 +4,7 @@
 //! `docs/reference/sql/claim.sql` shows a finished statement.
 
 use crate::queue::sql::{
-    Builder, DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, SentRows, nested,
+    Builder, DUE_NOW, Ids, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, SentRows, nested,
 };
 use crate::text::quote_literal;
 
@@ -18,6 +18,8 @@ pub(super) const CLAIM: Params = Params {
     until: DUE_NOW,
     lock: " for no key update skip locked",
 };
+/// The parameter of a claim that goes by a list of ids.
+pub(super) const LIST: &str = "$9";
 pub(super) const EARLIEST: Params =
     Params { limit: "1", mark: "$1", ids: "$2", types: "$3", small: "$4", until: "< 'infinity'", lock: "" };
 
@@ -34,6 +36,14 @@ impl Builder<'_> {
     /// Claims the job whose id is $6, even if it's a suspect.
     pub(super) fn claim_one(&self) -> String {
         self.claim_rows(&self.rows(&self.due_columns(false), &CLAIM).by_id())
+    }
+
+    /// Like [`Builder::claim_due`], among the ids in [`LIST`].
+    pub(super) fn claim_listed(&self, types: Listed) -> String {
+        if self.types.ids != Ids::Listed {
+            return String::new();
+        }
+        self.claim_rows(&self.rows(&self.due_columns(true), &CLAIM).among(LIST, types))
     }
 
     /// A cheaper claim for waiting jobs. It needs no join and no check for leases that expired too often. It checks the

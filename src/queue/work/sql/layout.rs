@@ -1,11 +1,19 @@
 //! Puts the pieces of a [`WorkSql`] into the worker's statements. Parameters and results are those of a plain profile.
 //!
-//! Every claim starts at the first job and ignores the mark, because a due time may be null or missing.
+//! A claim starts at the first job or goes by a list of ids. It ignores the mark, because a due time may be null or missing.
 
-use super::claim::{CLAIM, EARLIEST};
+use super::claim::{CLAIM, EARLIEST, LIST};
 use super::finish::prepared_apart;
 use crate::queue::profile::{JOB_ID, WorkSql};
-use crate::queue::sql::{Builder, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Statements, nested};
+use crate::queue::sql::{Builder, Ids, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Statements, nested};
+
+/// Where a claim looks for its jobs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Among {
+    AllRows,
+    /// The ids in [`LIST`], in that order.
+    ListedIds,
+}
 
 impl Builder<'_> {
     pub(in crate::queue) fn with_layout_work(&self, work: &WorkSql, others: Statements) -> Statements {
@@ -13,6 +21,10 @@ impl Builder<'_> {
         let done = if work.deletes_done { remove.clone() } else { self.update(&work.writes.done) };
         let shared = Statements {
             payload: self.payload(),
+            pick: self.layout_pick(work, Listed::AllBut),
+            pick_types: self.layout_pick(work, Listed::Only),
+            claim_listed: self.layout_claim_listed(work, Listed::AllBut),
+            claim_listed_types: self.layout_claim_listed(work, Listed::Only),
             whole_row: self.whole_row(),
             row_excerpt: self.row_excerpt(),
             earliest: self.layout_earliest(work, Listed::AllBut),
@@ -31,25 +43,23 @@ impl Builder<'_> {
             ..others
         };
         if work.locks_rows {
-            let (claim, claim_types) =
-                (self.lock_row(work, Listed::AllBut), self.lock_row(work, Listed::Only));
+            let claim = self.lock_row(work, Listed::AllBut, Among::AllRows);
+            let claim_types = self.lock_row(work, Listed::Only, Among::AllRows);
             return Statements { claim, claim_types, ..shared };
         }
         let is_it = format!("{} and {}", is_claimable(work), work.by_id.replace(JOB_ID, CLAIM.ids));
-        let one = self.layout_rows(work, &CLAIM, &is_it, "false");
-        let waiting = self.layout_claim(work, &work.is_ready, Listed::AllBut);
-        let waiting_types = self.layout_claim(work, &work.is_ready, Listed::Only);
+        let one = self.layout_rows(work, &CLAIM, &is_it, "false", Among::AllRows);
+        let waiting = self.layout_claim(work, &work.is_ready, Listed::AllBut, Among::AllRows);
+        let waiting_types = self.layout_claim(work, &work.is_ready, Listed::Only, Among::AllRows);
         Statements {
-            claim: self.layout_claim(work, &is_claimable(work), Listed::AllBut),
-            claim_types: self.layout_claim(work, &is_claimable(work), Listed::Only),
+            claim: self.layout_claim(work, &is_claimable(work), Listed::AllBut, Among::AllRows),
+            claim_types: self.layout_claim(work, &is_claimable(work), Listed::Only, Among::AllRows),
             claim_due_at: prepared_apart(&waiting),
             claim_due_at_types: prepared_apart(&waiting_types),
             claim_waiting: waiting,
             claim_waiting_types: waiting_types,
             claim_one: self.claim_rows(&one),
             undo_claim: self.layout_undo_claim(work),
-            pick: self.layout_pick(work, Listed::AllBut),
-            pick_types: self.layout_pick(work, Listed::Only),
             give_back: self.give_back(),
             ..shared
         }
@@ -57,12 +67,12 @@ impl Builder<'_> {
 
     /// Locks one job, and returns it as a claim does. A last column has the id of the job that it wanted, even if another
     /// session has that. Waiting for the lock instead would put a timeout into the server's log, again and again.
-    fn lock_row(&self, work: &WorkSql, types: Listed) -> String {
+    fn lock_row(&self, work: &WorkSql, types: Listed, among: Among) -> String {
         let is_wanted = format!("{}{}", work.is_ready, self.rows("", &CLAIM).filter(types));
         let at = Params { limit: "1", lock: if self.types.keeps_order { "" } else { CLAIM.lock }, ..CLAIM };
         format!(
             include_str!("claim/lock_row.sql"),
-            due_rows = nested(&self.layout_rows(work, &at, &is_wanted, "false"), 2),
+            due_rows = nested(&self.layout_rows(work, &at, &is_wanted, "false", among), 2),
             max_payload = MAX_INLINE_PAYLOAD,
             job_columns = self.job_columns(),
             rows = self.returned_rows(),
@@ -72,20 +82,54 @@ impl Builder<'_> {
         )
     }
 
-    fn layout_claim(&self, work: &WorkSql, state: &str, types: Listed) -> String {
+    fn layout_claim(&self, work: &WorkSql, state: &str, types: Listed, among: Among) -> String {
         let is_wanted = format!("{state}{}", self.rows("", &CLAIM).filter(types));
         let suspect =
             if work.lease_end.is_some() { self.p.is_suspect_when_expired() } else { "false".to_owned() };
-        let rows = self.layout_rows(work, &CLAIM, &is_wanted, &format!("({suspect}) is true"));
+        let rows = self.layout_rows(work, &CLAIM, &is_wanted, &format!("({suspect}) is true"), among);
         self.claim_rows(&rows)
+    }
+
+    fn layout_claim_listed(&self, work: &WorkSql, types: Listed) -> String {
+        if self.types.ids != Ids::Listed {
+            return String::new();
+        }
+        if work.locks_rows {
+            return self.lock_row(work, types, Among::ListedIds);
+        }
+        self.layout_claim(work, &is_claimable(work), types, Among::ListedIds)
     }
 
     fn layout_pick(&self, work: &WorkSql, types: Listed) -> String {
         let is_wanted = is_claimable(work) + &self.rows("", &PICK).filter(types);
-        format!("select r.id::text from (\n{}) r", self.layout_rows(work, &PICK, &is_wanted, "false"))
+        format!(
+            "select r.id::text from (\n{}) r",
+            self.layout_rows(work, &PICK, &is_wanted, "false", Among::AllRows)
+        )
     }
 
-    fn layout_rows(&self, work: &WorkSql, at: &Params, is_wanted: &str, suspect: &str) -> String {
+    fn layout_rows(
+        &self,
+        work: &WorkSql,
+        at: &Params,
+        is_wanted: &str,
+        suspect: &str,
+        among: Among,
+    ) -> String {
+        let mut table = self.p.relation();
+        let mut is_wanted = is_wanted.to_owned();
+        let mut order = work.own_order.as_deref().unwrap_or(&work.due_order);
+        if among == Among::ListedIds {
+            table = format!(
+                "unnest({LIST}::text[]) with ordinality as listed(pgwake_id, pgwake_turn), {table}"
+            );
+            // `coalesce` keeps the planner from choosing an index of waiting rows over the key's.
+            is_wanted = format!(
+                "{} and coalesce({is_wanted}, false)",
+                work.by_id.replace(JOB_ID, "listed.pgwake_id")
+            );
+            order = "listed.pgwake_turn";
+        }
         let expired = format!("({}) is true", is_expired(work));
         format!(
             include_str!("claim/layout_rows.sql"),
@@ -97,9 +141,9 @@ impl Builder<'_> {
             exhausted = work.writes.is_exhausted,
             suspect = suspect,
             lease_end = work.lease_end.as_ref().map_or("0", |end| &end.time),
-            table = self.p.relation(),
+            table = table,
             is_wanted = is_wanted,
-            order = work.own_order.as_ref().unwrap_or(&work.due_order),
+            order = order,
             limit = at.limit,
             lock = at.lock,
         )

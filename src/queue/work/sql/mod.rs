@@ -29,6 +29,8 @@ impl Builder<'_> {
             claim_due_at: self.claim_waiting(waiting_at, Listed::AllBut),
             claim_due_at_types: self.claim_waiting(waiting_at, Listed::Only),
             claim_one: self.claim_one(),
+            claim_listed: self.claim_listed(Listed::AllBut),
+            claim_listed_types: self.claim_listed(Listed::Only),
             undo_claim: self.undo_claim(),
             payload: self.payload(),
             whole_row: self.whole_row(),
