@@ -54,7 +54,7 @@ pub enum Counted {
 pub struct Question {
     pub text: String,
     pub choices: Vec<String>,
-    /// The index of the choice that's selected at first.
+    /// The index of the choice that's selected at first. Without a default, it's the number of choices.
     pub likely: usize,
     /// Whether a person may type another answer.
     pub takes_text: bool,

@@ -181,6 +181,12 @@ fn question_rows(ui: Ui<'_>, question: &Question, answer: &Answer, cells: usize)
         let prompt = if question.choices.is_empty() { "  type it: " } else { "  or type it: " };
         rows.push(vec![ui.piece(prompt, Role::Dim), ui.piece(format!("{}▏", answer.typed), Role::Accent)]);
     }
-    rows.extend([Vec::new(), key_hints(ui, &[("Enter", "answer"), ("Esc", "back")])]);
+    let has_answer = answer.choice < question.choices.len() || !answer.typed.is_empty();
+    let first = if has_answer {
+        ("Enter", "answer")
+    } else {
+        ("↑ ↓", "choose, because the table doesn't show it")
+    };
+    rows.extend([Vec::new(), key_hints(ui, &[first, ("Esc", "back")])]);
     rows
 }

@@ -53,7 +53,7 @@ pub(super) enum Topic {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Meaning {
+pub(super) enum Meaning {
     /// A condition for the rows that are done.
     DoneIf(String),
     State(JobState),
@@ -64,6 +64,8 @@ enum Meaning {
     Hold(Hold),
     Delete,
     Nothing,
+    /// The person says that the table doesn't show it.
+    Unknown,
 }
 
 struct Choice {
@@ -111,8 +113,9 @@ impl Draft {
             Topic::Channel => ("Which channel do producers notify?".to_owned(), true),
         };
         let choices = self.choices(topic);
-        let meaning = self.likely(topic);
-        let likely = choices.iter().position(|choice| choice.meaning == meaning).unwrap_or(0);
+        let default = self.default_meaning(topic);
+        let likely = choices.iter().position(|choice| Some(&choice.meaning) == default.as_ref());
+        let likely = likely.unwrap_or(choices.len());
         Question {
             text: clean(&text),
             choices: choices.into_iter().map(|choice| choice.text).collect(),
@@ -121,7 +124,7 @@ impl Draft {
         }
     }
 
-    fn is_number(&self, name: &str) -> bool {
+    pub(super) fn is_number(&self, name: &str) -> bool {
         self.shape.column(name).is_some_and(|column| column.kind.is_number())
     }
 
@@ -194,6 +197,7 @@ impl Draft {
                     let is_false = format!("{} is false", flag.sql());
                     all.push(choice(&format!("{} becomes false", flag.name), Meaning::DoneIf(is_false)));
                 }
+                all.push(choice("the table doesn't show it", Meaning::Unknown));
             }
             Topic::Clock(name) if self.is_number(name) => all.extend(UNITS.map(|(unit, _)| named(unit))),
             Topic::AttemptLimit => {
@@ -256,7 +260,7 @@ impl Draft {
     }
 
     /// What the profile says now, or else the best guess.
-    fn likely(&self, topic: &Topic) -> Meaning {
+    pub(super) fn likely(&self, topic: &Topic) -> Meaning {
         let layout = self.layout();
         let name = match topic {
             Topic::Word(word) => return self.likely_meaning(word),
@@ -288,10 +292,10 @@ impl Draft {
         if self.running_word().is_some() {
             return Meaning::Hold(Hold::Word);
         }
-        // A word's place is too little evidence, because the worker would write it.
-        match self.unclear_words().find(|word| self.evident_state(word) == Some(JobState::Running)) {
+        // Only its name is evidence enough, because the worker would write the word. Done rows may keep their lock, too.
+        match self.unclear_words().find(|word| self.state_by_name(word) == Some(JobState::Running)) {
             Some(word) => Meaning::Name(word.clone()),
-            None if self.describe_hold(Hold::Marker).is_some() => Meaning::Hold(Hold::Marker),
+            None if self.is_marker_shown() => Meaning::Hold(Hold::Marker),
             None => Meaning::Hold(Hold::RowLock),
         }
     }
@@ -315,28 +319,38 @@ impl Draft {
         if self.is_zoneless(name) { own.or(self.layout().zone.as_ref()) } else { own }
     }
 
-    fn likely_clock(&self, name: &str) -> &str {
+    pub(super) fn defaults_to_now(&self, name: &str) -> bool {
         let default = self.shape.column(name).and_then(|column| column.default.as_deref());
+        default.is_some_and(|sql| fits(sql, "^now currenttimestamp localtimestamp"))
+    }
+
+    fn likely_clock(&self, name: &str) -> &str {
         match self.stated_clock(name) {
             Some(stated) if stated != "unknown" => stated,
             _ if self.is_number(name) => "milliseconds",
-            _ if default.is_some_and(|sql| fits(sql, "^now currenttimestamp localtimestamp")) => {
-                &self.time.zone
-            }
+            _ if self.defaults_to_now(name) => &self.time.zone,
             _ => "UTC",
         }
     }
 
     /// A zone in which the newest row was added just now, or else the one in which times are read.
     fn likely_zone(&self) -> String {
+        match (self.zone_of_newest_row(), self.zoneless_creation_time()) {
+            (Some(zone), _) => zone,
+            (None, Some(created)) => self.likely_clock(&created.name).to_owned(),
+            (None, None) => "UTC".to_owned(),
+        }
+    }
+
+    fn zoneless_creation_time(&self) -> Option<&Column> {
+        self.column(Role::CreatedAt).filter(|column| column.kind == Kind::Timestamp)
+    }
+
+    pub(super) fn zone_of_newest_row(&self) -> Option<String> {
         const RECENT: f64 = 300.0;
-        let created = self.column(Role::CreatedAt).filter(|column| column.kind == Kind::Timestamp);
-        let Some(created) = created else { return "UTC".to_owned() };
-        let newest = latest_of(self.groups.iter(), &created.name).unwrap_or(0.0);
+        let newest = latest_of(self.groups.iter(), &self.zoneless_creation_time()?.name)?;
         let is_present = |offset: &i32| (self.time.now + f64::from(*offset) - newest).abs() < RECENT;
-        offsets::all()
-            .find(is_present)
-            .map_or_else(|| self.likely_clock(&created.name).to_owned(), offsets::zone_name)
+        offsets::all().find(is_present).map(offsets::zone_name)
     }
 
     fn likely_word(&self, state: JobState) -> Option<String> {
@@ -376,10 +390,13 @@ impl Draft {
         self.evident_state(word).or_else(|| self.state_by_place(word))
     }
 
-    fn evident_state(&self, word: &str) -> Option<JobState> {
+    pub(super) fn evident_state(&self, word: &str) -> Option<JobState> {
+        self.state_by_name(word).or_else(|| self.state_by_rows(word))
+    }
+
+    pub(super) fn state_by_name(&self, word: &str) -> Option<JobState> {
         let hinted = HINTS.iter().find(|(parts, _)| fits(word, parts)).map(|(_, state)| *state);
-        let by_word = self.layout().state_of(word).or(usual_state(word)).or(hinted);
-        by_word.or_else(|| self.state_by_rows(word))
+        self.layout().state_of(word).or(usual_state(word)).or(hinted)
     }
 
     fn state_by_rows(&self, word: &str) -> Option<JobState> {
@@ -471,6 +488,9 @@ impl Draft {
                 layout.every_row_waits = true;
             }),
             (Topic::Marker, Meaning::Nothing) => self.amend(|layout| layout.every_row_waits = true),
+            (Topic::Marker, Meaning::Unknown) => {
+                return Err("then pgwake can't tell which rows wait".to_owned());
+            }
             (Topic::Clock(name), Meaning::Name(clock)) => self.set_clock(name, &clock),
             (Topic::Zone, Meaning::Name(zone)) => self.amend(|layout| layout.set_zone(&zone)),
             (Topic::AttemptLimit, Meaning::Name(number)) => {
@@ -566,7 +586,7 @@ impl Draft {
         self.amend(|layout| layout.times.extend(names.into_keys().map(|name| (name, answer.to_owned()))));
     }
 
-    fn is_zoneless(&self, name: &str) -> bool {
+    pub(super) fn is_zoneless(&self, name: &str) -> bool {
         self.shape.column(name).is_some_and(|column| column.kind == Kind::Timestamp)
     }
 

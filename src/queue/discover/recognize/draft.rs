@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::channel::Statements;
 use super::clocks::clocks_of;
+use super::defaults::Proposal;
 use super::fencing::choose_fencing;
 use super::guess::{self, Reading};
 use super::memory::Memory;
@@ -25,6 +26,7 @@ pub(crate) struct Draft {
     /// The channels on which sessions listen.
     pub(super) listened: Vec<String>,
     pub(super) groups: Vec<Group>,
+    pub(super) proposals: Vec<Proposal>,
     /// The evidence for the keys that [`Draft::fit_writes`] has added.
     why_key: BTreeMap<String, String>,
     points: i32,
@@ -56,6 +58,7 @@ impl Draft {
             time: sample.time,
             listened,
             groups: sample.groups,
+            proposals: Vec::new(),
             why_key: BTreeMap::new(),
             points,
             doubt,
@@ -89,6 +92,7 @@ impl Draft {
             time: sample.time,
             listened,
             groups: sample.groups,
+            proposals: Vec::new(),
             why_key: BTreeMap::new(),
             points: SURE,
             doubt: None,
@@ -161,6 +165,9 @@ impl Draft {
     pub(crate) fn keep_reasons(&mut self, earlier: &Self) {
         self.reading.why_word.extend(earlier.reading.why_word.clone());
         self.reading.why_clock.extend(earlier.reading.why_clock.clone());
+        if self.layout().is_guessed {
+            self.proposals.clone_from(&earlier.proposals);
+        }
     }
 
     /// Names the queue after its table, and adds to that until no other queue or profile has the name.

@@ -56,10 +56,13 @@ impl Draft {
         match hold {
             Hold::Word => Some(self.describe_word(self.running_word()?)),
             Hold::Marker if self.running_word().is_some() => None,
-            Hold::Marker => Some(format!(
-                "it sets {}",
-                self.layout().column(self.as_worked(|table| table.lock_marker())?)?
-            )),
+            Hold::Marker => {
+                let marker = self.layout().column(self.as_worked(|table| table.lock_marker())?)?;
+                Some(match self.layout().column(Role::Status) {
+                    Some(status) => format!("it sets {marker}, and leaves {status} as it is"),
+                    None => format!("it sets {marker}"),
+                })
+            }
             Hold::RowLock => Some("it locks the row (FOR UPDATE), or doesn't mark it at all".to_owned()),
         }
     }

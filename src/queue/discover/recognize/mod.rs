@@ -8,6 +8,7 @@ mod assumptions;
 mod channel;
 mod channel_finder;
 mod clocks;
+mod defaults;
 mod draft;
 mod fencing;
 mod guess;

@@ -355,3 +355,7 @@ pub(super) fn starts_unset(column: &Column) -> bool {
         None => !column.not_null && column.default.as_deref().is_none_or(|sql| sql.starts_with("NULL")),
     }
 }
+
+pub(super) fn is_lock(name: &str) -> bool {
+    fits(name, LOCKED)
+}

@@ -5,7 +5,9 @@ use std::cmp::Reverse;
 use super::answers::{ANSWERED, Topic};
 use super::draft::Draft;
 use crate::model::{Counted, JobState, ReadingLine, WriteNeed};
-use crate::queue::profile::{Basis, Clock, Column, LayoutSql, Role, Rule, STATES, Unknown, usual_state};
+use crate::queue::profile::{
+    Basis, Clock, Column, Hold, LayoutSql, Role, Rule, STATES, Unknown, usual_state,
+};
 use crate::text::{clean, quote_ident, quote_literal, sql_name};
 
 struct Line {
@@ -26,11 +28,18 @@ fn unclear(text: &str, why: &str, topic: Topic) -> Line {
 
 impl Draft {
     pub(crate) fn lines(&self) -> Vec<ReadingLine> {
-        let with_question = |Line { shown, topic }| ReadingLine {
-            question: topic.map(|topic| self.question(&topic)),
-            ..shown
-        };
-        self.lines_and_topics().into_iter().map(with_question).collect()
+        let mut lines = Vec::new();
+        for Line { mut shown, topic } in self.lines_and_topics() {
+            if let Some(topic) = topic {
+                let question = self.question(&topic);
+                shown.question = (question.choices.len() > 1 || question.takes_text).then_some(question);
+                if shown.why == ANSWERED && self.proposals.iter().any(|proposal| proposal.topic == topic) {
+                    shown.why = "proposed".to_owned();
+                }
+            }
+            lines.push(shown);
+        }
+        lines
     }
 
     fn lines_and_topics(&self) -> Vec<Line> {
@@ -80,10 +89,23 @@ impl Draft {
 
     /// The line whose question must be answered next, before pgwake can do these writes.
     pub(crate) fn needed_line(&self, need: WriteNeed) -> Option<usize> {
+        self.line_of(&self.needed_topic(need)?)
+    }
+
+    /// The line that says how a job is held.
+    pub(crate) fn hold_line(&self) -> Option<usize> {
+        self.line_of(&Topic::Hold)
+    }
+
+    fn line_of(&self, topic: &Topic) -> Option<usize> {
+        self.lines_and_topics().iter().position(|line| line.topic.as_ref() == Some(topic))
+    }
+
+    pub(super) fn needed_topic(&self, need: WriteNeed) -> Option<Topic> {
         let layout = self.layout();
         let lines = self.lines_and_topics();
         if self.lack().is_some() {
-            return lines.iter().position(|line| line.shown.is_unclear);
+            return lines.into_iter().find(|line| line.shown.is_unclear)?.topic;
         }
         let mut topics = Vec::new();
         if matches!(need, WriteNeed::Work | WriteNeed::Failures) {
@@ -117,7 +139,7 @@ impl Draft {
                 topics.push(Topic::Clock(name));
             }
         }
-        topics.iter().find_map(|topic| lines.iter().position(|line| line.topic.as_ref() == Some(topic)))
+        topics.into_iter().find(|topic| lines.iter().any(|line| line.topic.as_ref() == Some(topic)))
     }
 
     fn worker_lines(&self) -> Vec<Line> {
@@ -129,6 +151,8 @@ impl Draft {
             lines.push(line("holding", &text, ANSWERED, Some(Topic::Hold)));
         } else if self.is_hold_open() {
             lines.push(line("holding", "how a running job is held isn't known", ASKED, Some(Topic::Hold)));
+        } else if let Some(text) = self.describe_hold(Hold::Word) {
+            lines.push(line("holding", &text, "", Some(Topic::Hold)));
         }
         if layout.deletes_done() {
             lines.push(line("success", "the worker deletes the row", ANSWERED, Some(Topic::Deletion)));
@@ -263,6 +287,8 @@ impl Draft {
     /// Takes the answer to the question of one of the [`Draft::lines`]. The error says what's wrong with it.
     pub(crate) fn answer(&mut self, line: usize, answer: &str) -> Result<(), String> {
         let topic = self.lines_and_topics().into_iter().nth(line).and_then(|line| line.topic);
-        self.take_answer(&topic.ok_or("this line has no question")?, answer)
+        let topic = topic.ok_or("this line has no question")?;
+        self.proposals.retain(|proposal| proposal.topic != topic);
+        self.take_answer(&topic, answer)
     }
 }

@@ -133,6 +133,7 @@ impl TableView {
                 answer.typed.push(c)
             }
             _ if key.erases() => key.erase(&mut answer.typed),
+            Key::Up | Key::Down | Key::Char('j' | 'k') if answer.choice > last => answer.choice = 0,
             Key::Up | Key::Char('k') => answer.choice = answer.choice.saturating_sub(1),
             Key::Down | Key::Char('j') => answer.choice = (answer.choice + 1).min(last),
             Key::Char(digit @ '1'..='9')
