@@ -20,6 +20,32 @@ pub struct WorkReview {
     /// A sentence about the writes that had no rows to be compared with.
     pub unchecked: Option<String>,
     pub notes: Vec<String>,
+    /// Only in the dashboard's preview, and only if the table has types.
+    #[serde(skip)]
+    pub due: Option<DueTypes>,
+}
+
+/// The jobs that a worker would take now.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DueTypes {
+    /// The most jobs come first.
+    pub types: Vec<DueType>,
+    /// Whether there may be more jobs and types than were counted.
+    pub is_cut: bool,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DueType {
+    /// As it's stored, so clean it for the screen. Empty for jobs without a type.
+    pub name: String,
+    pub jobs: u64,
+}
+
+/// A type whose jobs a drain leaves alone.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LeftOut {
+    pub queue: String,
+    pub job_type: String,
 }
 
 impl WorkReview {

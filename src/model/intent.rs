@@ -25,7 +25,12 @@ pub enum Intent {
     /// Find out what a worker would do on these queues.
     ReviewWork {
         queues: Vec<String>,
+        /// The text of a profile that isn't saved yet, for the only queue.
+        #[serde(default)]
+        proposal: Option<String>,
     },
+    /// From its next start, the dashboard's own worker takes no jobs of these types.
+    LeaveOut(Vec<super::LeftOut>),
     /// Let the dashboard's own worker run one job of these queues.
     TryOneJob {
         queues: Vec<String>,

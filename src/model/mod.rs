@@ -60,9 +60,9 @@ pub use connection_state::*;
 pub(crate) use deed::{Deed, OwnDeed, Resumed};
 #[doc(hidden)]
 pub use doctor::*;
-pub(crate) use drain::UnrecordedFailure;
 #[doc(hidden)]
 pub use drain::{ColumnChange, DrainEvent, FirstJob, WorkReview};
+pub(crate) use drain::{DueType, DueTypes, LeftOut, UnrecordedFailure};
 #[doc(hidden)]
 pub use event::*;
 #[doc(hidden)]

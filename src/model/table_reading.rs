@@ -27,6 +27,15 @@ pub struct TableReading {
     /// After [`TableIntent::Prepare`]: the line whose question must be answered next.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub needed: Option<usize>,
+    /// After [`TableIntent::Prepare`] for a worker: the text of the profile, if it isn't saved yet.
+    #[serde(skip)]
+    pub proposal: Option<String>,
+    /// The defaults in it that a worker's terms don't show.
+    #[serde(skip)]
+    pub assumptions: Vec<String>,
+    /// The line that says how a job is held.
+    #[serde(skip)]
+    pub hold_line: Option<usize>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -145,7 +145,7 @@ impl Run {
         let which = JobFilter {
             // An empty list of types matches no job.
             types: if is_paused { Some(Vec::new()) } else { (!types.is_empty()).then(|| types.to_vec()) },
-            except: unknown.chain(&served.paused).cloned().collect(),
+            except: unknown.chain(&served.paused).chain(&served.left_out).cloned().collect(),
             // While large payloads are queued, claim only small jobs, so that they aren't held up.
             only_small: self.inflight.has_large() && !served.queue.keeps_order(),
             except_ids,

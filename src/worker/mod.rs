@@ -246,7 +246,25 @@ pub(crate) async fn review(
 ) -> Result<Vec<WorkReview>, WorkerError> {
     let session = connect(setup).await?;
     let scope = Scope { names, ..Scope::default() };
-    Ok(Box::pin(open(&session, setup, scope, handler, &|_: Event| {})).await?.reviews)
+    let mut opened = Box::pin(open(&session, setup, scope, handler, &|_: Event| {})).await?;
+    for queue in &opened.queues {
+        let Some(review) = opened.reviews.iter_mut().find(|review| review.queue == queue.name()) else {
+            continue;
+        };
+        match queue.due_types(&session).await {
+            Ok(due) => review.due = due,
+            Err(error) => {
+                review.warnings.push(format!("The command gets all types. They can't be counted: {error}"))
+            }
+        }
+        let wanted = Handler::types(handler);
+        if let Some(due) = &mut review.due
+            && !wanted.is_empty()
+        {
+            due.types.retain(|due| wanted.contains(&due.name));
+        }
+    }
+    Ok(opened.reviews)
 }
 
 /// Like [`run()`], for some of the setup's queues.
@@ -309,6 +327,8 @@ async fn run_any(
     for served in &mut run.served {
         let skipped = scope.skipped.iter().filter(|job| job.queue == served.queue.name());
         served.skipped = skipped.map(|job| job.id.clone()).collect();
+        let left_out = scope.left_out.iter().filter(|left| left.queue == served.queue.name());
+        served.left_out = left_out.map(|left| left.job_type.clone()).collect();
     }
     run.heartbeat.report_locally(scope.local);
     let summary = run.run().await;

@@ -6,7 +6,7 @@ use futures_util::future::join_all;
 
 use super::handler::AnyHandler;
 use super::{Setup, WorkerError, row_file, row_lock};
-use crate::model::{Event, Note, Sink, UnrecordedFailure, WorkReview};
+use crate::model::{Event, LeftOut, Note, Sink, UnrecordedFailure, WorkReview};
 use crate::postgres::{Session, Used};
 use crate::queue::profile::Profile;
 use crate::queue::{self, LocalReports, Queue, QueueError, SentRows};
@@ -25,6 +25,7 @@ pub(crate) struct Scope<'a> {
     pub is_parallel: bool,
     /// Jobs that it leaves alone.
     pub skipped: &'a [UnrecordedFailure],
+    pub left_out: &'a [LeftOut],
 }
 
 pub(super) struct Opened {

@@ -79,6 +79,8 @@ pub(super) struct ServedQueue {
     pub deletes_done: bool,
     /// Ids that a person wants left alone.
     pub skipped: Vec<String>,
+    /// Types that a person wants left alone.
+    pub left_out: Vec<String>,
     /// Why the last claims got no row lock, and how many in a row had that reason.
     obstacle: Option<String>,
     claims_at_obstacle: u32,
@@ -116,6 +118,7 @@ impl ServedQueue {
             results_fail_since: None,
             deletes_done,
             skipped: Vec::new(),
+            left_out: Vec::new(),
             obstacle: None,
             claims_at_obstacle: 0,
             mark: Mark::HEAD,

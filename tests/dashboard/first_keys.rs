@@ -232,7 +232,7 @@ async fn nothing_starts_is_helped_by_worker() {
     std::fs::write(&profile, text).unwrap();
     let mut screen = scene.dashboard_with(&["--profile", profile.to_str().unwrap()]);
     ask_with_first_key(&mut screen, "no job starts", "w start");
-    screen.wait_for("Enter one job first");
+    screen.wait_for("Enter run one job");
     screen.press("\r");
     scene.until("bool_and(status = 'done') from mail_jobs").await;
 }

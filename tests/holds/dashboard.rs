@@ -1,14 +1,22 @@
-//! `w` asks how a job is held, asks apart before it deletes, and offers to skip a job whose failure isn't recorded.
+//! The three steps of `w`: its defaults, the lines that a person can change, and what follows a failure.
 
 use super::scene::Scene;
 use crate::program::{Screen, patient_config};
 use crate::support::{DEADLINE, server, wait_until};
 
-fn press_w(scene: &Scene, options: &[&str]) -> Screen {
+const UP: &str = "\x1b[A";
+const DOWN: &str = "\x1b[B";
+const RIGHT: &str = "\x1b[C";
+
+fn start(scene: &Scene, options: &[&str]) -> Screen {
     let config = scene.file("config.toml");
     std::fs::write(&config, patient_config("")).unwrap();
     let args = [&[scene.db.conninfo(), "--config", config.to_str().unwrap()], options].concat();
-    let mut screen = Screen::start(&args, &[], (80, 24));
+    Screen::start(&args, &[], (80, 24))
+}
+
+fn press_w(scene: &Scene, options: &[&str]) -> Screen {
+    let mut screen = start(scene, options);
     screen.wait_for("4 ready");
     screen.press("w");
     screen
@@ -22,15 +30,18 @@ fn answer(screen: &mut Screen, steps: &[(&str, &str)]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_plain_outbox_drains_after_one_answer_and_failed_rows_can_be_skipped() {
+async fn a_plain_outbox_drains_in_three_steps_and_failed_rows_can_be_skipped() {
     let scene = Scene::with_rows(4).await;
-    let mut screen = press_w(&scene, &["--table", "outbox", "--command", "exit $((PGWAKE_JOB_ID % 2))"]);
+    let mut screen = press_w(&scene, &["--table", "outbox"]);
+    let first = screen.wait_for("Enter save, and run one job");
+    for part in ["step 1 of 3", "rows where published_at is null", "FOR UPDATE", "SKIP LOCKED"] {
+        assert!(first.contains(part), "no {part} in\n{first}");
+    }
     answer(
         &mut screen,
         &[
-            ("▶ 1 it locks the row", "\r"),
-            ("save, then preview", "\r"),
-            ("If your relay", "\r"),
+            ("Command", "\r"),
+            ("Type the command", "exit $((PGWAKE_JOB_ID % 2))\r"),
             ("Job 1 of public.outbox has failed", "s"),
             ("Job 2 of public.outbox is done", "\r"),
         ],
@@ -52,13 +63,84 @@ async fn a_saved_profile_gets_its_marker_and_enter_alone_never_agrees_to_delete(
     answer(
         &mut screen,
         &[
-            ("▶ 1 it sets locked_at", "\r"),
             ("DELETE each row of public.tasks", "\r"),
-            ("no worker can start", "\r2"),
-            ("save, then preview", "\r"),
-            ("locked_at, then deletes the row", "a"),
+            ("Enter does nothing here", "2"),
+            ("deletes the row after a success", "\r"),
+            ("go on with all jobs", "\r"),
         ],
     );
     let is_empty = async || (scene.text("select count(*) from tasks").await == "0").then_some(());
     wait_until("all rows are deleted", DEADLINE, is_empty).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_failed_job_can_be_tried_again_and_the_command_can_be_changed() {
+    let scene = Scene::with_rows(4).await;
+    let mut screen = press_w(&scene, &["--table", "outbox"]);
+    let gate = scene.file("gate");
+    answer(
+        &mut screen,
+        &[
+            ("run one job", "exit 7;\r"),
+            ("has failed: exit status 7", "c"),
+            ("Enter run one job", &format!("\u{15}test ! -e {}\r", gate.display())),
+        ],
+    );
+    screen.wait_for("has failed: exit status 1");
+    scene.open_gate();
+    screen.press("t");
+    screen.wait_for("Job 1 of public.outbox is done");
+    assert_eq!(scene.unsent().await, "2 3 4");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_type_that_is_left_out_keeps_waiting() {
+    let scene = Scene::with_rows(4).await;
+    scene
+        .sql(
+            "alter table outbox add event_type text; update outbox set event_type = 'receipt' where id > 2;
+              update outbox set event_type = 'charge' where id = 1",
+        )
+        .await;
+    let mut screen = press_w(&scene, &["--table", "outbox", "--command", "true"]);
+    answer(
+        &mut screen,
+        &[
+            ("[x] receipt 2   [x] (no type) 1   [x] charge 1", &format!("{UP}{UP}{UP}{RIGHT}{RIGHT} ")),
+            ("[ ] charge 1", &format!("{DOWN}{DOWN}{DOWN}\r")),
+            ("Job 2 of public.outbox is done", "\r"),
+        ],
+    );
+    wait_until("the others are sent", DEADLINE, async || (scene.unsent().await == "1").then_some(())).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn beside_a_status_the_row_lock_is_proposed_and_can_be_changed() {
+    let sql = "create table mail_queue (id serial primary key, payload text, status text not null default 'pending',
+                 created_at timestamptz not null default now(), claimed_at timestamptz);
+               insert into mail_queue select from generate_series(1, 4);
+               insert into mail_queue (status, claimed_at) select 'sent', now() from generate_series(1, 9)";
+    let scene = Scene::on(server(), sql, "").await;
+    let mut screen = press_w(&scene, &["--table", "mail_queue", "--command", "true"]);
+    answer(
+        &mut screen,
+        &[
+            ("Holds    the lock on the row", &format!("{UP}{UP}\r")),
+            ("or type it", "claimed\r"),
+            ("Holds    by writing 'claimed'", "\r"),
+        ],
+    );
+    screen.wait_for("Job 1 of mail_queue is done");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_numbered_state_means_ready_by_default() {
+    let sql = "create table mails (id serial primary key, message text, status smallint, created timestamptz default now());
+               insert into mails (status) select 0 from generate_series(1, 30);
+               insert into mails (status) select 2 from generate_series(1, 4)";
+    let scene = Scene::on(server(), sql, "").await;
+    let mut screen = start(&scene, &["--table", "mails", "--command", "true"]);
+    answer(&mut screen, &[("unknown state", "w"), ("What does the state", "\r")]);
+    screen.wait_for("Enter does nothing here");
+    assert!(!scene.file("profiles").exists());
 }

@@ -111,9 +111,7 @@ fn until_command(screen: &mut Screen) {
     screen.press("w");
     screen.wait_for("Which word means done?");
     screen.press("over\r");
-    screen.wait_for("save, then preview");
-    screen.press("\r");
-    screen.wait_for("Which command runs one job?");
+    screen.wait_for("save, and run one job");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -121,6 +119,7 @@ async fn the_worker_key_reads_the_configuration_again() {
     let scene = Scene::new(support::database().await, JOBS).await;
     let mut screen = scene.screen();
     until_command(&mut screen);
+    screen.press("\t");
     screen.wait("the lines to add", |text| {
         ["[worker]", "config.toml", "--handler"].iter().all(|part| text.contains(part))
     });
@@ -128,8 +127,10 @@ async fn the_worker_key_reads_the_configuration_again() {
     fs::write(scene.home.join(".config/pgwake/config.toml"), "[worker]\ncommand = [\"true\"]\n").unwrap();
     // The first press may have found the new lines by now.
     screen.press("w");
-    screen.wait_for("one job first");
-    screen.press("a");
+    screen.wait_for("bin/true");
+    screen.press("\r");
+    screen.wait_for("go on with all jobs");
+    screen.press("\r");
     scene.until("(select bool_and(status = 'over') from jobs)").await;
 }
 
@@ -141,8 +142,8 @@ async fn a_typed_command_runs_the_jobs_and_its_worker_feeds_the_figures() {
     screen.press("./absent\r");
     screen.wait_for("no such program");
     screen.press("\u{15}true --typed\r");
-    screen.wait_for("one job first");
-    screen.press("a");
+    screen.wait_for("go on with all jobs");
+    screen.press("\r");
     screen.wait("its claims", |text| {
         text.contains("100.0% succeed") && text.contains("only pgwake's worker")
     });

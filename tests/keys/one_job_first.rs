@@ -20,8 +20,10 @@ async fn only_one_job_runs_until_the_person_has_seen_a_success() {
     screen.wait_for("4 ready");
     screen.press("w");
     screen.wait("the terms", |text| {
-        ["one job first", "ignores     secret", "order for each key"].iter().all(|part| text.contains(part))
+        ["run one job", "order for each key"].iter().all(|part| text.contains(part))
     });
+    screen.press("\t");
+    screen.wait_for("Ignores  secret");
     screen.press("\r");
     screen.wait_for("Job 1 of tasks has failed: exit status 1");
     assert_eq!(states().await, "failed pending pending pending");

@@ -191,7 +191,7 @@ async fn the_dashboards_worker_drains_the_table_of_a_saved_profile() {
     let mut screen = Screen::start(&[saved.db.conninfo(), "--config", &saved.config], &[], (140, 42));
     screen.wait_for("6 ready");
     screen.press("w");
-    screen.wait_for("one job first");
+    screen.wait_for("a all jobs");
     screen.press("a");
     let client = saved.db.connect().await;
     let is_drained = async || (sent_mails(&client).await == [1, 2, 3, 5, 6, 9, 10]).then_some(());

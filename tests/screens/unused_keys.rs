@@ -92,11 +92,11 @@ fn reading(is_unsaved: bool) -> TableEvent {
     let question = Question { choices: vec!["failed".into()], ..Question::default() };
     let line = ReadingLine { question: Some(question), ..ReadingLine::default() };
     TableEvent::Reading(TableReading {
-        needed: None,
         queue: "jobs".into(),
         table: "t".into(),
         lines: vec![line],
         is_unsaved,
+        ..TableReading::default()
     })
 }
 

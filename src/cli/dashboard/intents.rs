@@ -14,10 +14,11 @@ use super::last_action::LastAction;
 use crate::cli::handler::{HandlerSource, JobHandler};
 use crate::cli::screen::event_loop::SuspendRequest;
 use crate::cli::work::REPEAT_STOP;
+use crate::config::WorkerSettings;
 use crate::demo::Demo;
 use crate::model::{
-    ActionEvent, DrainEvent, Ended, Event, Intent, Operation, Preview, Sink, TableEvent, TableIntent,
-    UnrecordedFailure, WorkerEvent,
+    ActionEvent, DrainEvent, Ended, Event, Intent, LeftOut, Operation, Preview, Sink, TableEvent,
+    TableIntent, UnrecordedFailure, WorkReview, WorkerEvent,
 };
 use crate::operations::{Operator, Stopper, failed_preview};
 use crate::postgres::Listener;
@@ -60,6 +61,7 @@ pub(super) struct EmbeddedWorker {
     queues: Mutex<Vec<String>>,
     /// The jobs that a person has skipped since the last preview.
     skipped: parking_lot::Mutex<Vec<UnrecordedFailure>>,
+    left_out: parking_lot::Mutex<Vec<LeftOut>>,
 }
 
 /// What the dashboard needs to give its worker a handler, at the start or later.
@@ -228,8 +230,8 @@ pub(super) fn recount(queue: &str, jobs: u64) -> Intent {
 
 impl EmbeddedWorker {
     pub(super) fn new(parts: WorkerParts, listener: Arc<Listener>, sink: Arc<dyn Sink>) -> Self {
-        let (setup, is_typed, running, queues, skipped) = Default::default();
-        Self { parts, setup, is_typed, listener, sink, running, queues, skipped }
+        let (setup, is_typed, running, queues, skipped, left_out) = Default::default();
+        Self { parts, setup, is_typed, listener, sink, running, queues, skipped, left_out }
     }
 
     pub(super) fn set_watched(&self, is_watched: bool) {
@@ -254,16 +256,19 @@ impl EmbeddedWorker {
         }
     }
 
-    pub(super) fn set_handler(&self, handler: JobHandler, settings: crate::config::WorkerSettings) {
+    pub(super) fn set_handler(&self, handler: JobHandler, settings: WorkerSettings) {
         *self.parts.status.commands.lock() = handler.exec().cloned();
-        let setup = worker::Setup {
+        *self.setup.lock() = Some((self.new_setup(settings), handler));
+    }
+
+    fn new_setup(&self, settings: WorkerSettings) -> worker::Setup {
+        worker::Setup {
             name: worker::unique_name(),
             conninfo: self.parts.conninfo.clone(),
             profiles: Vec::new(),
             settings,
             until_empty: false,
-        };
-        *self.setup.lock() = Some((setup, handler));
+        }
     }
 
     /// Reads the configuration file again, unless there's a handler already.
@@ -319,17 +324,33 @@ impl EmbeddedWorker {
         self.start(queues, false).await;
     }
 
-    async fn review(&self, queues: Vec<String>) {
+    async fn review(&self, queues: Vec<String>, proposal: Option<&str>) {
         self.skipped.lock().clear();
-        let configured = self.setup.lock().clone();
-        let reviews = match configured {
-            Some((mut setup, handler)) => {
-                setup.profiles = self.parts.profiles.borrow().clone();
-                worker::review(&setup, &queues, &handler).await.map_err(|error| error.to_string())
-            }
-            None => Err("no handler is configured".to_owned()),
-        };
+        self.find_handler();
+        let reviews = self.reviews(&queues, proposal).await;
         self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Reviewed { queues, reviews })));
+    }
+
+    async fn reviews(&self, queues: &[String], proposal: Option<&str>) -> Result<Vec<WorkReview>, String> {
+        let configured = self.setup.lock().clone();
+        let (mut setup, handler) = match (configured, &self.parts.source) {
+            (Some(configured), _) => configured,
+            // A review runs nothing, and is the same for every command.
+            (None, Some(source)) => {
+                let (handler, settings, _) = source.typed("/bin/sh").map_err(|failure| failure.line)?;
+                (self.new_setup(settings), handler)
+            }
+            (None, None) => return Err("no handler is configured".to_owned()),
+        };
+        setup.profiles = match (proposal, queues) {
+            (Some(text), [name]) => {
+                let proposed =
+                    Profile::parse(text, "the proposed profile").map_err(|error| error.to_string())?;
+                vec![Profile { name: name.clone(), ..proposed }]
+            }
+            _ => self.parts.profiles.borrow().clone(),
+        };
+        worker::review(&setup, queues, &handler).await.map_err(|error| error.to_string())
     }
 
     async fn start(&self, queues: Vec<String>, is_trial: bool) {
@@ -362,12 +383,14 @@ impl EmbeddedWorker {
         let (status, reports) = (self.parts.status.clone(), self.parts.reports.clone());
         status.is_running.store(true, Ordering::Relaxed);
         let skipped = self.skipped.lock().clone();
+        let left_out = self.left_out.lock().clone();
         let task = tokio::spawn(async move {
             let scope = worker::Scope {
                 names: &queues,
                 is_trial,
                 local: Some(&reports),
                 skipped: &skipped,
+                left_out: &left_out,
                 ..worker::Scope::default()
             };
             let ended = worker::run_on(setup, scope, handler, listener, sink.clone(), stopped).await;
@@ -448,13 +471,18 @@ async fn carry_out(worker: &EmbeddedWorker, demo: Option<&Arc<Demo>>, intent: In
         Intent::FindHandler => worker.find_handler(),
         Intent::UseCommand(line) => worker.use_command(line),
         Intent::StartWorker { queues } => worker.start(queues.clone(), false).await,
-        Intent::TryOneJob { queues } => worker.start(queues.clone(), true).await,
+        Intent::TryOneJob { queues } => {
+            // A worker reports a failure before it has stopped.
+            worker.stop().await;
+            worker.start(queues.clone(), true).await;
+        }
+        Intent::LeaveOut(types) => worker.left_out.lock().clone_from(types),
         Intent::SkipJob { job, queues, is_trial } => {
             worker.skipped.lock().push(job.clone());
             worker.stop().await;
             worker.start(queues.clone(), *is_trial).await;
         }
-        Intent::ReviewWork { queues } => worker.review(queues.clone()).await,
+        Intent::ReviewWork { queues, proposal } => worker.review(queues.clone(), proposal.as_deref()).await,
         Intent::Worker { on: true } => worker.start_again().await,
         Intent::Worker { on: false } => {
             worker.stop().await;

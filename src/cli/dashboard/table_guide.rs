@@ -164,19 +164,29 @@ impl TableGuide {
         let mut reading = TableReading {
             queue: name.clone(),
             table: profile.typed_table(),
-            lines: Vec::new(),
             is_unsaved: profile.is_guessed(),
-            needed: None,
+            ..TableReading::default()
         };
-        if let Ok(draft) = self.draft(&name) {
-            // The fixes depend on the answers, so the draft gets them only when it's saved.
-            let mut fitted = draft.clone();
-            let fixes = fitted.fit_writes(&session).await?;
-            reading.is_unsaved |= !fixes.is_empty();
-            // The rows may show what would otherwise have to be asked.
-            let need = self.need.filter(|need| fitted.needed_line(*need).is_some());
-            reading.needed = need.and_then(|need| draft.needed_line(need));
-            reading.lines = [draft.lines(), fixes].concat();
+        let Ok(mut draft) = self.draft(&name).cloned() else { return Ok(TableEvent::Reading(reading)) };
+        let is_for_worker = matches!(self.need, Some(WriteNeed::Work | WriteNeed::Failures));
+        // The fixes depend on the answers, so the draft gets them only when it's saved.
+        let mut fitted = draft.clone();
+        let mut fixes = fitted.fit_writes(&session).await?;
+        // The rows may show what would otherwise have to be asked.
+        if is_for_worker && fitted.needed_line(WriteNeed::Work).is_some() {
+            draft.take_defaults();
+            self.keep(&name, name.clone(), draft.clone());
+            fitted = draft.clone();
+            fixes = fitted.fit_writes(&session).await?;
+        }
+        reading.is_unsaved |= !fixes.is_empty() || draft.profile().is_guessed();
+        let need = self.need.filter(|need| fitted.needed_line(*need).is_some());
+        reading.needed = need.and_then(|need| draft.needed_line(need));
+        reading.lines = [draft.lines(), fixes].concat();
+        if is_for_worker {
+            reading.proposal = reading.is_unsaved.then(|| fitted.to_toml());
+            reading.assumptions = draft.assumptions();
+            reading.hold_line = draft.hold_line();
         }
         Ok(TableEvent::Reading(reading))
     }

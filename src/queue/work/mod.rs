@@ -4,6 +4,7 @@
 //! changed. Handlers never run inside one of these transactions, except where a row lock holds the job (`row_lock.rs`).
 
 mod claim;
+mod due_types;
 mod enqueue;
 mod finish;
 mod heartbeat;

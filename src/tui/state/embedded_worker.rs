@@ -3,11 +3,11 @@
 use super::dialogs::before_writing::ask_first;
 use super::dialogs::command_view::CommandView;
 use super::dialogs::dialog::Dialog;
-use super::dialogs::drain_view::{DrainStage, DrainView};
+use super::dialogs::drain_view::DrainView;
 use super::dialogs::table_view::Next;
-use super::{App, WorkerSetup, notice, refuse};
+use super::{App, WorkerSetup, refuse};
 use crate::config::keys::Action;
-use crate::model::{DrainEvent, Embedded, FoundHandler, Intent, Now, QueueFacts, WorkReview, WriteNeed};
+use crate::model::{Embedded, FoundHandler, Intent, Now, QueueFacts, WorkReview, WriteNeed};
 use crate::text::clean;
 
 const HOW_TO_CHOOSE: &str = "queues in [worker] of the configuration file, or --work-on";
@@ -23,6 +23,17 @@ pub(super) fn on_handler(app: &mut App, found: FoundHandler, now: Now) -> Option
     }
     app.setup.asks_for_command = found.typed.is_some();
     app.setup.typed_command = found.typed.unwrap_or_default();
+    if let Some(Dialog::Drain(view)) = &mut app.dialog {
+        view.on_command_taken();
+        // The file's command may be meant for other queues.
+        if !app.setup.worker_queues.is_empty()
+            && view.queues != app.setup.worker_queues
+            && !app.setup.asks_for_command
+        {
+            app.dialog = None;
+            return review_worker(app, now);
+        }
+    }
     app.dialog.take_if(|dialog| match dialog {
         Dialog::Text { title, .. } => title == NO_HANDLER,
         other => matches!(other, Dialog::Command(_)),
@@ -30,44 +41,22 @@ pub(super) fn on_handler(app: &mut App, found: FoundHandler, now: Now) -> Option
     review_worker(app, now)
 }
 
-pub(super) fn on_drain(app: &mut App, event: DrainEvent, now: Now) {
-    match (event, &mut app.dialog) {
-        (DrainEvent::Reviewed { queues, reviews }, Some(Dialog::Drain(view)))
-            if view.stage == DrainStage::Reading && view.queues == queues =>
-        {
-            view.enter(reviews.map_or_else(DrainStage::Refused, DrainStage::Reviewed));
-        }
-        (DrainEvent::Reviewed { .. }, _) => {}
-        (DrainEvent::Tried(job), Some(Dialog::Drain(view))) if view.stage == DrainStage::Trying => {
-            view.enter(DrainStage::Tried(job))
-        }
-        (DrainEvent::Failed(job), Some(Dialog::Drain(view))) if view.stage == DrainStage::Trying => {
-            view.enter(DrainStage::Failed { job, is_trial: true });
-        }
-        (DrainEvent::Failed(job), None) if app.playing.is_none() => {
-            let (queues, tables) = (app.world.worker_queues.clone(), vec![job.queue.clone()]);
-            let stage = DrainStage::Failed { job, is_trial: app.world.is_worker_on_trial };
-            app.dialog = Some(Dialog::Drain(Box::new(DrainView {
-                queues,
-                tables,
-                stage,
-                top: 0,
-                shows_notes: false,
-            })));
-        }
-        (DrainEvent::Failed(job), _) => {
-            notice(app, format!("job {} has failed: {}", clean(&job.id), job.error), now)
-        }
-        (DrainEvent::Tried(job), _) => notice(app, &job.outcome, now),
+/// Notes that the worker is about to start, if the intent starts it.
+pub(super) fn note_start(app: &mut App, intent: &Intent) {
+    if let Intent::StartWorker { queues } | Intent::TryOneJob { queues } | Intent::SkipJob { queues, .. } =
+        intent
+    {
+        app.world.is_worker_on_trial =
+            matches!(intent, Intent::TryOneJob { .. } | Intent::SkipJob { is_trial: true, .. });
+        app.world.worker_queues.clone_from(queues);
+        app.world.worker = Embedded::Starting;
     }
 }
 
 /// Ends the wait of the dialog, because its worker didn't start.
 pub(super) fn on_no_start(app: &mut App, why: &str) {
-    if let Some(Dialog::Drain(view)) = &mut app.dialog
-        && matches!(view.stage, DrainStage::Reading | DrainStage::Trying)
-    {
-        view.enter(DrainStage::Refused(why.to_owned()));
+    if let Some(Dialog::Drain(view)) = &mut app.dialog {
+        view.on_refusal(why);
     }
     if let Some(Dialog::Command(view)) = &mut app.dialog {
         view.trouble = Some(why.to_owned());
@@ -89,7 +78,8 @@ pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
     let need = if has_failed { WriteNeed::Failures } else { WriteNeed::Work };
     let shown = app.facts().filter(|facts| !is_final(facts)).map(|facts| facts.name.clone());
     if let Some(queue) = shown.filter(|name| app.setup.worker_queues.iter().all(|chosen| chosen == name)) {
-        if let Some(intent) = ask_first(app, &queue, need, Next::Worker) {
+        let drain = Box::new(DrainView::new(vec![queue.clone()], vec![queue.clone()]));
+        if let Some(intent) = ask_first(app, &queue, need, Next::Worker(drain)) {
             return Some(intent);
         }
         if app.facts().is_some_and(|facts| facts.is_guessed)
@@ -102,8 +92,8 @@ pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
     choose_command(app, now)
 }
 
-/// Goes on once the queue's profile is settled.
-pub(super) fn choose_command(app: &mut App, now: Now) -> Option<Intent> {
+/// For queues whose profiles are settled.
+fn choose_command(app: &mut App, now: Now) -> Option<Intent> {
     // A handler wouldn't help.
     if app.setup.worker_queues.is_empty()
         && app.facts().is_some()
@@ -112,7 +102,15 @@ pub(super) fn choose_command(app: &mut App, now: Now) -> Option<Intent> {
         app.dialog = Some(explanation("Can't start a worker here", lines));
         return None;
     }
-    if app.setup.asks_for_command && app.refusal().is_none() {
+    let may_start = app.refusal().is_none();
+    if let Some(drain) = queues_to_serve(app).ok().and_then(|queues| drain_of(app, queues))
+        && may_start
+        && app.setup.asks_for_command
+    {
+        app.dialog = Some(drain);
+        return None;
+    }
+    if app.setup.asks_for_command && may_start {
         app.dialog =
             Some(Dialog::Command(CommandView { typed: app.setup.typed_command.clone(), trouble: None }));
         return Some(Intent::FindHandler);
@@ -135,7 +133,10 @@ fn review_worker(app: &mut App, now: Now) -> Option<Intent> {
                 return None;
             }
             match queues_to_serve(app) {
-                Ok(queues) => return ask(app, &handler, queues),
+                Ok(queues) => {
+                    app.dialog =
+                        drain_of(app, queues.clone()).or_else(|| Some(question(app, &handler, queues)));
+                }
                 Err(lines) => app.dialog = Some(explanation("Can't start a worker here", lines)),
             }
         }
@@ -197,26 +198,15 @@ fn is_final(facts: &QueueFacts) -> bool {
     facts.work.as_ref().is_some_and(|work| work.is_final)
 }
 
-fn ask(app: &mut App, handler: &str, queues: Vec<String>) -> Option<Intent> {
+/// `None` unless one of the queues is a hand-written table.
+fn drain_of(app: &App, queues: Vec<String>) -> Option<Dialog> {
     let mut tables = Vec::new();
     for facts in app.world.server.iter().flat_map(|server| &server.queues) {
         if facts.work.is_some() && queues.contains(&facts.name) {
             tables.push(facts.name.clone());
         }
     }
-    if tables.is_empty() {
-        app.dialog = Some(question(app, handler, queues));
-        return None;
-    }
-    let view = DrainView {
-        queues: queues.clone(),
-        tables,
-        stage: DrainStage::Reading,
-        top: 0,
-        shows_notes: false,
-    };
-    app.dialog = Some(Dialog::Drain(Box::new(view)));
-    Some(Intent::ReviewWork { queues })
+    (!tables.is_empty()).then(|| Dialog::Drain(Box::new(DrainView::new(queues, tables))))
 }
 
 /// For pgwake's own tables.

@@ -33,6 +33,7 @@ pub(super) use culprit::aim_of;
 pub(super) use details::PANE_FROM;
 pub(super) use dialogs::before_writing::may_ask;
 pub(super) use dialogs::command_view::CommandView;
+pub(super) use dialogs::drain_plan::{DrainPlan, PlanLine};
 pub(super) use dialogs::drain_view::{DrainStage, DrainView};
 pub use dialogs::{command_palette, dialog, operation_popup, outcome, start_operation, table_view};
 pub(super) use embedded_worker::can_work_here;

@@ -57,6 +57,13 @@ pub(super) fn follow_queues(app: &mut App, listed: &[QueueFacts], now: Now) {
     arrange_lists(app);
 }
 
+fn leads_to_a_write(dialog: Option<&Dialog>) -> bool {
+    match dialog {
+        Some(Dialog::Table(view)) => view.next.is_some(),
+        other => matches!(other, Some(Dialog::Drain(_))),
+    }
+}
+
 fn move_selection(app: &mut App, shown: QueueFacts, listed: &[QueueFacts], now: Now) {
     let place = |queue: &QueueFacts| {
         let renamed = || listed.iter().position(|q| q.relation == queue.relation);
@@ -68,7 +75,7 @@ fn move_selection(app: &mut App, shown: QueueFacts, listed: &[QueueFacts], now: 
         (Some(at), _) => (at, format!("{} is back", listed[at].name), None),
         (None, Some(at)) if listed[at].name == shown.name => return app.current = at,
         // Saving a profile may rename its queue. The key that led there goes on.
-        (None, Some(at)) if matches!(&app.dialog, Some(Dialog::Table(view)) if view.next.is_some()) => {
+        (None, Some(at)) if leads_to_a_write(app.dialog.as_ref()) => {
             return show_queue(app, at);
         }
         (None, Some(at)) => (at, format!("{} is now called {}", shown.name, listed[at].name), None),

@@ -4,12 +4,13 @@ use super::actions::{change_interval, copy_selected};
 use super::dialogs::before_writing::take_next;
 use super::dialogs::command_palette::Palette;
 use super::dialogs::dialog::Dialog;
+use super::dialogs::drain_steps;
 use super::dialogs::outcome::{Item, Outcome};
 use super::dialogs::release_lock;
 use super::dialogs::start_operation;
 use super::dialogs::table_view::Next;
 use super::dialogs::tables::{explain_table, on_table_event};
-use super::embedded_worker::{choose_command, on_handler, on_no_start, toggle_worker};
+use super::embedded_worker::{note_start, on_handler, on_no_start, toggle_worker};
 use super::incoming::{on_sample, on_silence, on_wake, on_worker};
 use super::jobs::{
     LIST_EVERY, follow_counts, on_answer, open_job, open_selected_job, read_latest_jobs, refresh_job,
@@ -60,6 +61,7 @@ pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
     };
     let was_searching = app.jobs.as_ref().is_some_and(JobsView::is_searching);
     let mut intents = handle(app, msg, now);
+    intents.extend(drain_steps::advance(app));
     if was_searching && app.jobs.as_ref().is_none_or(|view| view.is_stopped) {
         intents.push(Intent::StopSearch);
     }
@@ -91,6 +93,10 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
                 palette.paste(&text);
             } else if let Some(Dialog::Command(view)) = &mut app.dialog {
                 view.paste(&text);
+            } else if let Some(Dialog::Drain(view)) = &mut app.dialog
+                && view.paste(&text)
+            {
+                app.notice = None;
             } else if app.typing && app.dialog.is_none() {
                 let text = crate::text::clean(&text);
                 change_filter(app, |filter| filter.push_str(&text));
@@ -205,13 +211,9 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
         intents.extend(refresh_job(app));
     }
     intents.extend(ask);
-    intents.extend(match take_next(app) {
-        Some((queue, Next::Preview(action, which))) => {
-            start_operation::preview_jobs(app, queue, action, *which, now)
-        }
-        Some((_, Next::Worker)) => choose_command(app, now),
-        None => None,
-    });
+    if let Some((queue, Next::Preview(action, which))) = take_next(app) {
+        intents.extend(start_operation::preview_jobs(app, queue, action, *which, now));
+    }
     intents
 }
 
@@ -421,14 +423,7 @@ fn on_outcome(app: &mut App, key: Key, outcome: Outcome, now: Now) -> Option<Int
         app.world.log.under_way = Some(format!("{queue}: {} {}", action.word(), preview.target));
         long_action::begin(app, preview);
     }
-    if let Intent::StartWorker { queues } | Intent::TryOneJob { queues } | Intent::SkipJob { queues, .. } =
-        &intent
-    {
-        app.world.is_worker_on_trial =
-            matches!(intent, Intent::TryOneJob { .. } | Intent::SkipJob { is_trial: true, .. });
-        app.world.worker_queues.clone_from(queues);
-        app.world.worker = Embedded::Starting;
-    }
+    note_start(app, &intent);
     Some(intent)
 }
 

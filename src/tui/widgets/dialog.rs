@@ -34,9 +34,16 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Di
         Dialog::Job(view) => (format!("Job {}", view.id), details::job(ui, view, cells, room), Role::Focus),
         Dialog::Operation(popup) => (popup.title(), operation::rows(ui, popup, cells, room), Role::Warn),
         Dialog::Table(view) => {
-            (table_reading::title(view), table_reading::rows(ui, view, cells, room), Role::Focus)
+            let of_drain = view.drain().map(|drain| drain::title(ui, drain, cells));
+            (
+                of_drain.unwrap_or_else(|| table_reading::title(view)),
+                table_reading::rows(ui, view, cells, room),
+                Role::Focus,
+            )
         }
-        Dialog::Drain(view) => (drain::title(view), drain::rows(ui, view, cells, room), Role::Warn),
+        Dialog::Drain(view) => {
+            (drain::title(ui, view, cells), drain::rows(ui, view, cells, room), Role::Warn)
+        }
         Dialog::Command(view) => {
             ("Command for the worker".to_owned(), command::rows(ui, view, cells), Role::Focus)
         }

@@ -1,100 +1,80 @@
-//! Draws what a worker would do on a hand-written table, and what it did to its first job.
+//! Draws the steps of a drain, and what it did to its first job. `drain_plan.rs` draws the first step.
 
+use super::drain_plan;
 use super::rows::{Rows, key_hints, push_field, push_wrapped, scroll};
-use crate::model::{FirstJob, WorkReview};
-use crate::text::{clean, fit, width};
+use crate::model::FirstJob;
+use crate::text::{clean, fit, fit_middle, width};
 use crate::tui::state::{DrainStage, DrainView};
 use crate::tui::{Role, Ui};
 
-pub(super) fn title(view: &DrainView) -> String {
-    match view.stage {
-        DrainStage::Reading | DrainStage::Reviewed(_) => {
-            format!("Start a worker on {}", view.queues.join(", "))
-        }
-        DrainStage::Failed { .. } => "The worker has stopped".to_owned(),
-        DrainStage::Refused(_) => "Can't start a worker here".to_owned(),
-        DrainStage::Trying | DrainStage::Tried(_) => "One job first".to_owned(),
+/// Names the database, too, because the same table often exists in several.
+pub(super) fn title(ui: Ui<'_>, view: &DrainView, cells: usize) -> String {
+    let step = match view.stage {
+        DrainStage::Refused(_) => return "Can't start a worker here".to_owned(),
+        DrainStage::Failed { is_trial: false, .. } => "stopped",
+        DrainStage::Failed { .. } | DrainStage::Trying | DrainStage::Tried(_) => "step 2 of 3",
+        _ => "step 1 of 3",
+    };
+    let mut target = view.queues.join(", ");
+    if let Some((_, database)) =
+        ui.app.live().server.as_ref().and_then(|server| server.address.rsplit_once('/'))
+    {
+        target += &format!(" in {database}");
     }
+    let room = cells.saturating_sub(width("Drain  · ") + width(step) + 2);
+    format!("Drain {} · {step}", fit_middle(&target, width(&target).min(room)))
 }
 
 pub(super) fn rows(ui: Ui<'_>, view: &DrainView, cells: usize, room: usize) -> Rows {
     let mut rows = Rows::new();
     let mut keys = vec![("Esc", "back")];
     match &view.stage {
-        DrainStage::Reading => {
+        DrainStage::Unread | DrainStage::Reading | DrainStage::Changing(_) => {
             push_wrapped(ui, &mut rows, "comparing pgwake's writes with the rows …", Role::Dim, cells)
         }
-        DrainStage::Refused(why) => push_wrapped(ui, &mut rows, why, Role::Text, cells),
+        DrainStage::Reviewed => return drain_plan::rows(ui, view, cells, room),
+        DrainStage::CheckingCommand => {
+            push_wrapped(ui, &mut rows, "checking the command …", Role::Dim, cells)
+        }
+        DrainStage::Confirmed | DrainStage::Saving => {
+            push_wrapped(ui, &mut rows, "saving the profile …", Role::Dim, cells)
+        }
+        DrainStage::Refused(why) => {
+            push_wrapped(ui, &mut rows, why, Role::Text, cells);
+            if view.tables.len() == 1 {
+                keys.insert(0, ("c", "see how the table is read"));
+            }
+        }
         DrainStage::Failed { job, .. } => {
             let what = format!("Job {} of {} has failed: {}", clean(&job.id), job.queue, job.error);
             push_wrapped(ui, &mut rows, &what, Role::Warn, cells);
             let choice = "The table can't record that, so the row is as it was. If you skip it, it goes on waiting, and \
                           later jobs overtake it.";
             push_wrapped(ui, &mut rows, choice, Role::Text, cells);
-            keys = vec![("s", "skip it for this run"), ("Esc", "stay stopped")];
+            keys = vec![
+                ("t", "try again"),
+                ("s", "skip it for this run"),
+                ("c", "step 1"),
+                ("Esc", "stay stopped"),
+            ];
         }
         DrainStage::Trying => {
             push_wrapped(ui, &mut rows, "running one job …", Role::Dim, cells);
             keys = vec![("Esc", "let it finish in the background")];
         }
-        DrainStage::Reviewed(reviews) => {
-            rows = review_rows(ui, view, reviews, cells);
-            keys = vec![("Enter", "one job first"), ("a", "all jobs"), ("Esc", "no")];
-            if reviews.iter().any(|review| !review.notes.is_empty()) {
-                keys.insert(
-                    2,
-                    ("i", if view.shows_notes { "hide the notes" } else { "notes on settings" }),
-                );
-            }
-        }
         DrainStage::Tried(job) => {
             rows = job_rows(ui, job, cells);
             keys = match job.is_done {
-                true => vec![("Enter", "go on with all jobs"), ("o", "one more"), ("Esc", "stop")],
-                false => vec![("Enter", "one more"), ("a", "go on with all jobs"), ("Esc", "stop")],
+                true => vec![("Enter", "go on with all jobs"), ("o", "one more")],
+                false => vec![("Enter", "one more"), ("a", "go on with all jobs")],
             };
+            keys.extend([("c", "step 1"), ("Esc", "stop")]);
         }
     }
     if rows.len() + 2 > room {
         keys.push(("j k", "more"));
     }
     scroll(ui, rows, view.top, room, key_hints(ui, &keys))
-}
-
-/// What may do harm comes first, so that it shows without scrolling.
-fn review_rows(ui: Ui<'_>, view: &DrainView, reviews: &[WorkReview], cells: usize) -> Rows {
-    let mut rows = Rows::new();
-    push_wrapped(ui, &mut rows, WorkReview::UNKNOWN_RULES, Role::Warn, cells);
-    if let Some(command) = &ui.app.setup().runs {
-        push_field(
-            ui,
-            &mut rows,
-            "runs",
-            &format!("{command}; exit status 0 marks the job as done"),
-            Role::Text,
-            cells,
-        );
-    }
-    for review in reviews {
-        if view.queues.len() > 1 {
-            push_wrapped(ui, &mut rows, &review.queue, Role::Title, cells);
-        }
-        for warning in &review.warnings {
-            push_field(ui, &mut rows, "▲ warning", warning, Role::Warn, cells);
-        }
-        for (label, text) in review.terms() {
-            push_field(ui, &mut rows, label, text, Role::Text, cells);
-        }
-        rows.push(Vec::new());
-        if let Some(unchecked) = &review.unchecked {
-            push_wrapped(ui, &mut rows, unchecked, Role::Warn, cells);
-        }
-        for note in review.notes.iter().filter(|_| view.shows_notes) {
-            push_wrapped(ui, &mut rows, note, Role::Dim, cells);
-        }
-    }
-    rows.pop_if(|row| row.is_empty());
-    rows
 }
 
 fn job_rows(ui: Ui<'_>, job: &FirstJob, cells: usize) -> Rows {

@@ -8,6 +8,7 @@ pub(super) mod command_palette;
 pub(super) mod details;
 pub(super) mod dialog;
 mod drain;
+mod drain_plan;
 pub(super) mod flow;
 pub(super) mod grid;
 pub(super) mod guide;

@@ -89,7 +89,8 @@ fn keys(ui: Ui<'_>, view: &TableView) -> Vec<crate::tui::paint::Piece> {
     };
     let mut keys = Vec::from_iter(enter.map(|word| ("Enter", word)));
     keys.extend(view.can_save().then_some(("Ctrl-S", "save as a profile")));
-    keys.extend([("j k", "move"), ("Esc", "close")]);
+    let goes_back = view.drain().is_some() && !view.needs_answer();
+    keys.extend([("j k", "move"), ("Esc", if goes_back { "back to the drain" } else { "close" })]);
     key_hints(ui, &keys)
 }
 

@@ -38,6 +38,20 @@ impl Builder<'_> {
         self.claim_rows(&self.rows(&self.due_columns(false), &CLAIM).by_id())
     }
 
+    /// Counts the first `$1` jobs that a claim could take, for the `$2` commonest types.
+    pub(super) fn due_types(&self, is_claimable: &str) -> String {
+        let Some(column) = &self.p.columns.job_type else { return String::new() };
+        format!(
+            "select job_type, count(*) as jobs, sum(count(*)) over ()::int8 as all_jobs
+from (select coalesce({}::text, '') as job_type from {} t where {is_claimable} limit $1::int8) due
+group by job_type
+order by jobs desc, job_type
+limit $2::int8",
+            self.p.t(column),
+            self.p.relation()
+        )
+    }
+
     /// Like [`Builder::claim_due`], among the ids in [`LIST`].
     pub(super) fn claim_listed(&self, types: Listed) -> String {
         if self.types.ids != Ids::Listed {

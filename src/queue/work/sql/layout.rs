@@ -21,6 +21,7 @@ impl Builder<'_> {
         let done = if work.deletes_done { remove.clone() } else { self.update(&work.writes.done) };
         let shared = Statements {
             payload: self.payload(),
+            due_types: self.due_types(&is_claimable(work)),
             pick: self.layout_pick(work, Listed::AllBut),
             pick_types: self.layout_pick(work, Listed::Only),
             claim_listed: self.layout_claim_listed(work, Listed::AllBut),

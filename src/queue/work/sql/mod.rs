@@ -8,7 +8,7 @@ mod prune;
 mod whole_rows;
 
 use crate::queue::profile::WorkWrites;
-use crate::queue::sql::{Builder, Listed, Statements};
+use crate::queue::sql::{Builder, DUE_NOW, Listed, Statements};
 use crate::text::quote_literal;
 use claim::Choice;
 
@@ -37,6 +37,7 @@ impl Builder<'_> {
             row_excerpt: self.row_excerpt(),
             pick: self.pick(Listed::AllBut),
             pick_types: self.pick(Listed::Only),
+            due_types: self.due_types(&format!("{} and {} {DUE_NOW}", self.p.live(), self.p.due())),
             earliest: self.earliest(due, Listed::AllBut),
             earliest_types: self.earliest(due, Listed::Only),
             earliest_waiting: self.earliest(waiting, Listed::AllBut),

@@ -1,4 +1,4 @@
-//! The dialog that asks which command the dashboard's worker runs. The answer isn't saved.
+//! The field for the command of the dashboard's worker: a dialog of its own, or a line of a drain. It isn't saved.
 
 use super::outcome::Outcome;
 use crate::config::keys::Key;

@@ -128,6 +128,7 @@ impl Dialog {
             Self::Menu { list, at, .. } if !matches!(key, Key::Char(c) if MENU_KEYS.contains(c)) => {
                 Some((at, list.len().saturating_sub(1)))
             }
+            Self::Drain(view) if view.is_editing() => None,
             // no limit here: `limit_scrolling` applies it after drawing
             _ => self.top().map(|top| (top, usize::MAX)),
         };

@@ -1,8 +1,11 @@
-//! The dialog that starts a worker on a hand-written table: what it would do, one job, and then the rest.
+//! The dialog that starts a worker on a hand-written table, in three steps: check and type the command, one job, all.
 
+use super::drain_plan::{DrainPlan, PlanLine};
 use super::outcome::{Outcome, close_on_any_leave};
 use crate::config::keys::Key;
-use crate::model::{FirstJob, Intent, UnrecordedFailure, WorkReview};
+use crate::model::{FirstJob, Intent, UnrecordedFailure};
+
+const PAGE: usize = 10;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct DrainView {
@@ -10,14 +13,24 @@ pub struct DrainView {
     /// The hand-written ones among them.
     pub(in crate::tui) tables: Vec<String>,
     pub(in crate::tui) stage: DrainStage,
+    pub(in crate::tui) plan: DrainPlan,
     pub(in crate::tui) top: usize,
-    pub(in crate::tui) shows_notes: bool,
+    /// Whether the first step was confirmed for all jobs, and not for one.
+    pub(super) runs_all: bool,
 }
 
+/// A key only chooses the next stage. `drain_steps.rs` sends what that stage needs, and takes the answers.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::tui) enum DrainStage {
+    Unread,
     Reading,
-    Reviewed(Vec<WorkReview>),
+    /// The first step.
+    Reviewed,
+    /// A person wants to change this line, in the dialog about the table.
+    Changing(PlanLine),
+    Confirmed,
+    CheckingCommand,
+    Saving,
     Refused(String),
     Trying,
     Tried(FirstJob),
@@ -29,44 +42,127 @@ pub(in crate::tui) enum DrainStage {
 }
 
 impl DrainView {
+    pub(in crate::tui::state) fn new(queues: Vec<String>, tables: Vec<String>) -> Self {
+        Self {
+            queues,
+            tables,
+            stage: DrainStage::Unread,
+            plan: DrainPlan::default(),
+            top: 0,
+            runs_all: false,
+        }
+    }
+
     pub(in crate::tui::state) fn enter(&mut self, stage: DrainStage) {
         self.stage = stage;
         self.top = 0;
     }
 
-    /// Enter goes on with all jobs only after one was done.
+    /// Whether letters and arrows belong to the lines of the first step.
+    pub(super) fn is_editing(&self) -> bool {
+        self.stage == DrainStage::Reviewed
+    }
+
+    /// Whether the first step offers to run all jobs at once. A new profile and a typed command get a trial.
+    pub(in crate::tui) fn may_skip_trial(&self) -> bool {
+        self.plan.command.is_none() && self.plan.proposal.is_none()
+    }
+
+    /// Returns whether the dialog took the text.
+    pub(in crate::tui::state) fn paste(&mut self, text: &str) -> bool {
+        let is_editing = self.is_editing();
+        let Some(command) = self.plan.command.as_mut().filter(|_| is_editing) else { return false };
+        command.paste(text);
+        self.plan.line = PlanLine::Command;
+        true
+    }
+
     pub(super) fn key(&mut self, key: Key) -> Outcome {
-        if let DrainStage::Failed { job, is_trial } = self.stage.clone() {
-            return match key {
-                Key::Char('s') if is_trial => {
-                    self.enter(DrainStage::Trying);
-                    Outcome::Send(Intent::SkipJob { job, queues: self.tables.clone(), is_trial })
-                }
-                Key::Char('s') => {
-                    Outcome::CloseAndSend(Intent::SkipJob { job, queues: self.queues.clone(), is_trial })
-                }
-                Key::Esc | Key::Char('n' | 'q') => Outcome::Close,
-                _ => Outcome::Unused,
-            };
-        }
-        let asks = matches!(self.stage, DrainStage::Reviewed(_) | DrainStage::Tried(_));
-        let is_proven = matches!(&self.stage, DrainStage::Tried(job) if job.is_done);
-        let start = Outcome::CloseAndSend(Intent::StartWorker { queues: self.queues.clone() });
-        match key {
-            _ if matches!(self.stage, DrainStage::Refused(_)) => close_on_any_leave(key),
-            Key::Char('i') if matches!(self.stage, DrainStage::Reviewed(_)) => {
-                self.shows_notes = !self.shows_notes;
+        match self.stage.clone() {
+            DrainStage::Reviewed => self.plan_key(key),
+            DrainStage::Tried(_) | DrainStage::Failed { .. } if key == Key::Char('c') => {
+                self.enter(DrainStage::Unread);
                 Outcome::Stay
             }
-            Key::Char('a') if asks => start,
-            Key::Enter | Key::Char('y') if is_proven => start,
-            Key::Enter | Key::Char('y' | 'o') if asks => {
-                self.enter(DrainStage::Trying);
-                Outcome::Send(Intent::TryOneJob { queues: self.tables.clone() })
+            DrainStage::Refused(_) if key == Key::Char('c') && self.tables.len() == 1 => {
+                self.enter(DrainStage::Changing(PlanLine::Takes));
+                Outcome::Stay
             }
-            Key::Esc | Key::Char('n' | 'q') => Outcome::Close,
-            _ if !asks => Outcome::TooEarly,
+            DrainStage::Refused(_) => close_on_any_leave(key),
+            _ if key == Key::Esc => Outcome::Close,
+            DrainStage::Tried(job) => self.tried_key(key, job.is_done),
+            DrainStage::Failed { job, is_trial } => self.failed_key(key, job, is_trial),
+            DrainStage::Trying if matches!(key, Key::Char('n' | 'q')) => Outcome::Close,
+            _ => Outcome::TooEarly,
+        }
+    }
+
+    fn plan_key(&mut self, key: Key) -> Outcome {
+        let may_skip_trial = self.may_skip_trial();
+        let plan = &mut self.plan;
+        match (key, plan.line) {
+            (Key::Esc, _) => return Outcome::Close,
+            (Key::Tab, _) => plan.shows_more = !plan.shows_more,
+            (Key::PageUp, _) => self.top = self.top.saturating_sub(PAGE),
+            (Key::PageDown, _) => self.top += PAGE,
+            (Key::Up | Key::Down, _) => {
+                plan.move_line(if key == Key::Up { -1 } else { 1 });
+                self.top = 0;
+            }
+            (Key::Left, PlanLine::Types) => plan.move_type(-1),
+            (Key::Right, PlanLine::Types) => plan.move_type(1),
+            (Key::Enter | Key::Char(' '), PlanLine::Types) => plan.toggle_type(),
+            (Key::Enter, PlanLine::Command) => self.confirm(false),
+            (Key::Enter, line) => self.enter(DrainStage::Changing(line)),
+            (Key::Char('a'), _) if may_skip_trial => self.confirm(true),
+            _ => match &mut plan.command {
+                Some(command) if matches!(key, Key::Char(_)) || key.erases() => {
+                    (plan.line, plan.trouble) = (PlanLine::Command, None);
+                    self.top = 0;
+                    return command.key(key);
+                }
+                None if matches!(key, Key::Char('n' | 'q')) => return Outcome::Close,
+                _ => return Outcome::Unused,
+            },
+        }
+        Outcome::Stay
+    }
+
+    fn confirm(&mut self, runs_all: bool) {
+        self.plan.trouble = self.plan.lack().map(str::to_owned);
+        self.runs_all = runs_all;
+        self.enter(if self.plan.trouble.is_none() { DrainStage::Confirmed } else { DrainStage::Reviewed });
+    }
+
+    /// Enter goes on with all jobs only after one was done.
+    fn tried_key(&mut self, key: Key, is_done: bool) -> Outcome {
+        let all = Outcome::CloseAndSend(Intent::StartWorker { queues: self.queues.clone() });
+        match key {
+            Key::Char('a') => all,
+            Key::Enter | Key::Char('y') if is_done => all,
+            Key::Enter | Key::Char('y' | 'o') => self.try_one_job(),
+            Key::Char('n' | 'q') => Outcome::Close,
             _ => Outcome::Unused,
         }
+    }
+
+    fn failed_key(&mut self, key: Key, job: UnrecordedFailure, is_trial: bool) -> Outcome {
+        match key {
+            Key::Char('t') => self.try_one_job(),
+            Key::Char('s') if is_trial => {
+                self.enter(DrainStage::Trying);
+                Outcome::Send(Intent::SkipJob { job, queues: self.tables.clone(), is_trial })
+            }
+            Key::Char('s') => {
+                Outcome::CloseAndSend(Intent::SkipJob { job, queues: self.queues.clone(), is_trial })
+            }
+            Key::Char('n' | 'q') => Outcome::Close,
+            _ => Outcome::Unused,
+        }
+    }
+
+    fn try_one_job(&mut self) -> Outcome {
+        self.enter(DrainStage::Trying);
+        Outcome::Send(Intent::TryOneJob { queues: self.tables.clone() })
     }
 }

@@ -4,6 +4,8 @@ pub(super) mod before_writing;
 pub mod command_palette;
 pub(super) mod command_view;
 pub mod dialog;
+pub(super) mod drain_plan;
+pub(super) mod drain_steps;
 pub(super) mod drain_view;
 pub mod operation_popup;
 pub mod outcome;

@@ -1,5 +1,7 @@
 //! The dialog that shows how a table is read, asks about what's unclear, and offers other tables.
 
+use super::drain_plan::PlanLine;
+use super::drain_view::DrainView;
 use super::outcome::Outcome;
 use crate::config::keys::Key;
 use crate::model::{Intent, JobAction, Offer, Question, QueueFacts, TableIntent, TableReading, Which};
@@ -25,6 +27,8 @@ pub struct TableView {
     pub(in crate::tui) next: Option<Next>,
     /// The queue's name, once its saved profile says all that `next` needs.
     pub(in crate::tui) settled_as: Option<String>,
+    /// The line of a drain's first step that a person has come to change.
+    pub(in crate::tui) changes: Option<PlanLine>,
     /// What the dashboard knew of the queue when the first answer was needed. The saved profile changes that.
     pub(in crate::tui) unanswered: Option<QueueFacts>,
 }
@@ -32,7 +36,7 @@ pub struct TableView {
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::tui) enum Next {
     Preview(JobAction, Box<Which>),
-    Worker,
+    Worker(Box<DrainView>),
 }
 
 /// The answer to the selected line's question, while a person gives it.
@@ -56,7 +60,15 @@ impl TableView {
     }
 
     pub(crate) fn can_save(&self) -> bool {
-        self.reading.as_ref().is_some_and(|reading| reading.is_unsaved)
+        self.reading.as_ref().is_some_and(|reading| reading.is_unsaved) && self.drain().is_none()
+    }
+
+    /// The drain that the dialog goes back to. It saves the profile itself.
+    pub(in crate::tui) fn drain(&self) -> Option<&DrainView> {
+        match &self.next {
+            Some(Next::Worker(drain)) => Some(drain),
+            _ => None,
+        }
     }
 
     /// Whether the table is being read, for the first time or after an answer.
@@ -68,7 +80,17 @@ impl TableView {
     pub(super) fn show(&mut self, reading: TableReading) {
         let last = (reading.lines.len() + self.offers.len()).saturating_sub(1);
         self.at = reading.lines.iter().position(|line| line.is_unclear).unwrap_or(self.at.min(last));
-        let needed = self.next.as_ref().and(reading.needed);
+        let mut needed = self.next.as_ref().and(reading.needed);
+        let has_choice = |at: &usize| reading.lines.get(*at).is_some_and(|line| line.question.is_some());
+        if self.changes == Some(PlanLine::Holds)
+            && let Some(line) = reading.hold_line
+        {
+            self.at = line;
+            if has_choice(&line) {
+                needed = needed.or(Some(line));
+                self.changes = None;
+            }
+        }
         (self.reading, self.answer, self.trouble, self.is_waiting) = (Some(reading), None, None, false);
         if let Some(line) = needed {
             self.at = line;
@@ -92,6 +114,9 @@ impl TableView {
         }
         let (queue, last) = (self.queue.clone(), (self.line_count() + self.offers.len()).saturating_sub(1));
         match key {
+            Key::Esc if self.drain().is_some() && self.reading.is_some() && !self.needs_answer() => {
+                (self.changes, self.trouble) = (None, None);
+            }
             Key::Esc | Key::Char('q' | 'e') => return Outcome::Close,
             _ if self.settled_as.is_some() => return Outcome::TooEarly,
             Key::Enter
@@ -106,7 +131,9 @@ impl TableView {
             Key::Up | Key::Char('k') => self.at = self.at.saturating_sub(1),
             Key::Down | Key::Char('j') => self.at = (self.at + 1).min(last),
             // Some terminals keep Ctrl-S for themselves.
-            Key::Ctrl('s') | Key::Char('s') if self.is_reading() => self.saves_next = true,
+            Key::Ctrl('s') | Key::Char('s') if self.is_reading() && self.drain().is_none() => {
+                self.saves_next = true
+            }
             Key::Ctrl('s') | Key::Char('s') if self.can_save() => {
                 return Outcome::Send(Intent::Table(TableIntent::Save { queue }));
             }

@@ -1,10 +1,10 @@
 //! Opens the dialog about the shown table, and handles what the network thread says about tables.
 
 use super::dialog::Dialog;
+use super::drain_steps::on_drain;
 use super::table_view::TableView;
 use crate::config::keys::Action;
 use crate::model::{Intent, Now, TableEvent, TableIntent};
-use crate::tui::state::embedded_worker::on_drain;
 use crate::tui::state::log::events::Tone;
 use crate::tui::state::{App, notice, refuse};
 
@@ -21,6 +21,11 @@ pub(in crate::tui::state) fn explain_table(app: &mut App, now: Now) -> Option<In
 }
 
 pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, now: Now) -> Option<Intent> {
+    match (&event, &mut app.dialog) {
+        (TableEvent::Saved { queue, .. }, Some(Dialog::Drain(view))) => view.on_saved(queue),
+        (TableEvent::Failed { why }, Some(Dialog::Drain(view))) => view.on_refusal(why),
+        _ => {}
+    }
     let view = match &mut app.dialog {
         Some(Dialog::Table(view)) => Some(view),
         _ => None,
@@ -38,6 +43,9 @@ pub(in crate::tui::state) fn on_table_event(app: &mut App, event: TableEvent, no
         }
         (TableEvent::Reading(reading), Some(view)) if view.queue == reading.queue => {
             view.show(reading);
+            if view.drain().is_some() {
+                return None;
+            }
             let mut queues = app.world.server.iter().flat_map(|server| &server.queues);
             let saved = queues.find(|facts| facts.name == view.queue && !facts.is_guessed);
             let is_saved = saved.is_some();

@@ -1,0 +1,33 @@
+//! Counts the jobs that a worker would take now, by type.
+
+use tokio_postgres::types::Type;
+
+use crate::model::{DueType, DueTypes};
+use crate::postgres::{Error, Session, column, text_column};
+use crate::queue::Queue;
+
+const MOST_JOBS: i64 = 200_000;
+const MOST_TYPES: i64 = 100;
+
+impl Queue {
+    /// `None` if the table has no column for types.
+    pub(crate) async fn due_types(&self, session: &Session) -> Result<Option<DueTypes>, Error> {
+        let sql = &self.inner.sql.due_types;
+        if sql.is_empty() {
+            return Ok(None);
+        }
+        let mut due = DueTypes::default();
+        let (mut listed, mut all) = (0, 0);
+        for row in session.query(sql, &[(&MOST_JOBS, Type::INT8), (&MOST_TYPES, Type::INT8)]).await? {
+            let jobs: i64 = column(&row, "jobs")?;
+            due.types.push(DueType {
+                name: text_column(&row, "job_type")?.unwrap_or_default(),
+                jobs: jobs.unsigned_abs(),
+            });
+            listed += jobs;
+            all = column(&row, "all_jobs")?;
+        }
+        due.is_cut = all == MOST_JOBS || listed < all;
+        Ok(Some(due))
+    }
+}

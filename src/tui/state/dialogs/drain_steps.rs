@@ -1,0 +1,155 @@
+//! Moves a drain's dialog from stage to stage: sends what each needs, and takes the answers.
+
+use super::command_view::CommandView;
+use super::dialog::Dialog;
+use super::drain_plan::PlanLine;
+use super::drain_view::{DrainStage, DrainView};
+use super::table_view::{Next, TableView};
+use crate::model::{DrainEvent, Intent, Now, TableIntent, WriteNeed};
+use crate::text::clean;
+use crate::tui::state::embedded_worker::note_start;
+use crate::tui::state::{App, notice};
+
+/// Called after each message.
+pub(in crate::tui::state) fn advance(app: &mut App) -> Vec<Intent> {
+    return_from_table(app);
+    let Some(Dialog::Drain(view)) = &app.dialog else { return Vec::new() };
+    let mut known = app.world.server.iter().flat_map(|server| &server.queues);
+    let is_saved = known.any(|facts| facts.name == view.tables[0] && !facts.is_guessed);
+    // A guess is a reason to refuse changes, too.
+    let refusal = if is_saved { app.refusal() } else { app.connection_refusal() };
+    let Some(Dialog::Drain(view)) = &mut app.dialog else { return Vec::new() };
+    match view.stage {
+        DrainStage::Unread => {
+            view.enter(DrainStage::Reading);
+            vec![Intent::ReviewWork { queues: view.queues.clone(), proposal: view.plan.proposal.clone() }]
+        }
+        DrainStage::Changing(line) => {
+            let (queue, next) = (view.tables[0].clone(), Some(Next::Worker(view.clone())));
+            let table =
+                TableView { queue: queue.clone(), next, changes: Some(line), ..TableView::default() };
+            app.dialog = Some(Dialog::Table(Box::new(table)));
+            vec![Intent::Table(TableIntent::Prepare { queue, need: WriteNeed::Work })]
+        }
+        DrainStage::Confirmed if refusal.is_some() => {
+            view.plan.trouble = refusal;
+            view.enter(DrainStage::Reviewed);
+            Vec::new()
+        }
+        // Otherwise the dashboard has yet to open the profile that was just saved.
+        DrainStage::Confirmed if is_saved || view.plan.proposal.is_some() => go_on(app),
+        _ => Vec::new(),
+    }
+}
+
+/// Takes the next thing that a confirmed plan needs: the command, the saved profile, and then the worker.
+fn go_on(app: &mut App) -> Vec<Intent> {
+    let Some(Dialog::Drain(view)) = &mut app.dialog else { return Vec::new() };
+    if let Some(typed) = view.plan.command.as_ref().map(|command| command.typed.trim().to_owned())
+        && typed != app.setup.typed_command
+    {
+        view.enter(DrainStage::CheckingCommand);
+        return vec![Intent::UseCommand(typed)];
+    }
+    if view.plan.proposal.is_some() {
+        view.enter(DrainStage::Saving);
+        return vec![Intent::Table(TableIntent::Save { queue: view.tables[0].clone() })];
+    }
+    app.world.left_out.clone_from(&view.plan.left_out);
+    let leave_out = Intent::LeaveOut(view.plan.left_out.clone());
+    let start = if view.runs_all {
+        let queues = view.queues.clone();
+        app.dialog = None;
+        Intent::StartWorker { queues }
+    } else {
+        view.enter(DrainStage::Trying);
+        Intent::TryOneJob { queues: view.tables.clone() }
+    };
+    note_start(app, &start);
+    vec![leave_out, start]
+}
+
+/// Closes the dialog about the table once it has nothing left to ask for a drain.
+fn return_from_table(app: &mut App) {
+    let Some(Dialog::Table(table)) = &mut app.dialog else { return };
+    let (Some(Next::Worker(view)), Some(reading)) = (&table.next, &table.reading) else { return };
+    let is_busy =
+        table.is_waiting || table.answer.is_some() || table.trouble.is_some() || table.changes.is_some();
+    if is_busy || table.needs_answer() {
+        return;
+    }
+    let mut view = view.clone();
+    view.plan.proposal.clone_from(&reading.proposal);
+    view.plan.assumptions.clone_from(&reading.assumptions);
+    view.enter(DrainStage::Unread);
+    app.dialog = Some(Dialog::Drain(view));
+}
+
+pub(in crate::tui::state) fn on_drain(app: &mut App, event: DrainEvent, now: Now) {
+    match (event, &mut app.dialog) {
+        (DrainEvent::Reviewed { queues, reviews }, Some(Dialog::Drain(view)))
+            if view.stage == DrainStage::Reading && view.queues == queues =>
+        {
+            let reviews = match reviews {
+                Ok(reviews) => reviews,
+                Err(why) => return view.enter(DrainStage::Refused(why)),
+            };
+            view.plan.show(reviews);
+            let typed = CommandView { typed: app.setup.typed_command.clone(), trouble: None };
+            let command = view.plan.command.take().unwrap_or(typed);
+            view.plan.command = app.setup.asks_for_command.then_some(command);
+            view.enter(DrainStage::Reviewed);
+        }
+        (DrainEvent::Reviewed { .. }, _) => {}
+        (DrainEvent::Tried(job), Some(Dialog::Drain(view))) if view.stage == DrainStage::Trying => {
+            view.enter(DrainStage::Tried(job))
+        }
+        (DrainEvent::Failed(job), Some(Dialog::Drain(view))) if view.stage == DrainStage::Trying => {
+            view.enter(DrainStage::Failed { job, is_trial: true });
+        }
+        (DrainEvent::Failed(job), None) if app.playing.is_none() => {
+            let mut view = DrainView::new(app.world.worker_queues.clone(), vec![job.queue.clone()]);
+            view.plan.left_out.clone_from(&app.world.left_out);
+            view.enter(DrainStage::Failed { job, is_trial: app.world.is_worker_on_trial });
+            app.dialog = Some(Dialog::Drain(Box::new(view)));
+        }
+        (DrainEvent::Failed(job), _) => {
+            notice(app, format!("job {} has failed: {}", clean(&job.id), job.error), now)
+        }
+        (DrainEvent::Tried(job), _) => notice(app, &job.outcome, now),
+    }
+}
+
+impl DrainView {
+    pub(in crate::tui::state) fn on_command_taken(&mut self) {
+        if self.stage == DrainStage::CheckingCommand {
+            self.enter(DrainStage::Confirmed);
+        }
+    }
+
+    /// Saving a profile may rename its queue.
+    pub(super) fn on_saved(&mut self, queue: &str) {
+        if self.stage != DrainStage::Saving {
+            return;
+        }
+        (self.queues, self.tables) = (vec![queue.to_owned()], vec![queue.to_owned()]);
+        for left in &mut self.plan.left_out {
+            queue.clone_into(&mut left.queue);
+        }
+        self.plan.proposal = None;
+        self.plan.assumptions.clear();
+        self.enter(DrainStage::Confirmed);
+    }
+
+    /// Ends the dialog's wait, because what it waits for was refused.
+    pub(in crate::tui::state) fn on_refusal(&mut self, why: &str) {
+        match self.stage {
+            DrainStage::CheckingCommand | DrainStage::Saving => {
+                (self.plan.trouble, self.plan.line) = (Some(why.to_owned()), PlanLine::Command);
+                self.enter(DrainStage::Reviewed);
+            }
+            DrainStage::Reading | DrainStage::Trying => self.enter(DrainStage::Refused(why.to_owned())),
+            _ => {}
+        }
+    }
+}
