@@ -5,13 +5,22 @@ mod claims;
 use pgwake::queue::profile::BUILTIN;
 
 use crate::effort::effort;
-use crate::suite::{FIRST_PROFILES, FIRST_SEEDS, ask_built_in, ask_hand_written};
+use crate::suite::{FIRST_PROFILES, FIRST_SEEDS, ask_built_in, ask_hand_written, ask_with_enter_alone};
 
-/// `PGWAKE_SEEDS` chooses other tables, by seeds and ranges such as `7,20..30`.
 #[test]
 fn hand_written_tables() {
+    ask_hand_written(seeds());
+}
+
+#[test]
+fn enter_alone_runs_only_due_jobs_and_holds_them() {
+    ask_with_enter_alone(seeds());
+}
+
+/// `PGWAKE_SEEDS` chooses other tables, by seeds and ranges such as `7,20..30`.
+fn seeds() -> Vec<u64> {
     let Ok(chosen) = std::env::var("PGWAKE_SEEDS") else {
-        return ask_hand_written(FIRST_SEEDS.end..effort(12, 300));
+        return (FIRST_SEEDS.end..effort(12, 300)).collect();
     };
     let mut seeds = Vec::new();
     for text in chosen.split(',') {
@@ -20,7 +29,7 @@ fn hand_written_tables() {
             None => seeds.push(text.parse().unwrap()),
         }
     }
-    ask_hand_written(seeds);
+    seeds
 }
 
 /// `PGWAKE_PROFILES` chooses some by their names, such as `river,oban`.

@@ -14,19 +14,19 @@ use std::ops::Range;
 use std::sync::Mutex;
 use std::thread;
 
-use table::Table;
+use hand_written::Unprofiled;
 
 /// Most commands wait for their samples.
 const TABLES_AT_ONCE: usize = 4;
 
 /// Fails with the wrong answers of all tables.
-fn ask_all<C: Send + std::fmt::Display>(cases: Vec<C>, store: impl AsyncFn(C) -> Table + Sync) {
+fn ask_all<C: Send + std::fmt::Display>(cases: Vec<C>, exam: impl AsyncFn(C) + Sync) {
     let cases = Mutex::new(cases.into_iter());
     let failed = Mutex::new(Vec::new());
     let next = || cases.lock().unwrap().next();
     let ask = |case| {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        runtime.block_on(async { questions::ask(&store(case).await).await });
+        runtime.block_on(exam(case));
     };
     thread::scope(|scope| {
         for _ in 0..TABLES_AT_ONCE {
@@ -50,9 +50,18 @@ pub const FIRST_SEEDS: Range<u64> = 0..3;
 pub const FIRST_PROFILES: [&str; 3] = ["laravel", "solid-queue", "river"];
 
 pub fn ask_hand_written(seeds: impl IntoIterator<Item = u64>) {
-    ask_all(Vec::from_iter(seeds), hand_written::store);
+    ask_all(Vec::from_iter(seeds), async |seed| questions::ask(&hand_written::store(seed).await).await);
 }
 
 pub fn ask_built_in(profiles: &[&'static str]) {
-    ask_all(profiles.to_vec(), libraries::store);
+    ask_all(profiles.to_vec(), async |profile| questions::ask(&libraries::store(profile).await).await);
+}
+
+/// Drains each table without its profile, once as the story has left it, and once as after all workers have stopped.
+pub fn ask_with_enter_alone(seeds: impl IntoIterator<Item = u64>) {
+    let mut cases = Vec::new();
+    for seed in seeds {
+        cases.extend([false, true].map(|is_quiet| Unprofiled { seed, is_quiet }));
+    }
+    ask_all(cases, async |case| questions::enter_alone::ask(&case.store().await).await);
 }

@@ -2,7 +2,7 @@
 
 mod live;
 
-use crate::suite::{FIRST_PROFILES, FIRST_SEEDS, ask_built_in, ask_hand_written};
+use crate::suite::{FIRST_PROFILES, FIRST_SEEDS, ask_built_in, ask_hand_written, ask_with_enter_alone};
 
 #[test]
 fn hand_written_tables() {
@@ -12,4 +12,9 @@ fn hand_written_tables() {
 #[test]
 fn built_in_profiles() {
     ask_built_in(&FIRST_PROFILES);
+}
+
+#[test]
+fn enter_alone_runs_only_due_jobs_and_holds_them() {
+    ask_with_enter_alone(FIRST_SEEDS);
 }

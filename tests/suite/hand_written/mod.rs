@@ -64,6 +64,34 @@ pub async fn store(seed: u64) -> Table {
     }
 }
 
+/// A table that pgwake has to guess.
+pub struct Unprofiled {
+    pub seed: u64,
+    /// No row is running or has failed, so none shows how the application holds a job.
+    pub is_quiet: bool,
+}
+
+impl std::fmt::Display for Unprofiled {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}-{}", self.seed, if self.is_quiet { "quiet" } else { "whole" })
+    }
+}
+
+impl Unprofiled {
+    pub async fn store(&self) -> Table {
+        let (mut table, design) = (store(self.seed).await, Design::draw(self.seed));
+        table.options.splice(..2, ["--table".to_owned(), design.relation()]);
+        if self.is_quiet {
+            let (relation, state) = (design.relation(), design.state());
+            let delete = format!(
+                "delete from {relation} t where {state} in ('running', 'failed'); analyze {relation}"
+            );
+            table.client.batch_execute(&delete).await.unwrap();
+        }
+        table
+    }
+}
+
 impl Design {
     fn schema(&self) -> &str {
         if self.quotes_names { "Shop" } else { "public" }

@@ -3,6 +3,7 @@
 mod actions;
 mod advice;
 mod drain;
+pub mod enter_alone;
 mod exam;
 mod figures;
 mod jobs;
