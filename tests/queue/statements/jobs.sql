@@ -661,6 +661,13 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
       and g.tgname <> 'pgwake_plain_sql'))) is not null;
 
+-- due_types
+select job_type, count(*) as jobs, sum(count(*)) over ()::int8 as all_jobs
+from (select coalesce(t."job_type"::text, '') as job_type from "pgwake"."jobs" t where t."status" in ('ready', 'running') and (case t."status" when 'ready' then t."run_at" when 'running' then t."locked_until" end) <= now() limit $1::int8) due
+group by job_type
+order by jobs desc, job_type
+limit $2::int8;
+
 -- earliest
 select (case when isfinite(r.due) then extract(epoch from r.due - now()) else 0 end)::text
 from (
