@@ -1,6 +1,7 @@
 //! `pgwake profile`: lists, shows, checks and suggests queue profiles.
 
 use std::collections::BTreeSet;
+use std::task::Poll;
 
 use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
@@ -117,9 +118,16 @@ async fn check(connect: &Connect, args: ProfileArgs) -> Outcome {
     let conninfo = options.conninfo()?;
     let session = Session::connect(&conninfo, Purpose::Stats).await?;
     let profiles = options.profiles()?;
-    let outcome = check_profiles(&conninfo, &session, &profiles, args.sql, args.json).await;
+    let mut checking = Box::pin(check_profiles(&conninfo, &session, &profiles, args.sql, args.json));
+    // Statements that were sent together would each wait as long.
+    let outcome = std::future::poll_fn(|cx| match checking.as_mut().poll(cx) {
+        Poll::Pending if session.lock_timeouts() > 0 => Poll::Ready(ensure_unlocked(&session)),
+        polled => polled,
+    })
+    .await;
     if session.lock_timeouts() > 0 {
-        return Err(Failure::failed(describe_lock(&session, &profiles).await));
+        let unblocked = Session::connect(&conninfo, Purpose::Stats).await?;
+        return Err(Failure::failed(describe_lock(&unblocked, &profiles).await));
     }
     outcome
 }
