@@ -63,6 +63,12 @@ impl Watched {
         }
     }
 
+    /// With `broken_for`, a cause pages before work counts as stopped.
+    async fn page_soon(&mut self) {
+        self.settings.thresholds.broken_for_s = 1.0;
+        *self = Self::start_with(&self.conninfo, self.settings.clone()).await;
+    }
+
     async fn start_with(conninfo: &str, settings: Settings) -> Self {
         let setup = setup(conninfo, &settings);
         let sampler = Sampler::connect(setup.clone()).await.unwrap();
@@ -190,6 +196,7 @@ const CRITICAL: i32 = 2;
 #[tokio::test(flavor = "multi_thread")]
 async fn every_worker_was_killed() {
     let (demo, mut queue) = Watched::demo().await;
+    queue.page_soon().await;
     let (client, reported) =
         (queue.client().await, "select count(*) from pgwake.workers where ledger = 'jobs'");
     wait_until("the workers have reported", DEADLINE, async || {
@@ -212,6 +219,7 @@ async fn no_worker_has_ever_run() {
 #[tokio::test(flavor = "multi_thread")]
 async fn due_rows_are_locked() {
     let (demo, mut queue) = Watched::demo().await;
+    queue.page_soon().await;
     demo.inject(Fault::LockRows).await.unwrap();
     queue.names("rows-locked", CRITICAL).await;
 }
@@ -331,6 +339,7 @@ async fn the_server_is_read_only() {
 #[tokio::test(flavor = "multi_thread")]
 async fn workers_were_killed_and_their_leases_have_not_expired() {
     let (demo, mut queue) = Watched::demo().await;
+    queue.page_soon().await;
     let client = queue.client().await;
     sql(&client, r#"select pgwake.enqueue('long', '{"ms": 600000}')"#).await;
     let running = "select count(*) from pgwake.jobs where job_type = 'long' and status = 'running'";
