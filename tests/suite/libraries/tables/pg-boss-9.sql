@@ -1,4 +1,7 @@
 -- pg-boss 9, whose columns have no underscores.
+-- writes Release Retry RunNow: startafter=now keepuntil=*
+-- writes Retry: state=created completedon=null
+-- writes GiveUp: completedon=now
 do $$
 declare
   name text;
