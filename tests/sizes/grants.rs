@@ -86,7 +86,7 @@ fn act(table: &Table) -> Vec<Ran> {
 }
 
 async fn assert_doctor_suffices(name: &str) {
-    let (for_admin, mut table) = (filled(name).await, filled(name).await);
+    let (mut for_admin, mut table) = (filled(name).await, filled(name).await);
     let role = format!("{}_role", table.db.name);
     table.sql(&format!("create role {role} login in role pg_monitor; create role {role}_owner")).await;
     table.sql(&CLOSE.replace("{role}", &role)).await;
@@ -104,6 +104,12 @@ async fn assert_doctor_suffices(name: &str) {
         assert!(!ran.err.contains("permission denied"), "{name}: {ran:?}");
     }
     assert_eq!(figures(&table), figures(&for_admin), "{name}");
+    for table in [&mut table, &mut for_admin] {
+        // These tables come without the functions that some actions call. `tests/libraries` has them.
+        let errors = std::mem::ManuallyDrop::new(table.errors.take().unwrap());
+        let is_missing_function = |line: &String| line.contains("pgwake/operator 42883 ERROR:  function ");
+        assert_eq!(errors.found().iter().find(|line| !is_missing_function(line)), None, "{name}");
+    }
 }
 
 #[tokio::test]
@@ -118,9 +124,17 @@ async fn two_lists_of_grants_suffice_for_a_guessed_table() {
     assert_doctor_suffices("own-status").await;
 }
 
-#[tokio::test]
-async fn two_lists_of_grants_suffice_on_every_profile() {
-    for (name, _) in BUILTIN {
-        assert_doctor_suffices(name).await;
+#[test]
+fn two_lists_of_grants_suffice_on_every_profile() {
+    const AT_ONCE: usize = 6;
+    for some in BUILTIN.chunks(AT_ONCE) {
+        std::thread::scope(|scope| {
+            for (name, _) in some {
+                // A thread's name chooses its server, and its end drops its databases.
+                let thread = std::thread::Builder::new().name(format!("sizes::grants::{name}"));
+                let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+                thread.spawn_scoped(scope, move || runtime.block_on(assert_doctor_suffices(name))).unwrap();
+            }
+        });
     }
 }
