@@ -3,6 +3,7 @@
 use super::model::{Model, Watcher};
 use super::world::{Setting, Workers};
 use crate::diagnosis::Level;
+use crate::screens::effort::effort;
 
 const MINUTE: i64 = 60;
 const HOUR: i64 = 60 * MINUTE;
@@ -84,20 +85,10 @@ fn pages_in_a_day(hours: [i64; 4], keeps_done: bool, level_of_failures: Level) -
 
 #[test]
 fn a_stoppage_and_two_broken_types_page_three_times() {
-    assert_eq!(pages_in_a_day(SHORT_DAY, true, Level::Critical), 3);
+    assert_eq!(pages_in_a_day(effort(SHORT_DAY, WHOLE_DAY), true, Level::Critical), 3);
 }
 
 #[test]
 fn failures_only_warn_where_successes_are_deleted() {
-    assert_eq!(pages_in_a_day(SHORT_DAY, false, Level::Warn), 1);
-}
-
-#[test]
-fn a_whole_day_with_successes_pages_three_times() {
-    assert_eq!(pages_in_a_day(WHOLE_DAY, true, Level::Critical), 3);
-}
-
-#[test]
-fn a_whole_day_without_successes_pages_once() {
-    assert_eq!(pages_in_a_day(WHOLE_DAY, false, Level::Warn), 1);
+    assert_eq!(pages_in_a_day(effort(SHORT_DAY, WHOLE_DAY), false, Level::Warn), 1);
 }
