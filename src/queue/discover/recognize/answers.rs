@@ -7,6 +7,7 @@ use super::clocks::shows_own_zone;
 use super::draft::Draft;
 use super::names::{fits, may_take_rows_out};
 use super::sample::{Group, Sample, latest_of};
+use super::topic::Topic;
 use crate::model::{JobState, Question};
 use crate::queue::discover::zone::offsets;
 use crate::queue::profile::{
@@ -30,27 +31,6 @@ const HINTS: [(&str, JobState); 6] = [
     ("ing$ progress run busy assign", JobState::Running),
     ("done succe complet finish sent ed$", JobState::Done),
 ];
-
-/// What a line asks about.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Topic {
-    Word(String),
-    /// The word for a state that has none.
-    Wordless(JobState),
-    /// Rows that look as if they wait.
-    Dropouts,
-    /// How a table without any marker shows that a row is done.
-    Marker,
-    Clock(String),
-    /// The zone of all times without one.
-    Zone,
-    AttemptLimit,
-    /// How the application holds a job while it runs.
-    Hold,
-    /// Whether the worker may delete the rows of done jobs.
-    Deletion,
-    Channel,
-}
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Meaning {

@@ -1,8 +1,9 @@
 //! Which answers Enter may give by itself. It gives none that could run a job twice or too early, or delete a row.
 
-use super::answers::{Meaning, Topic};
+use super::answers::Meaning;
 use super::draft::Draft;
 use super::names;
+use super::topic::{Proposal, Topic};
 use super::waiting::has_due_column;
 use crate::model::{JobState, WriteNeed};
 use crate::queue::profile::{Role, usual_state};
@@ -107,11 +108,4 @@ impl Draft {
         }
         all
     }
-}
-
-/// A default that pgwake has taken without a question.
-#[derive(Clone, Debug)]
-pub(super) struct Proposal {
-    pub topic: Topic,
-    pub answer: String,
 }

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use super::channel::Statements;
 use super::clocks::clocks_of;
-use super::defaults::Proposal;
 use super::fencing::choose_fencing;
 use super::guess::{self, Reading};
 use super::memory::Memory;
 use super::sample::{Group, Sample, ServerTime};
 use super::score::{self, CLOSE, SURE};
 use super::states::known_words;
+use super::topic::Proposal;
 use super::{assumptions, clocks, names, records, waiting};
 use crate::model::{JobState, ReadingLine};
 use crate::postgres::{Error, Session};

@@ -26,6 +26,7 @@ mod score;
 mod state_table;
 mod states;
 mod suggest;
+mod topic;
 mod waiting;
 
 use futures_util::future::join_all;

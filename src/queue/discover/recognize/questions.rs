@@ -2,8 +2,9 @@
 
 use std::cmp::Reverse;
 
-use super::answers::{ANSWERED, Topic};
+use super::answers::ANSWERED;
 use super::draft::Draft;
+use super::topic::Topic;
 use crate::model::{Counted, JobState, ReadingLine, WriteNeed};
 use crate::queue::profile::{
     Basis, Clock, Column, Hold, LayoutSql, Role, Rule, STATES, Unknown, usual_state,

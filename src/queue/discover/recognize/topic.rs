@@ -1,0 +1,31 @@
+//! What can be asked about a table.
+
+use crate::model::JobState;
+
+/// What a line asks about.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Topic {
+    Word(String),
+    /// The word for a state that has none.
+    Wordless(JobState),
+    /// Rows that look as if they wait.
+    Dropouts,
+    /// How a table without any marker shows that a row is done.
+    Marker,
+    Clock(String),
+    /// The zone of all times without one.
+    Zone,
+    AttemptLimit,
+    /// How the application holds a job while it runs.
+    Hold,
+    /// Whether the worker may delete the rows of done jobs.
+    Deletion,
+    Channel,
+}
+
+/// A default that pgwake has taken without a question.
+#[derive(Clone, Debug)]
+pub(super) struct Proposal {
+    pub topic: Topic,
+    pub answer: String,
+}
