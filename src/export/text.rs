@@ -99,9 +99,10 @@ fn value_text(row: &Row, s: &Sample, tracker: &Watch) -> String {
     };
     if row.key == Some("claim_success_rate")
         && !s.vitals.claim_success.is_current()
-        && let Some(Some(share)) = s.clients.claim_success.current()
+        && let Some(share) = s.clients.claim_success.current()
     {
-        return format!("~{} (from pg_stat_statements)", percent(*share));
+        let share = share.map_or_else(|| "no claims".to_owned(), |share| format!("~{}", percent(share)));
+        return format!("{share} (from pg_stat_statements)");
     }
     match row.source {
         Source::Jobs(read) => {

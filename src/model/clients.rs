@@ -62,6 +62,19 @@ pub struct ClaimRates {
     pub jobs_per_claim: Option<f64>,
 }
 
+/// The claims behind claim success, as they were counted.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct CountedClaims {
+    pub claims: u64,
+    /// Those that got no job. `None` for claims inside a function.
+    pub empty: Option<u64>,
+    /// Whether `empty` is a lower bound, because one claim may have got several of the jobs.
+    pub are_more_empty: bool,
+    pub seconds: f64,
+}
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum LimitOf {
@@ -94,6 +107,8 @@ pub struct Clients {
     /// An estimate from those claims, which no finding reads. `None` without claims.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub claim_success: Reading<Option<f64>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub counted_claims: Option<CountedClaims>,
     /// No statement of this library is a claim, so `pg_stat_statements` wouldn't help.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_claims: bool,

@@ -1,95 +1,166 @@
-//! Estimates the claim success of workers that don't report. A claim has failed if it came back empty while a job had been due
-//! for a second.
+//! Estimates the claim success of workers that don't report. A claim has failed if it started no job while one had been due for
+//! a second.
 //!
 //! 1. Claims beyond the number of jobs that started were empty.
-//! 2. Of those, the share failed that fell into the time for which the oldest job has waited.
-//! 3. Unless a session has locked due rows, none failed while jobs run or start. The empty ones were for other queues or types.
-//! 4. The server counts neither refused claims nor rollbacks. So while jobs are due and none starts, only a low estimate holds.
+//! 2. They have failed if a job was due for the whole time between two reads.
+//! 3. Unless a session has locked due rows, none failed while jobs start. The empty ones were for other queues or types.
+//! 4. Where no job starts, all have failed. The server also counts the rows of a claim that was rolled back.
 //!
-//! Example: in 20 s there were 40 claims and 4 starts, and a locked job has been due for 11 s. Half of the 36 empty claims
-//! failed, so 55 % succeeded.
+//! Example: two reads in a row have 20 claims and 2 starts each, and a locked job has been due since before the second.
+//! Its 18 empty claims failed, so 55 % of the 40 succeeded.
 
-use crate::model::{Reading, Sample, Trouble};
+use crate::model::{CountedClaims, Reading, Sample, Trouble};
 
 const DUE_S: f64 = 1.0;
 /// A worker that claims locks rows, too, but not for this long.
 const LOCKED_S: f64 = 2.0;
-const LATELY_S: f64 = 60.0;
 /// Longer than the usual pause between two polls.
 const STANDSTILL_S: f64 = 10.0;
-const LOW: f64 = 0.5;
-const NOTHING_STARTS: &str = "due jobs don't start, and pg_stat_statements doesn't count refused claims";
+/// Claim success is that of the last reads with this many seconds.
+const WINDOW_S: f64 = 20.0;
+/// Workers that claim only now and then may be silent for this long.
+const SLOWEST_POLL_S: f64 = 65.0;
+/// A shorter silence doesn't show that nobody claims.
+const SILENCE_S: f64 = 5.0;
 
-/// The claims of a span of time.
+/// The claims between two reads.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Calls {
-    pub calls: f64,
+    pub calls: u64,
     /// The jobs that they got, if the statements show that.
-    pub jobs: Option<f64>,
+    pub jobs: Option<u64>,
     pub seconds: f64,
-    /// The span ended this long ago.
-    pub ended_s: f64,
+    /// The first of the two reads was this long ago.
+    pub began_s: f64,
+}
+
+/// The reads that describe the present. `all` has the newest first.
+fn recent(all: &[Calls]) -> &[Calls] {
+    let silent = all.iter().take_while(|read| read.calls == 0).count();
+    let silent_s = seconds(&all[..silent]);
+    let has_paused_before =
+        all.get(silent + 1).is_some_and(|read| read.calls == 0 && read.seconds >= SILENCE_S);
+    if silent_s >= if has_paused_before { SLOWEST_POLL_S } else { SILENCE_S } {
+        return &all[..silent];
+    }
+    let mut length = (silent + 1).min(all.len());
+    while length < all.len() && seconds(&all[..length]) < WINDOW_S {
+        length += 1;
+    }
+    &all[..length]
+}
+
+fn seconds(reads: &[Calls]) -> f64 {
+    reads.iter().map(|read| read.seconds).sum()
+}
+
+pub(super) fn counted(all: &[Calls]) -> CountedClaims {
+    let reads = recent(all);
+    CountedClaims {
+        claims: reads.iter().map(|read| read.calls).sum(),
+        empty: reads.iter().map(|read| Some(read.calls.saturating_sub(read.jobs?))).sum(),
+        are_more_empty: true,
+        seconds: seconds(reads).round(),
+    }
 }
 
 /// `None` without claims.
-pub(super) fn success(calls: Calls, sample: &Sample) -> Reading<Option<f64>> {
-    let now = sample.taken_at;
+pub(super) fn success(all: &[Calls], sample: &Sample) -> Reading<Option<f64>> {
+    let reads = recent(all);
+    let calls: u64 = reads.iter().map(|read| read.calls).sum();
+    if calls == 0 && seconds(reads) < SILENCE_S {
+        return Reading::unknown(Trouble::NotApplicable("needs a few more seconds".to_owned()));
+    }
+    if calls == 0 {
+        return Reading::estimate(None, sample.taken_at);
+    }
     let Some(oldest) = sample.vitals.oldest_ready.current() else {
         return Reading::unknown(Trouble::NotApplicable("needs the age of the oldest job".to_owned()));
     };
-    let last_progress = sample.activity.pace.as_ref().and_then(|pace| pace.last_progress);
-    let still_s = last_progress.map_or(f64::INFINITY, |at| (now - at).as_seconds_f64());
-    let mut lockers = sample.row_lockers().filter(|locker| !locker.is_own_job());
-    let are_rows_locked = lockers.any(|locker| locker.seconds.is_none_or(|seconds| seconds >= LOCKED_S));
-    let is_working = still_s < LATELY_S || sample.counts.running.current().is_some_and(|jobs| *jobs > 0);
-    let rate = |jobs: &Reading<f64>| jobs.current().copied().unwrap_or(0.0);
-    let by_ends = (rate(&sample.flow.done) + rate(&sample.flow.failed))
-        * (calls.seconds + calls.ended_s - still_s).max(0.0);
-    let waited_s = if is_working && !are_rows_locked { 0.0 } else { oldest.unwrap_or(0.0) };
-    let estimate = share(calls, calls.jobs.unwrap_or(by_ends), waited_s);
-    let nothing_starts = calls.jobs == Some(0.0) || still_s >= STANDSTILL_S;
-    if nothing_starts && *oldest >= Some(STANDSTILL_S) && estimate.is_none_or(|share| share > LOW) {
-        return Reading::unknown(Trouble::NotApplicable(NOTHING_STARTS.to_owned()));
-    }
-    Reading::estimate(estimate, now)
+    let due_s = oldest.unwrap_or(0.0) - DUE_S;
+    let while_due = reads.iter().filter(|read| read.began_s <= due_s);
+    let failed: f64 = while_due.map(|read| failed(read, sample)).sum();
+    Reading::estimate(Some(1.0 - failed / calls as f64), sample.taken_at)
 }
 
-fn share(calls: Calls, started: f64, waited_s: f64) -> Option<f64> {
-    let empty = (calls.calls - started).max(0.0);
-    let while_due = ((waited_s - calls.ended_s - DUE_S) / calls.seconds).clamp(0.0, 1.0);
-    (calls.calls > 0.0).then(|| 1.0 - empty * while_due / calls.calls)
+/// How many of these claims have failed, given that a job was due all the time.
+fn failed(read: &Calls, sample: &Sample) -> f64 {
+    let last_progress = sample.activity.pace.as_ref().and_then(|pace| pace.last_progress);
+    let still_s = last_progress.map(|at| (sample.taken_at - at).as_seconds_f64());
+    if still_s.is_some_and(|seconds| seconds >= read.began_s.max(STANDSTILL_S)) {
+        return read.calls as f64;
+    }
+    let mut lockers = sample.row_lockers().filter(|locker| !locker.is_own_job());
+    let are_rows_locked = lockers.any(|locker| locker.seconds.is_none_or(|seconds| seconds >= LOCKED_S));
+    let is_working = still_s.is_some() || sample.counts.running.current().is_some_and(|jobs| *jobs > 0);
+    if is_working && !are_rows_locked {
+        return 0.0;
+    }
+    let rate = |jobs: &Reading<f64>| jobs.current().copied().unwrap_or(0.0);
+    let by_ends = (rate(&sample.flow.done) + rate(&sample.flow.failed)) * read.seconds;
+    (read.calls as f64 - read.jobs.map_or(by_ends, |jobs| jobs as f64)).max(0.0)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::{LockedRows, RowLocker};
 
-    #[test]
-    fn only_empty_claims_while_a_job_was_due_have_failed() {
-        let calls = Calls { calls: 40.0, jobs: None, seconds: 20.0, ended_s: 0.0 };
-        assert_eq!(share(calls, 4.0, 11.0), Some(0.55));
-        assert_eq!(share(calls, 0.0, 0.0), Some(1.0), "idle");
-        assert_eq!(share(calls, 90.0, 600.0), Some(1.0), "busy");
-        assert_eq!(share(calls, 0.0, 60.0), Some(0.0), "locked");
-        assert_eq!(share(Calls { calls: 0.0, ..calls }, 0.0, 60.0), None);
+    /// Reads that are ten seconds apart, the newest first.
+    fn reads(calls: &[u64], jobs: Option<u64>) -> Vec<Calls> {
+        let read = |(at, calls): (u32, &u64)| Calls {
+            calls: *calls,
+            jobs: jobs.map(|jobs| jobs.min(*calls)),
+            seconds: 10.0,
+            began_s: f64::from(at) * 10.0,
+        };
+        (1..).zip(calls).map(read).collect()
+    }
+
+    fn queue(oldest_s: f64, still_s: i64) -> Sample {
+        let mut sample = Sample::default();
+        let now = sample.taken_at;
+        sample.vitals.oldest_ready = Reading::exact(Some(oldest_s), now);
+        let pace = sample.activity.pace.get_or_insert_default();
+        pace.last_progress = Some(now - chrono::TimeDelta::seconds(still_s));
+        sample
+    }
+
+    fn share(reads: &[Calls], sample: &Sample) -> Option<f64> {
+        *success(reads, sample).current().unwrap()
     }
 
     #[test]
-    fn success_is_low_or_unknown_while_due_jobs_do_not_start() {
-        let estimate = |calls, jobs, running, still_s| {
-            let mut sample = Sample::default();
-            let now = sample.taken_at;
-            sample.vitals.oldest_ready = Reading::exact(Some(600.0), now);
-            sample.counts.running = Reading::exact(running, now);
-            let pace = sample.activity.pace.get_or_insert_default();
-            pace.last_progress = Some(now - chrono::TimeDelta::seconds(still_s));
-            success(Calls { calls, jobs, seconds: 20.0, ended_s: 0.0 }, &sample).current().copied()
-        };
-        assert_eq!(estimate(40.0, Some(0.0), 1, 1), None, "only another queue's polls get through");
-        assert_eq!(estimate(40.0, None, 1, 30), None, "they call a function");
-        assert_eq!(estimate(0.0, Some(0.0), 0, 600), None, "all are refused");
-        assert_eq!(estimate(40.0, Some(40.0), 0, 600), None, "all are rolled back");
-        assert_eq!(estimate(40.0, Some(0.0), 0, 600), Some(Some(0.0)), "all are empty");
-        assert_eq!(estimate(40.0, Some(10.0), 1, 1), Some(Some(1.0)), "a backlog drains");
+    fn only_empty_claims_while_a_job_was_due_have_failed() {
+        let mut locked = queue(11.0, 1);
+        let by = vec![RowLocker { pid: Some(7), seconds: Some(11.0), rows: 1, ..RowLocker::default() }];
+        locked.evidence.locked_rows = Reading::exact(LockedRows { seen: 1, by }, locked.taken_at);
+        assert_eq!(share(&reads(&[20, 20], Some(2)), &locked), Some(0.55));
+        assert_eq!(share(&reads(&[20, 20], Some(0)), &queue(0.0, 600)), Some(1.0), "idle");
+    }
+
+    #[test]
+    fn claims_succeed_while_jobs_start_whatever_their_rows() {
+        for jobs in [None, Some(0), Some(20)] {
+            assert_eq!(share(&reads(&[20, 20], jobs), &queue(600.0, 0)), Some(1.0), "{jobs:?}");
+            assert_eq!(share(&reads(&[20, 20], jobs), &queue(600.0, 600)), Some(0.0), "{jobs:?}");
+        }
+    }
+
+    #[test]
+    fn when_the_workers_die_success_becomes_no_claims_and_nothing_else() {
+        let mut calls = vec![7, 30, 30, 30];
+        assert_eq!(share(&reads(&calls, Some(5)), &queue(8.0, 8)), Some(1.0));
+        for silent_s in (18..140).step_by(10) {
+            calls.insert(0, 0);
+            assert_eq!(share(&reads(&calls, Some(5)), &queue(silent_s as f64, silent_s)), None);
+        }
+    }
+
+    #[test]
+    fn a_worker_that_polls_twice_a_minute_has_claims_between_its_polls() {
+        let polls = reads(&[0, 0, 4, 0, 0, 4], Some(3));
+        assert_eq!(share(&polls, &queue(25.0, 25)), Some(1.0));
+        assert_eq!((counted(&polls).claims, counted(&polls).empty), (4, Some(1)));
     }
 }

@@ -5,7 +5,7 @@ use std::collections::{HashMap, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::model::{Counters, Reading, Sample, Trouble, WorkerRow};
+use crate::model::{CountedClaims, Counters, Reading, Sample, Trouble, WorkerRow};
 use crate::queue::WorkerPast;
 
 const WINDOW: TimeDelta = TimeDelta::seconds(60);
@@ -32,7 +32,28 @@ impl RecentClaims {
         };
         sample.vitals.claim_success = sum.map(Counters::claim_success);
         sample.vitals.claim_errors = sum.map(Counters::claim_errors);
+        sample.clients.counted_claims = sum.current().map(|_| self.counted());
         self.last = sum;
+    }
+
+    /// All claims between the reports that are kept, also the failures that are over.
+    fn counted(&self) -> CountedClaims {
+        let mut sum = Counters::default();
+        let mut seconds: f64 = 0.0;
+        for reports in self.reports.values() {
+            let (Some((from, first)), Some((to, newest))) = (reports.front(), reports.back()) else {
+                continue;
+            };
+            sum = sum.plus(&newest.since(first).unwrap_or_default());
+            seconds = seconds.max((*to - *from).as_seconds_f64());
+        }
+        let empty = sum.claims_empty + sum.claims_contended;
+        CountedClaims {
+            claims: (sum.claims_got + sum.claims_error + empty).unsigned_abs(),
+            empty: Some(empty.unsigned_abs()),
+            are_more_empty: false,
+            seconds: seconds.round(),
+        }
     }
 
     fn sum(

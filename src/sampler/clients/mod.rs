@@ -181,7 +181,10 @@ impl ClientWatch {
             };
             sample.clients.claim_success = match self.statements.recent_calls(queue) {
                 _ if has_live_report(sample) || is_standby => Reading::default(),
-                Ok(calls) => claim_estimate::success(calls, sample),
+                Ok(calls) => {
+                    sample.clients.counted_claims = Some(claim_estimate::counted(&calls));
+                    claim_estimate::success(&calls, sample)
+                }
                 Err(trouble) => Reading::unknown(trouble),
             };
             if is_standby {

@@ -19,8 +19,10 @@ const COUNT_EVERY: Duration = Duration::from_secs(10);
 const QUICK_READS: u32 = 3;
 /// The texts are in a file of up to several megabytes.
 const SEARCH_EVERY: Duration = Duration::from_secs(60);
-/// Claim success is that of the last reads, over at least the first time and at most the second.
-const WINDOW: [Duration; 2] = [Duration::from_secs(20), Duration::from_secs(65)];
+/// Two pauses of a worker that polls once a minute.
+const KEPT_FOR: Duration = Duration::from_secs(140);
+/// A statement counts as used for this long after a call.
+const USED_FOR: Duration = Duration::from_secs(65);
 const NOT_INSTALLED: &str = "needs the extension pg_stat_statements";
 const SHARED: &str =
     "several queues share one function; only pg_stat_statements.track = all tells them apart";
@@ -75,7 +77,12 @@ impl Statement {
     }
 
     fn was_called_lately(&self) -> bool {
-        self.gains.iter().any(|gain| gain.calls > 0)
+        self.gains.iter().any(|gain| gain.calls > 0 && gain.since.elapsed() < USED_FOR)
+    }
+
+    /// An API, such as PostgREST, packs a function's rows into one.
+    fn packs_rows(&self) -> bool {
+        self.words.names().any(|name| matches!(name, "json_agg" | "jsonb_agg"))
     }
 }
 
@@ -139,7 +146,7 @@ impl Statements {
             let mut gains = VecDeque::new();
             if let Some((known, since)) = grown.zip(read_before) {
                 gains.clone_from(&known.gains);
-                gains.retain(|gain| gain.since.elapsed() < WINDOW[1]);
+                gains.retain(|gain| gain.since.elapsed() < KEPT_FOR);
                 gains.push_front(Gain { since, calls: calls - known.calls, rows: rows - known.rows });
             }
             let (words, skips_locked) = match known {
@@ -185,7 +192,12 @@ impl Statements {
         if claims.iter().all(|statement| statement.rates.is_none()) {
             return unknown("needs a second sample");
         }
-        Ok((claims, form != ClaimForm::Function))
+        let has_rows = match form {
+            ClaimForm::Statement => true,
+            ClaimForm::Shared => !claims.iter().any(|claim| claim.packs_rows()),
+            ClaimForm::Function => false,
+        };
+        Ok((claims, has_rows))
     }
 
     pub(super) fn rates_of(&self, queue: &Queue) -> Result<ClaimRates, Trouble> {
@@ -198,28 +210,25 @@ impl Statements {
         })
     }
 
-    /// The claims of the shortest window that has any.
-    pub(super) fn recent_calls(&self, queue: &Queue) -> Result<Calls, Trouble> {
+    /// The claims that each of the last reads has added, the newest first.
+    pub(super) fn recent_calls(&self, queue: &Queue) -> Result<Vec<Calls>, Trouble> {
         let (claims, has_rows) = self.claims_of(queue)?;
-        let read_at = self.counted_at.ok_or(Trouble::NotYet)?;
+        let mut read_at = self.counted_at.ok_or(Trouble::NotYet)?;
         let mut gains: Vec<Gain> =
             claims.iter().flat_map(|statement| statement.gains.iter().copied()).collect();
         gains.sort_by_key(|gain| std::cmp::Reverse(gain.since));
-        let (mut calls, mut rows, mut length) = (0, 0, Duration::ZERO);
+        let mut all = Vec::new();
         for of_read in gains.chunk_by(|a, b| a.since == b.since) {
-            calls += of_read.iter().map(|gain| gain.calls).sum::<i64>();
-            rows += of_read.iter().map(|gain| gain.rows).sum::<i64>();
-            length = read_at.saturating_duration_since(of_read[0].since);
-            if calls > 0 && length >= WINDOW[0] {
-                break;
-            }
+            let since = of_read[0].since;
+            all.push(Calls {
+                calls: of_read.iter().map(|gain| gain.calls.unsigned_abs()).sum(),
+                jobs: has_rows.then(|| of_read.iter().map(|gain| gain.rows.unsigned_abs()).sum()),
+                seconds: read_at.saturating_duration_since(since).as_secs_f64(),
+                began_s: since.elapsed().as_secs_f64(),
+            });
+            read_at = since;
         }
-        Ok(Calls {
-            calls: calls as f64,
-            jobs: has_rows.then_some(rows as f64),
-            seconds: length.as_secs_f64(),
-            ended_s: read_at.elapsed().as_secs_f64(),
-        })
+        Ok(all)
     }
 }
 

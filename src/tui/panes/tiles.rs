@@ -4,7 +4,7 @@ use super::page::Page;
 use crate::config::keys::Action;
 use crate::diagnosis::{Facts, ReconnectOf, Reconnects};
 use crate::export::reconnect_text;
-use crate::model::{Clients, Reading, RowLocks, Sample, Screen};
+use crate::model::{Clients, CountedClaims, Reading, RowLocks, Sample, Screen};
 use crate::text::{age, count, counted, millis, percent, rate};
 use crate::tui::Role;
 use crate::tui::state::Tile;
@@ -126,6 +126,7 @@ fn claims(page: &mut Page<'_>, facts: Facts<'_>) {
     let Sample { vitals, clients, .. } = facts.sample;
     let claimed = claimed(page.ui);
     figure(page, "claimed", &claimed, |jobs| format!("{}: jobs that workers took", rate(*jobs)));
+    page.fields(clients.counted_claims.into_iter().flat_map(describe_counted));
     let needs = facts.limits.claim_success * 100.0;
     if vitals.claim_success.value().is_some() {
         figure(page, "success", &vitals.claim_success, |share| match share {
@@ -134,6 +135,9 @@ fn claims(page: &mut Page<'_>, facts: Facts<'_>) {
             }
             None => "no claims in the last minute".to_owned(),
         });
+        if facts.sample.ways.is_foreign {
+            page.fields([("counted", "only pgwake's own worker; the others don't report".to_owned())]);
+        }
         figure(page, "refused", &vitals.claim_errors, |share| share.map_or("none".to_owned(), percent));
         figure(page, "99% within", &vitals.claim_p99_ms, |ms| millis(*ms));
     } else {
@@ -141,7 +145,7 @@ fn claims(page: &mut Page<'_>, facts: Facts<'_>) {
             if clients.claim_success.is_unread() { &vitals.claim_success } else { &clients.claim_success };
         figure(page, "success", success, |share| match share {
             Some(share) => format!("{:.0}% got jobs, or found that none was due", share * 100.0),
-            None => "no claims in the last minute".to_owned(),
+            None => "no claims; the server doesn't count those that it refuses".to_owned(),
         });
         figure(page, "statements", &clients.claims, |claims| match claims.jobs_per_claim {
             Some(jobs) => format!("{}, with {jobs:.1} jobs per claim", rate(claims.per_second)),
@@ -162,6 +166,18 @@ fn claims(page: &mut Page<'_>, facts: Facts<'_>) {
     }
     explain(page, "A claim is a worker's request for due jobs. A job that fails later was still claimed.");
     point_to(page, Screen::Workers, "each worker");
+}
+
+fn describe_counted(all: CountedClaims) -> [(&'static str, String); 2] {
+    let empty = match all.empty {
+        _ if all.claims == 0 => String::new(),
+        Some(empty) => {
+            let at_least = if all.are_more_empty { "at least " } else { "" };
+            format!("{at_least}{} of them got no job", percent(empty as f64 / all.claims as f64))
+        }
+        None => "— the server doesn't count the jobs that a function returns".to_owned(),
+    };
+    [("claims", format!("{} in {}", count(all.claims), whole_seconds(all.seconds))), ("empty", empty)]
 }
 
 fn reconnects(page: &mut Page<'_>, sample: &Sample, all: &Reconnects) {
