@@ -18,7 +18,7 @@ mod watch;
 pub(crate) use assessment::Assessment;
 pub use assessment::alerts::{Change, Phase, QueueAlerts, State};
 pub(crate) use assessment::blamed::Blamed;
-pub(crate) use assessment::headline::{Diagnosis, describe_pauses};
+pub(crate) use assessment::headline::{Diagnosis, oldest_text};
 pub(crate) use assessment::problem::{Problem, Stage};
 pub(crate) use assessment::verdicts::Verdicts;
 pub(crate) use findings::is_of_all_databases;

@@ -63,7 +63,9 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> String {
         let guessed = if is_guessed { " (guessed, watching only)" } else { "" };
         let pending = if found.is_pending { " (pending)" } else { "" };
         let _ = writeln!(out, "\n{}{guessed}: {}{pending}", s.queue, found.headline.to_uppercase());
-        let _ = writeln!(out, "  {}", found.detail);
+        for line in verdict_lines(&found) {
+            let _ = writeln!(out, "  {line}");
+        }
         let since = found.since.map(|since| format!(", {}", since_text(since, s.taken_at)));
         let _ = writeln!(out, "  at {}{}", s.taken_at.format(DATE_AND_TIME), since.unwrap_or_default());
         let figures = TABLE.iter().filter(|row| row.source.applies(s));
@@ -91,6 +93,16 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> String {
         out += &super::types::remarks(&tracker.assessment(s).schedules, s);
     }
     out
+}
+
+/// The words of the dashboard, and below them the rest of the evidence.
+fn verdict_lines(found: &Diagnosis) -> Vec<String> {
+    let rest = ShownFacts::of(&found.brief).rest_of(&found.detail);
+    let mut lines = vec![found.brief.clone()];
+    if !rest.is_empty() {
+        lines.push(format!("evidence: {rest}"));
+    }
+    lines
 }
 
 fn value_text(row: &Row, s: &Sample, tracker: &Watch) -> String {

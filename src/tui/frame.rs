@@ -169,7 +169,7 @@ fn version_and_role(ui: Ui<'_>, server: &Server) -> Vec<Piece> {
     vec![ui.piece(format!("PG {} ", server.version), Role::Dim), ui.piece(format!("{name}{behind}"), role)]
 }
 
-/// The problems for which alerts fire, with the key that lists the alerts; otherwise the pending ones.
+/// The problems for which alerts fire, with the key that lists the alerts.
 fn alerts(ui: Ui<'_>) -> Option<Vec<Piece>> {
     let queues = &ui.app.world().queues;
     // The same cause in several queues is one problem, and so is a cause with its consequences.
@@ -188,14 +188,11 @@ fn alerts(ui: Ui<'_>) -> Option<Vec<Piece>> {
             worst = worst.max(Some(alert.level));
         }
     }
-    if let Some(level) = worst {
-        let key = ui.app.keys().key_text(Action::Alerts);
-        let key = if key.is_empty() { key } else { format!(" {key}") };
-        let text = format!("{} {}", level_symbol(level), counted(causes.len() as u64, "problem"));
-        return Some(vec![ui.piece(text, Role::for_level(level)), ui.piece(key, Role::Key)]);
-    }
-    let pending: usize = queues.iter().map(|q| q.alerts.pending()).sum();
-    (pending > 0).then(|| vec![ui.piece(format!("○ {pending} pending"), Role::Dim)])
+    let level = worst?;
+    let key = ui.app.keys().key_text(Action::Alerts);
+    let key = if key.is_empty() { key } else { format!(" {key}") };
+    let text = format!("{} {}", level_symbol(level), counted(causes.len() as u64, "problem"));
+    Some(vec![ui.piece(text, Role::for_level(level)), ui.piece(key, Role::Key)])
 }
 
 fn listener(ui: Ui<'_>) -> Vec<Piece> {

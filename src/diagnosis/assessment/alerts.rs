@@ -168,6 +168,12 @@ impl QueueAlerts {
         self.all().find(|(alert, _)| *alert == finding).map_or(Phase::Ok, |(_, state)| state.phase)
     }
 
+    /// Seconds until an alert ends, if its finding stays clear.
+    pub(super) fn ends_in_s(&self, finding: &Finding, facts: Facts<'_>) -> f64 {
+        let state = self.all().find(|(alert, _)| *alert == finding).map(|(_, state)| state);
+        (finding.ends_after_s(facts) - state.unwrap_or_default().seen_s).max(0.0)
+    }
+
     /// Whether an alert fires, or only waits for its finding to reach the alert's level.
     pub(in crate::diagnosis) fn has_lasted(&self, finding: &Finding, facts: Facts<'_>) -> bool {
         let Some((_, state)) = self.all().find(|(alert, _)| *alert == finding) else { return false };

@@ -9,8 +9,9 @@ use crate::diagnosis::rule::finding::{Finding, Judged, Level, Scope, Verdict};
 use crate::diagnosis::rule::policy::{Policy, Reason};
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::{Facts, quantity};
+use crate::diagnosis::views::shown_facts::first_facts;
 use crate::model::constants::{LARGE_BACKLOG, WAITS_S};
-use crate::model::{ErrorDetails, LinkState, Pause, Trouble};
+use crate::model::{ErrorDetails, LinkState, Pause, Reading, Sample, Trouble};
 use crate::text::{age, ago, clean, rate};
 
 #[derive(Clone, Debug, PartialEq)]
@@ -20,7 +21,12 @@ pub struct Diagnosis {
     pub name: &'static str,
     pub level: Level,
     pub headline: String,
+    /// All the evidence.
     pub detail: String,
+    /// The part of it that's shown beside the headline.
+    pub(crate) brief: String,
+    /// What needs a person, or what pgwake can't see here.
+    pub(crate) notes: Vec<String>,
     /// When the problem began. `None` if there is none.
     pub since: Option<Since>,
     /// Whether it's a suspicion that is too young for an alarm. Its level is ok.
@@ -35,11 +41,14 @@ fn answer(
     headline: impl Into<String>,
     detail: impl Into<String>,
 ) -> Diagnosis {
+    let detail = detail.into();
     Diagnosis {
         name,
         level: reason.level(),
         headline: headline.into(),
-        detail: detail.into(),
+        brief: first_facts(&detail),
+        detail,
+        notes: Vec::new(),
         since: None,
         is_pending: reason == Reason::TooYoung,
         level_reason: Some(reason.word()),
@@ -78,11 +87,16 @@ pub(super) fn diagnose(
     }
     if let Some(assumption) = &health.assumptions {
         found.detail += &format!(" · {assumption}");
+        let ways = &facts.sample.ways;
+        found.notes.extend(ways.ready_assumption.clone());
+        found.notes.extend(ways.zone_assumption.as_ref().map(|_| "time zone assumed".to_owned()));
     }
     let survey =
         facts.sample.survey.as_ref().filter(|survey| survey.has_waiting && found.level == Level::Ok);
     if let Some(seconds) = survey.and_then(|survey| survey.slow_sweep_s(facts.sample.taken_at)) {
-        found.detail += &format!(" · oldest page read {}", ago(seconds));
+        let note = format!("oldest page read {}", ago(seconds));
+        found.detail += &format!(" · {note}");
+        found.notes.push(note);
     }
     if found.level == Level::Ok {
         for (finding, judged) in grounds.verdicts.ignored() {
@@ -90,6 +104,7 @@ pub(super) fn diagnose(
         }
     }
     let Some(paused) = describe_pauses(facts) else { return found };
+    found.notes.insert(0, paused.clone());
     if found.level > Level::Ok || found.is_pending {
         found.detail += &format!(" · {paused}");
         return found;
@@ -101,7 +116,7 @@ pub(super) fn diagnose(
     found
 }
 
-pub(crate) fn describe_pauses(facts: Facts<'_>) -> Option<String> {
+pub(in crate::diagnosis) fn describe_pauses(facts: Facts<'_>) -> Option<String> {
     let names: Vec<&str> = facts.pauses().iter().map(|pause| pause.job_type.as_str()).collect();
     Some(match names.as_slice() {
         [] => return None,
@@ -122,22 +137,21 @@ fn disconnected(
     retry_at: Option<Duration>,
 ) -> Diagnosis {
     let next = match retry_at {
-        Some(at) if at > mono => {
-            format!("next attempt in {:.0}s · ", (at - mono).as_secs_f64().ceil())
-        }
-        Some(_) => "trying now · ".to_owned(),
-        None => String::new(),
+        Some(at) if at > mono => Some(format!("next attempt in {:.0}s", (at - mono).as_secs_f64().ceil())),
+        Some(_) => Some("trying now".to_owned()),
+        None => None,
     };
     let lasted = age(mono.saturating_sub(since).as_secs_f64().floor());
     let lasted = lasted.strip_suffix(".0s").map_or(lasted.clone(), |s| format!("{s}s"));
-    // The reason comes last, because it may be long, and a narrow screen cuts the end.
-    let old = if has_sample { "numbers are stale · " } else { "" };
-    answer(
-        "disconnected",
-        Reason::Disconnected,
-        format!("disconnected {lasted}"),
-        format!("{next}{old}{loss}"),
-    )
+    let mut facts = Vec::from_iter(next);
+    if has_sample {
+        facts.push("numbers are stale".to_owned());
+    }
+    let brief = facts.join(" · ");
+    facts.push(loss.to_string());
+    let found =
+        answer("disconnected", Reason::Disconnected, format!("disconnected {lasted}"), facts.join(" · "));
+    Diagnosis { brief, notes: vec![loss.to_string()], ..found }
 }
 
 pub(super) fn worst_problem(
@@ -145,7 +159,7 @@ pub(super) fn worst_problem(
     ranked: &[(&'static Finding, Judged)],
 ) -> Option<Diagnosis> {
     let (finding, judged) = ranked.first()?;
-    let mut said = describe(finding, judged);
+    let mut said = describe(grounds, finding, judged);
     if judged.verdict == Verdict::Bad {
         said.since = Some(grounds.start_of(finding, &judged.culprits));
     }
@@ -153,14 +167,19 @@ pub(super) fn worst_problem(
 }
 
 /// The words for a finding that is bad, or whose alert still fires.
-pub(in crate::diagnosis) fn describe(finding: &Finding, judged: &Judged) -> Diagnosis {
+pub(super) fn describe(grounds: Grounds<'_>, finding: &Finding, judged: &Judged) -> Diagnosis {
     // An alert that can't be checked stays up, unless the reason is that the server is now a standby.
     if let Some(why) = judged.verdict.why_unjudged().filter(|why| *why != Trouble::ONLY_PRIMARY) {
         let detail = format!("this may still be true, but can't be checked: {why}");
         return answer(finding.name, finding.reason_for(judged), finding.title, detail);
     }
     if judged.verdict != Verdict::Bad {
-        let detail = format!("\"{}\" is over, and its alert ends if that lasts", finding.title);
+        let detail = if judged.verdict == Verdict::Good {
+            let left_s = grounds.alerts.ends_in_s(finding, grounds.facts);
+            format!("{}: fixed; clears in {}s", finding.title, left_s.ceil())
+        } else {
+            format!("{}: better, but not over yet", finding.title)
+        };
         let reason =
             if finding.policy == Policy::Doubt { Reason::LacksEvidence } else { Reason::Recovering };
         return answer("recovering", reason, "recovering", detail);
@@ -196,7 +215,6 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     let done = facts.trend.now.done;
     let show = |r: Option<f64>| r.map_or_else(|| "—".to_owned(), rate);
     let rates = format!("{} in · {} done", show(facts.trend.now.arrived), facts.done_text(done));
-    // Without a backlog, the line fits into 80 columns.
     let has_backlog = *waiting >= LARGE_BACKLOG || facts.oldest() >= WAITS_S;
     let end = if has_backlog { facts.forecast() } else { None };
     let mut parts = Vec::new();
@@ -212,7 +230,8 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     }
     parts.extend(health.answers().into_iter().filter_map(Answer::text));
     parts.extend(health.remarks.iter().cloned());
-    parts.extend(facts.about_wake_ups());
+    // How soon a claim follows a wake-up says nothing about the jobs of a backlog.
+    parts.extend(facts.about_wake_ups().filter(|_| !has_backlog || !facts.do_wake_ups_work()));
     if health.answers() == [&Answer::Idle; 3] {
         parts.push(next_scheduled(facts));
     }
@@ -220,16 +239,44 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     if let Answer::NotGot { why, .. } = &health.starts {
         return unknown(format!("{text} ready, wait time unknown: {why} · {rates}"));
     }
-    if health.is_unknown() {
-        return unknown(detail);
+    let (found, brief) = if health.is_unknown() {
+        (unknown(detail), three_facts(facts))
+    } else if health.awaits_a_start {
+        (answer("waiting", Reason::TooYoung, "waiting", detail), facts.waiting())
+    } else if let Some(end) = end.filter(|_| facts.oldest() > facts.shortest_patience(None)) {
+        let found = answer("catching-up", Reason::NothingFound, "catching up", detail);
+        (found, format!("{} · {end}", three_facts(facts)))
+    } else {
+        (answer("healthy", Reason::NothingFound, "healthy", detail), three_facts(facts))
+    };
+    Diagnosis { brief, notes: health.notes(), ..found }
+}
+
+/// `12/s in · 12/s done · oldest 0.4s`. The number of ready jobs stands in for what isn't known.
+pub(in crate::diagnosis) fn three_facts(facts: Facts<'_>) -> String {
+    let Sample { counts, vitals, flow, .. } = facts.sample;
+    let mut parts = Vec::new();
+    if let Some(arrived) = facts.trend.now.arrived {
+        parts.push(format!("{}{} in", if flow.arrived.is_bound() { "≥" } else { "" }, rate(arrived)));
     }
-    if health.awaits_a_start {
-        return answer("waiting", Reason::TooYoung, "waiting", detail);
+    if facts.trend.now.done.is_some() {
+        parts.push(format!("{} done", facts.done_text(facts.trend.now.done)));
     }
-    if end.is_some() && facts.oldest() > facts.shortest_patience(None) {
-        return answer("catching-up", Reason::NothingFound, "catching up", detail);
+    let oldest = oldest_text(&vitals.oldest_ready).filter(|_| vitals.oldest_ready.is_current());
+    if parts.len() < 2 || oldest.is_none() {
+        parts.push(format!("{} ready", quantity(&counts.ready).unwrap_or_else(|| "—".to_owned())));
     }
-    answer("healthy", Reason::NothingFound, "healthy", detail)
+    parts.extend(oldest.map(|oldest| format!("oldest {oldest}")));
+    parts.join(" · ")
+}
+
+/// `4.2s`, and `0s` if no job waits.
+pub(crate) fn oldest_text(oldest: &Reading<Option<f64>>) -> Option<String> {
+    match oldest.value()? {
+        Some(seconds) => Some(format!("{}{}", oldest.quality().mark(), age(*seconds))),
+        None if oldest.is_bound() => None,
+        None => Some("0s".to_owned()),
+    }
 }
 
 fn next_scheduled(facts: Facts<'_>) -> String {

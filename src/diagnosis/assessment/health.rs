@@ -15,6 +15,8 @@ use crate::text::{age, count, counted};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::diagnosis) enum Answer {
     Yes(String),
+    /// Yes, but something may need a person.
+    YesBut(String),
     /// Yes, because no job is concerned.
     Idle,
     /// The table doesn't record it, so the queue may be healthy. The text completes "can't see".
@@ -55,7 +57,7 @@ impl Answer {
     pub(in crate::diagnosis) fn text(&self) -> Option<String> {
         match self {
             Self::Idle => None,
-            Self::Yes(evidence) => Some(evidence.clone()),
+            Self::Yes(evidence) | Self::YesBut(evidence) => Some(evidence.clone()),
             Self::NotRecorded(unseen) => Some(format!("can't see {unseen}")),
             Self::NotGot { what, why } => Some(format!("{what} couldn't be read: {why}")),
             Self::TooEarly(text) => Some((*text).to_owned()),
@@ -101,6 +103,19 @@ impl Health {
 
     pub(in crate::diagnosis) fn answers(&self) -> [&Answer; 3] {
         [&self.starts, &self.succeeds, &self.ends]
+    }
+
+    /// What needs a person, and then what pgwake can't see.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let (mut first, mut unseen) = (Vec::new(), Vec::new());
+        for answer in self.answers() {
+            match answer {
+                Answer::NotGot { .. } | Answer::YesBut(_) => first.extend(answer.text()),
+                Answer::NotRecorded(_) | Answer::TooEarly(_) => unseen.extend(answer.text()),
+                Answer::Yes(_) | Answer::Idle => {}
+            }
+        }
+        [first, self.remarks.clone(), unseen].concat()
     }
 
     /// Whether pgwake didn't get something that the table records.
@@ -346,8 +361,8 @@ fn ends(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
     let sample = facts.sample;
     let running = &sample.counts.running;
     let Some(jobs) = running.current() else {
-        let unseen =
-            if sample.shown_running().value() > Some(&0) { "all running jobs" } else { "running jobs" };
+        let sees_some = sample.shown_running().value().is_some();
+        let unseen = if sees_some { "all running jobs" } else { "running jobs" };
         return Answer::without(running, "running jobs", unseen);
     };
     if *jobs == 0 {
@@ -357,7 +372,7 @@ fn ends(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
         return Answer::without(&sample.leases, "leases", "how long jobs run");
     }
     match sample.counts.expired.current() {
-        Some(expired @ 1..) => Answer::Yes(counted(*expired, "expired lease")),
+        Some(expired @ 1..) => Answer::YesBut(counted(*expired, "expired lease")),
         // Only leases that workers keep renewing show that none of the unread jobs is abandoned.
         expired if sample.activity.are_leases_cut && (expired.is_none() || !facts.are_leases_renewed()) => {
             Answer::NotGot {
@@ -369,27 +384,25 @@ fn ends(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
         _ if verdicts.of(&job_runs_long::FINDING).verdict.why_unjudged().is_some() => {
             Answer::NotRecorded("how long jobs run")
         }
-        _ => Answer::Yes(about_runs(facts)),
+        _ => doubt_about_runs(facts).map_or_else(|| Answer::Yes("none stuck".to_owned()), Answer::YesBut),
     }
 }
 
-/// Says "none stuck" only if each run is short, or within a limit of its own. A stuck one may not have raised its alert yet.
-fn about_runs(facts: Facts<'_>) -> String {
+/// `None` only if each run is short, or within a limit of its own. A stuck one may not have raised its alert yet.
+fn doubt_about_runs(facts: Facts<'_>) -> Option<String> {
     let mut judge = LeaseJudge::new(facts);
     let mut uncompared = Vec::new();
     for lease in facts.leases() {
         match judge.standing(lease) {
-            Standing::Orphaned(_) => return "a job has lost its worker".to_owned(),
-            Standing::Long(_) => return "a job runs long".to_owned(),
+            Standing::Orphaned(_) => return Some("a job has lost its worker".to_owned()),
+            Standing::Long(_) => return Some("a job runs long".to_owned()),
             _ => uncompared.extend(judge.uncompared_s(lease).map(|seconds| (lease, seconds))),
         }
     }
     if let Some((lease, why)) = facts.doubt_about_holders(facts.leases()) {
-        return format!("job {}'s worker may have gone: {why}", lease.id);
+        return Some(format!("job {}'s worker may have gone: {why}", lease.id));
     }
-    let Some((lease, seconds)) = uncompared.into_iter().max_by(|a, b| a.1.total_cmp(&b.1)) else {
-        return "none stuck".to_owned();
-    };
+    let (lease, seconds) = uncompared.into_iter().max_by(|a, b| a.1.total_cmp(&b.1))?;
     let has = if lease.since.is_some() || lease.run.is_start_seen { "has" } else { "may have" };
-    format!("a job {has} run for {}, usual time unknown", age(seconds))
+    Some(format!("a job {has} run for {}, usual time unknown", age(seconds)))
 }

@@ -10,6 +10,7 @@ use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::rule::summary::{Spell, Summary};
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::views::shown_facts::first_facts;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stage {
@@ -47,6 +48,8 @@ pub(crate) struct Problem {
     acts_as: Option<&'static Finding>,
     /// Whether its evidence is weaker than its finding's title.
     is_guess: bool,
+    /// Says when it will warn, while it's pending.
+    pub warning: Option<String>,
     pub summary: Summary,
     pub since: Option<Since>,
     pub until: Option<DateTime<Utc>>,
@@ -65,6 +68,7 @@ impl Problem {
             level: finding.level,
             acts_as: None,
             is_guess: false,
+            warning: None,
             summary,
             since,
             until,
@@ -78,6 +82,11 @@ impl Problem {
             Stage::Recovering => self.finding.level.min(Level::Warn),
             Stage::Pending | Stage::Over | Stage::Ignored => Level::Ok,
         }
+    }
+
+    /// What's wrong, with its cause first.
+    pub(crate) fn sentence(&self) -> String {
+        self.summary.error.clone().unwrap_or_else(|| first_facts(&self.summary.evidence))
     }
 
     /// Whether it sets no level, and raises no suspicion.
@@ -170,8 +179,9 @@ pub(super) fn ignored_rows(grounds: Grounds<'_>) -> Vec<Problem> {
 
 fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -> Vec<Problem> {
     let facts = grounds.facts;
-    let said = headline::describe(finding, &judged);
+    let said = headline::describe(grounds, finding, &judged);
     let is_unchecked = judged.is_unchecked();
+    let warning = said.is_pending.then(|| judged.about_warning());
     let plain = Summary {
         title: said.headline,
         evidence: said.detail,
@@ -201,6 +211,7 @@ fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -
             level: if summary.is_harmless { said.level.min(finding.level) } else { said.level },
             acts_as: judged.acts_as,
             is_guess: judged.title.is_some(),
+            warning: warning.clone(),
             ..Problem::new(finding, stage, Spell { summary, since, until: None })
         });
     }

@@ -75,7 +75,7 @@ fn judge_growth(facts: Facts<'_>) -> Judged {
         return Judged::good("no");
     }
     Judged::bad(rate(growth))
-        .pending_until(facts.is_any_late())
+        .pending_until_late(facts)
         .blaming(facts.worst_type(|of| of.jobs as f64))
         .about(facts.largest_backlog())
         .because(format!(

@@ -1,17 +1,17 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::leases::lost_session::YOUNGER_SESSIONS;
+use crate::diagnosis::leases::lost_session::RESTARTED_SINCE;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::model::Lease;
 use crate::model::constants::STOPPED_AFTER_S;
+use crate::model::{Holder, Lease};
 use crate::text::age;
 
 finding! {
     name: "job-runs-long",
-    title: "a job takes far too long",
+    title: "a job is stuck",
     fires_when: "a job runs far longer than its type usually does, or beyond its limit. Without either, \
         after 15 minutes or an hour",
     gauge: Gauge::None,
@@ -60,12 +60,14 @@ fn judge(facts: Facts<'_>) -> Judged {
     let is_ripe = is_beyond_limit || run.seconds >= STOPPED_AFTER_S || facts.is_any_late();
     let mut judged =
         Judged::bad(s.quality_of_leases().counted(long.len() as u64, "job")).pending_until(is_ripe);
+    judged.case.ripe_in_s = Some((STOPPED_AFTER_S - run.seconds).ceil() as u64);
     if run.dated_by == DatedBy::OtherTimes {
-        judged.title = Some("a job probably takes far too long");
-    } else if matches!(run.limit.basis, Basis::ReplacedHolder) {
-        judged.title = Some("a job's worker has probably gone");
+        judged.title = Some("a job is probably stuck");
     }
-    let detail = format!("job {} {}{others}", lease.id, describe(facts, lease, run));
+    let by = if Holder::is_name(&lease.holder) { format!(" of {}", lease.holder) } else { String::new() };
+    let kind = if lease.job_type.is_empty() { String::new() } else { format!(" ({})", lease.job_type) };
+    let evidence = describe(facts, lease, run).join(" · ");
+    let detail = format!("{evidence} · job {}{kind}{by}{others}", lease.id);
     let stuck = Vec::from_iter(long.iter().map(|(lease, _)| *lease));
     super::as_cause_if(
         facts.is_held_up_by(&stuck),
@@ -79,42 +81,41 @@ fn began(clues: Clues<'_>) -> Option<Since> {
     Some(Since { at: lease.known_start()?, or_earlier: lease.since.is_none() && !lease.run.is_start_seen })
 }
 
-/// `has been locked for 4m00s by w1, and mail usually takes up to 0.2s; its worker may be alive`.
-pub(in crate::diagnosis) fn describe(facts: Facts<'_>, lease: &Lease, run: &LongRun) -> String {
-    let time = age(run.seconds);
-    let by = if lease.holder.is_empty() { String::new() } else { format!(" by {}", lease.holder) };
-    let held = match run.dated_by {
-        DatedBy::Start => format!("has been locked for {time}{by}"),
-        DatedBy::Watching => format!("has been locked for at least {time}{by}"),
-        DatedBy::OtherTimes => {
-            format!(
-                "may have been locked for {time}{by} (no start is recorded; its other times are a hint)"
-            )
-        }
+/// Why this job counts as stuck, with the cause first: `its worker is probably gone`, `held for 4m00s, usually up to 0.2s`.
+pub(in crate::diagnosis) fn describe(facts: Facts<'_>, lease: &Lease, run: &LongRun) -> Vec<String> {
+    let (time, limit) = (age(run.seconds), age(run.limit.seconds));
+    let mut held = match run.dated_by {
+        DatedBy::Start => format!("held for {time}"),
+        DatedBy::Watching => format!("held for at least {time}"),
+        DatedBy::OtherTimes => format!("probably held for {time}"),
     };
-    let kind = if lease.job_type.is_empty() { "a job" } else { &lease.job_type };
-    let limit = age(run.limit.seconds);
-    let compared = match run.limit.basis {
-        Basis::Heartbeat => {
-            return format!("has sent no heartbeat for {time} (limit {limit}), and is still locked{by}");
-        }
-        Basis::ReplacedHolder => {
-            let why = format!("{YOUNGER_SESSIONS}, and only others have started jobs since");
-            return format!("{held}, longer than {kind} takes; its worker has probably gone: {why}");
-        }
-        Basis::Configured => format!("the limit for {kind} is {limit}"),
-        Basis::Timeout => format!("its own timeout is {limit}"),
-        Basis::OwnPast { usual_s } => format!("{kind} usually takes up to {}", age(usual_s.max(0.1))),
-        Basis::OtherJobs => {
-            format!("other jobs have ended; without a usual time for {kind}, the limit is {limit}")
-        }
-        Basis::NoPast => format!("without a usual time for {kind}, the limit is {limit}"),
-    };
-    let doubt = facts.doubt_about_holders(std::slice::from_ref(lease));
-    let doubt = doubt.map_or_else(String::new, |(_, why)| format!(", but {why}, so it may have gone"));
     if run.lacks_heartbeat {
-        return format!("{held} without a heartbeat, and {compared}");
+        held += " without a heartbeat";
     }
-    let worker = if run.is_worker_alive { "counts as alive" } else { "may be alive" };
-    format!("{held}, and {compared}; its worker {worker}{doubt}")
+    let compared = match run.limit.basis {
+        Basis::Heartbeat => return vec![format!("no heartbeat for {time}, limit {limit}")],
+        Basis::ReplacedHolder => {
+            return vec!["its worker is probably gone".to_owned(), held, RESTARTED_SINCE.to_owned()];
+        }
+        Basis::Configured => format!("limit {limit}"),
+        Basis::Timeout => format!("its own timeout is {limit}"),
+        Basis::OwnPast { usual_s } => format!("usually up to {}", age(usual_s.max(0.1))),
+        Basis::OtherJobs => format!("limit {limit} without a usual time, and other jobs have ended"),
+        Basis::NoPast => format!("limit {limit} without a usual time"),
+    };
+    let mut all = vec![format!("{held}, {compared}")];
+    if !run.lacks_heartbeat {
+        match facts.doubt_about_holders(std::slice::from_ref(lease)) {
+            Some((_, why)) => {
+                all.insert(0, "its worker may be gone".to_owned());
+                all.push(why);
+            }
+            None if run.is_worker_alive => all.push("its worker counts as alive".to_owned()),
+            None => all.push("its worker may be alive".to_owned()),
+        }
+    }
+    if run.dated_by == DatedBy::OtherTimes {
+        all.push("no start is recorded; its other times are a hint".to_owned());
+    }
+    all
 }

@@ -107,6 +107,7 @@ fn case_of_all_waiting(facts: Facts<'_>) -> Case {
     let limits = facts.limits;
     let mut case = Case {
         is_young: work.owed_for_s.is_some_and(|seconds| seconds <= work.wait_limit_s),
+        ripe_in_s: work.owed_for_s.map(|seconds| (work.wait_limit_s - seconds).ceil() as u64),
         is_beyond_broken_for: limits.has_own_broken_for()
             && work.owed_for_s.is_none_or(|seconds| seconds >= limits.broken_for_s),
         ..Case::default()

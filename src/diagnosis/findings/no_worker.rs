@@ -91,7 +91,7 @@ fn find_absence(facts: Facts<'_>) -> Judged {
             .because(format!("{why} · {what}")),
         Presence::Gone { last, why } => {
             let culprit = last.map(|name| Culprit::Worker(name.to_owned()));
-            Judged::bad(figure).blaming(culprit).because(format!("{what} · {why}"))
+            Judged::bad(figure).blaming(culprit).because(format!("{why} · {what}"))
         }
         Presence::Unread(why) => Judged::lacking(why),
     }

@@ -40,14 +40,14 @@ fn judge(facts: Facts<'_>) -> Judged {
     let unheard = facts.about_unheard_wake_ups().map_or_else(String::new, |text| format!(" · {text}"));
     let title = has_beaten.then_some("workers are alive, but take no job");
     Judged { title, ..Judged::bad(age(still.seconds)) }
-        .pending_until(facts.is_any_late())
+        .pending_until_late(facts)
         .about(JobMatch::in_state(JobState::Ready))
         .because(format!(
-            "none has started for {}{}{unheard} · {} · {}",
+            "none has started for {}{unheard} · {} · {}{}",
             age(still.seconds),
-            facts.about_usual_pause(),
             facts.waiting(),
-            facts.about_workers()
+            facts.about_workers(),
+            facts.about_usual_pause()
         ))
         .advising(facts.on_demand_advice())
 }

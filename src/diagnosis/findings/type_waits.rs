@@ -40,25 +40,23 @@ fn judge(facts: Facts<'_>) -> Judged {
         types.retain(|of| oldest(of) <= facts.oldest() + SAME_AGE_S);
     }
     let Some((first, reason)) = types.iter().find_map(|of| Some((of, why_it_waits(facts, of)?))) else {
-        return judge_standstill(facts, &types).pending_until(facts.is_any_late());
+        return judge_standstill(facts, &types).pending_until_late(facts);
     };
     let waited = age(facts.wait_of(first));
     let since_read_s = (facts.sample.taken_at - backlog.taken_at).as_seconds_f64().max(0.0);
     let is_late = oldest(first) + since_read_s > facts.wait_limit(Some(&first.job_type));
     let culprit = Culprit::Type(first.job_type.clone());
+    let jobs = backlog
+        .ready
+        .value()
+        .map_or(Quality::Exact, |ready| ready.quality_of(&first.key))
+        .count(first.jobs);
+    let verb = if first.jobs == 1 { "job waits" } else { "jobs wait" };
     Judged::bad(format!("{} for {waited}", first.job_type))
         .pending_until(is_late)
         .blaming([culprit])
         .about(JobMatch::in_state(JobState::Ready).of_type(first))
-        .because(format!(
-            "{} {} wait for up to {waited} · {reason}",
-            backlog
-                .ready
-                .value()
-                .map_or(Quality::Exact, |ready| ready.quality_of(&first.key))
-                .count(first.jobs),
-            first.job_type
-        ))
+        .because(format!("{jobs} {} {verb} · {reason} · the oldest for {waited}", first.job_type))
 }
 
 /// No type gets done, and the workers don't say what they serve.

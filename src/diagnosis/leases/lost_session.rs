@@ -8,7 +8,7 @@ use crate::model::Lease;
 /// A library may round the time of a lock down, or take it just before it connects.
 const SAME_TIME: TimeDelta = TimeDelta::seconds(2);
 
-pub(in crate::diagnosis) const YOUNGER_SESSIONS: &str = "all workers' sessions are younger than its lock";
+pub(in crate::diagnosis) const RESTARTED_SINCE: &str = "all workers have restarted since";
 
 impl Facts<'_> {
     /// Whether workers keep a session, and all of theirs began after the last sign of this lease's holder.
@@ -37,7 +37,7 @@ impl Facts<'_> {
         leases: &'l [Lease],
     ) -> Option<(&'l Lease, String)> {
         if let Some(lease) = leases.iter().find(|lease| self.predates_sessions(lease)) {
-            return Some((lease, YOUNGER_SESSIONS.to_owned()));
+            return Some((lease, RESTARTED_SINCE.to_owned()));
         }
         if self.sample.ways.may_disconnect {
             return None;

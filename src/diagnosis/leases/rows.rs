@@ -68,14 +68,12 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     row.jobs = leases.len() as u64;
     if row.jobs > 1 {
         let probably = if longest.dated_by == DatedBy::OtherTimes { " probably" } else { "" };
-        row.title = format!(
-            "{}{probably} take far too long",
-            facts.sample.quality_of_leases().counted(row.jobs, "job")
-        );
+        row.title =
+            format!("{} are{probably} stuck", facts.sample.quality_of_leases().counted(row.jobs, "job"));
     }
     let compared = match longest.limit.basis {
         Basis::OwnPast { usual_s } => format!("usually {}", age(usual_s.max(0.1))),
-        Basis::ReplacedHolder => "only others start jobs".to_owned(),
+        Basis::ReplacedHolder => "its worker is probably gone".to_owned(),
         Basis::Heartbeat => format!("no heartbeat for {}", age(longest.seconds)),
         _ => format!("limit {}", age(longest.limit.seconds)),
     };

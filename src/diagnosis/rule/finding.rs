@@ -1,5 +1,7 @@
 //! A finding: one reason why work isn't getting done.
 
+use std::time::Duration;
+
 use super::culprit::Culprit;
 pub use super::policy::Level;
 use super::policy::{Case, Policy, Reason};
@@ -10,7 +12,7 @@ use crate::config::keys::Action;
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{CONFIRMED_FOR_S, FACT_IS_OVER_S, MARGIN};
 use crate::model::{JobMatch, Reading, Screen, Trouble};
-use crate::text::counted;
+use crate::text::{counted, time_text};
 
 /// One row of [`FINDINGS`](crate::diagnosis::FINDINGS). The headline, the alerts, `status`, `check`, the metrics and the runbooks come
 /// from it.
@@ -425,6 +427,22 @@ impl Judged {
             self.case.is_young = true;
         }
         self
+    }
+
+    /// It's pending until a job is late.
+    #[must_use]
+    pub(in crate::diagnosis) fn pending_until_late(mut self, facts: Facts<'_>) -> Self {
+        let late = facts.lateness();
+        self.case.ripe_in_s = Some((late.limit_s - late.seconds).ceil() as u64);
+        self.pending_until(facts.is_any_late())
+    }
+
+    /// `warns in 40s`, for a finding that's pending.
+    pub(crate) fn about_warning(&self) -> String {
+        match self.case.ripe_in_s {
+            Some(seconds) => format!("warns in {}", time_text(Duration::from_secs(seconds.max(1)))),
+            None => "no alarm yet".to_owned(),
+        }
     }
 
     /// Whether an alert must stay as it is. On a standby, the old primary's problem is over.

@@ -45,6 +45,8 @@ pub(in crate::diagnosis) enum Policy {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::diagnosis) struct Case {
     pub is_young: bool,
+    /// Seconds until it's no longer young, if that's known.
+    pub ripe_in_s: Option<u64>,
     pub explains: Option<Harm>,
     pub has_warning_symptom: bool,
     /// No deploy explains that.

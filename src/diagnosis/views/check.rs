@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use super::shown_facts::ShownFacts;
 use crate::diagnosis::assessment::alerts::QueueAlerts;
-use crate::diagnosis::assessment::headline::describe_pauses;
+use crate::diagnosis::assessment::headline::{describe_pauses, three_facts};
 use crate::diagnosis::assessment::health::Answer;
 use crate::diagnosis::assessment::ranking::rank;
 use crate::diagnosis::findings::oldest_ready;
@@ -161,7 +161,7 @@ fn check_health(sample: &Sample, tracker: &Watch, problems: &mut Problems) {
         match answer {
             Answer::NotGot { what, why } => problems.add_unknown(format!("{} {what}", sample.queue), why),
             Answer::NotRecorded(unseen) => _ = problems.unseen.insert(unseen),
-            Answer::TooEarly(_) | Answer::Yes(_) | Answer::Idle => {}
+            Answer::TooEarly(_) | Answer::Yes(_) | Answer::YesBut(_) | Answer::Idle => {}
         }
     }
     if sample.counts.failed.is_skipped() {
@@ -410,15 +410,7 @@ pub fn line(level: Level, text: &str) -> String {
 }
 
 fn describe_healthy(s: &Sample, tracker: &Watch) -> String {
-    let ready = &s.counts.ready;
-    let oldest = &s.vitals.oldest_ready;
-    let mut text = match ready.current() {
-        Some(jobs) => format!("{}: {}{jobs} ready", s.queue, ready.quality().mark()),
-        None => format!("{}: — ready", s.queue),
-    };
-    if let Some(Some(seconds)) = oldest.current() {
-        text += &format!(", oldest {}{}s", oldest.quality().mark(), short(*seconds));
-    }
+    let mut text = format!("{}: {}", s.queue, three_facts(tracker.facts(s)));
     if let Some(pauses) = describe_pauses(tracker.facts(s)) {
         text += &format!(", {pauses}");
         if let Some(jobs) = s.counts.paused.as_ref().and_then(quantity) {

@@ -150,6 +150,8 @@ pub(crate) fn verdict(name: &'static str, level: Level, headline: &str, detail: 
         level,
         headline: headline.to_owned(),
         detail: detail.to_owned(),
+        brief: detail.to_owned(),
+        notes: Vec::new(),
         since: None,
         is_pending: false,
     }

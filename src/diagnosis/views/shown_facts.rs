@@ -2,8 +2,23 @@
 
 use std::collections::HashSet;
 
+use crate::text::width;
+
 /// A finding's detail is a list of facts, with this between them.
 const BETWEEN: &str = " · ";
+
+/// The cells that a line of the verdict has in a terminal of 80 columns.
+const LINE: usize = 76;
+
+/// The sentence of a verdict: the first fact of its detail, and the second if both fit into a line.
+pub(crate) fn first_facts(detail: &str) -> String {
+    let mut facts = detail.split(BETWEEN);
+    let first = facts.next().unwrap_or_default();
+    match facts.next().map(|second| format!("{first}{BETWEEN}{second}")) {
+        Some(both) if width(&both) <= LINE => both,
+        _ => first.to_owned(),
+    }
+}
 
 #[derive(Debug, Default)]
 pub(crate) struct ShownFacts(HashSet<String>);
@@ -14,7 +29,7 @@ impl ShownFacts {
     }
 
     /// The facts of `detail` that are new. From now on, they count as shown.
-    pub(super) fn new_in<'a>(&mut self, detail: &'a str) -> Vec<&'a str> {
+    pub(crate) fn new_in<'a>(&mut self, detail: &'a str) -> Vec<&'a str> {
         detail.split(BETWEEN).filter(|fact| !fact.is_empty() && self.0.insert((*fact).to_owned())).collect()
     }
 
@@ -35,6 +50,12 @@ impl ShownFacts {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_sentence_has_whole_facts_only() {
+        assert_eq!(first_facts("w1 is dead · 12 ready · 3/s in"), "w1 is dead · 12 ready");
+        assert_eq!(first_facts(&format!("w1 is dead · {}", "x".repeat(70))), "w1 is dead");
+    }
 
     #[test]
     fn a_later_line_has_only_its_new_facts() {

@@ -203,7 +203,7 @@ fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
     if let Standing::Long(run) = standing {
         return because(
             job_runs_long::FINDING.name,
-            format!("it {}", job_runs_long::describe(facts, lease, &run)),
+            job_runs_long::describe(facts, lease, &run).join("; "),
         );
     }
     let doubt = match facts.doubt_about_holders(std::slice::from_ref(lease)) {

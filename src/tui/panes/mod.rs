@@ -19,10 +19,13 @@ use super::widgets::flow;
 use super::widgets::rows::Rows;
 use super::{Role, Ui, paint};
 use crate::config::keys::Action;
+use crate::diagnosis::ShownFacts;
 use page::Page;
 
 /// The dialog shows at most this many rows.
 const MOST_ROWS: usize = 1_000;
+/// The title of a pane that adds to the verdict.
+const EVIDENCE: &str = "Evidence";
 
 /// Draws the pane and the charts as far as the terminal has room for them, and returns the area for the lists.
 pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
@@ -75,7 +78,30 @@ pub(super) fn draw_verdict_of_row(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
 
 /// The title and all rows, for a dialog that scrolls.
 pub(super) fn in_full(ui: Ui<'_>, cells: usize) -> (String, Rows) {
-    describe(Page::new(ui, cells, MOST_ROWS))
+    let (title, rows) = describe(Page::new(ui, cells, MOST_ROWS));
+    let has_row = ui.app.table(ui.app.list()).selection.key().is_some();
+    if !ui.app.explains_verdict() || !has_row || ui.app.diagnosis(ui.now).since.is_some() {
+        return (title, rows);
+    }
+    let mut page = Page::new(ui, cells, MOST_ROWS);
+    let headline = verdict(&mut page);
+    page.heading(&title);
+    page.rows.extend(rows);
+    (headline, page.rows)
+}
+
+/// Adds the evidence that the screen doesn't show, and returns the title.
+fn verdict(page: &mut Page<'_>) -> String {
+    let found = page.ui.app.diagnosis(page.ui.now);
+    let shown = if page.is_in_full() {
+        String::new()
+    } else {
+        [&[found.brief], &found.notes[..]].concat().join(" · ")
+    };
+    for fact in ShownFacts::of(&shown).new_in(&found.detail) {
+        page.text(fact, Role::Text);
+    }
+    if page.is_in_full() { found.headline } else { EVIDENCE.to_owned() }
 }
 
 fn describe(mut page: Page<'_>) -> (String, Rows) {
@@ -107,12 +133,9 @@ fn without_row(page: &mut Page<'_>) -> String {
     let title = match app.problem_rows(page.ui.now).first() {
         Some(worst) => problems::problem(page, worst),
         None => {
-            let verdict = app.diagnosis(page.ui.now);
-            for part in verdict.detail.split(" · ") {
-                page.text(part, Role::Text);
-            }
+            let title = verdict(page);
             problems::work(page);
-            verdict.headline
+            title
         }
     };
     events::list_recent(page);

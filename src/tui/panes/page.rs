@@ -84,7 +84,9 @@ impl<'a> Page<'a> {
 
     /// Adds the problems whose evidence points to this row.
     pub(super) fn problems(&mut self, is_this: impl Fn(&Culprit) -> bool) {
-        for (finding, judged) in self.ui.app.problems(self.ui.now) {
+        let shown = if self.is_in_full() { 0 } else { 1 };
+        // A pane leaves out the worst, which is in the verdict.
+        for (finding, judged) in self.ui.app.problems(self.ui.now).into_iter().skip(shown) {
             if judged.culprits.iter().any(&is_this) {
                 self.gap();
                 let badge = Badge::of(finding.level_for(&judged), judged.is_pending());

@@ -21,7 +21,16 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
     let since = row.since.map(|since| {
         format!("{}{}", app.short_clock(since.at, now), if since.or_earlier { " or earlier" } else { "" })
     });
-    page.text(&without_error(&summary.evidence, summary.error.as_ref()), Role::Title);
+    let evidence = without_error(&summary.evidence, summary.error.as_ref());
+    // The verdict has the sentence of the worst problem, and the title, start and damage of each.
+    let is_on_screen = !page.is_in_full();
+    let is_worst = app.problem_rows(page.ui.now).first().is_some_and(|worst| worst.is_same(row));
+    let has_sentence = is_on_screen && is_worst && !row.is_quiet();
+    let shown = if has_sentence { row.sentence() } else { String::new() };
+    for fact in ShownFacts::of(&shown).new_in(&evidence) {
+        page.text(fact, Role::Text);
+    }
+    page.gap();
     let (last, first): (Vec<Remedy>, Vec<Remedy>) =
         usable(page.ui, &summary.remedies).into_iter().partition(|remedy| *remedy == Remedy::GiveUp);
     for remedy in first {
@@ -32,13 +41,15 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
         offer(page, remedy.key(), describe(row, remedy).as_deref());
     }
     page.gap();
-    if summary.stuck.is_none() {
-        page.text(&summary.damage, Role::Text);
+    if !is_on_screen {
+        if summary.stuck.is_none() {
+            page.text(&summary.damage, Role::Text);
+        }
+        page.fields([
+            ("began", since.unwrap_or_default()),
+            ("ended", row.until.map(|until| app.short_clock(until, now)).unwrap_or_default()),
+        ]);
     }
-    page.fields([
-        ("began", since.unwrap_or_default()),
-        ("ended", row.until.map(|until| app.short_clock(until, now)).unwrap_or_default()),
-    ]);
     if let Some(stuck) = &summary.stuck {
         stuck_jobs(page, stuck);
     }
@@ -46,8 +57,14 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
         let cause = summary.cause();
         let whole =
             app.causes().into_iter().find(|it| Some(&it.cause) == cause).and_then(|it| it.example.as_ref());
-        page.heading("Error");
-        page.text(whole.unwrap_or(error), Role::Warn);
+        let whole = whole.unwrap_or(error);
+        // Its first line is in the verdict.
+        let rest =
+            if has_sentence { whole.split_once('\n').map(|(_, rest)| rest) } else { Some(whole.as_str()) };
+        if let Some(text) = rest {
+            page.heading("Error");
+            page.text(text, Role::Warn);
+        }
     }
     let mut said = ShownFacts::of(&summary.evidence);
     for effect in &row.consequences {
@@ -65,7 +82,7 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
     if !page.is_in_full() {
         page.gap();
         offer(page, Action::Details, Some("why this level, and how to quiet it"));
-        return summary.title.clone();
+        return super::EVIDENCE.to_owned();
     }
     if let Some(quieting) = app.finding_facts(page.ui.now).and_then(|facts| row.quieting(facts)) {
         page.heading("If this is normal");

@@ -1,9 +1,8 @@
-//! The text of one problem, or of the verdict, broken into the lines that it gets.
+//! The text of one problem, or of the verdict.
 
 use super::keys::{self, Offer};
-use crate::diagnosis::Diagnosis;
-use crate::diagnosis::{Level, Problem, Stage};
-use crate::text::{width, wrap};
+use crate::diagnosis::{Diagnosis, Level, Problem, Stage};
+use crate::text::width;
 use crate::tui::Ui;
 use crate::tui::paint::{pieces_width, shorten_middle};
 
@@ -19,12 +18,10 @@ pub(super) struct Entry {
     pub level: Option<Level>,
     pub is_pending: bool,
     pub title: String,
-    /// The start and the damage.
-    head: String,
-    /// It begins on the next line, unless all fits into one.
-    rest: Vec<String>,
-    /// The consequences, which are left out unless they fit whole.
-    effects: Option<String>,
+    /// The facts for the title's line. One that doesn't fit is left out.
+    beside: Vec<String>,
+    /// The first entry has it below the title.
+    pub sentence: Option<String>,
     pub offer: Option<Offer>,
     /// Its place among the problems.
     pub place: Option<usize>,
@@ -32,18 +29,24 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    pub(super) fn of_verdict(verdict: Diagnosis) -> Self {
-        Self {
+    pub(super) fn of_verdict(ui: Ui<'_>, verdict: &Diagnosis, columns: u16) -> Self {
+        let mut entry = Self {
             level: Some(verdict.level),
             is_pending: verdict.is_pending,
-            title: verdict.headline,
-            head: verdict.detail,
-            rest: Vec::new(),
-            effects: None,
-            offer: None,
+            title: verdict.headline.clone(),
+            beside: vec![verdict.brief.clone()],
+            sentence: None,
+            offer: keys::explain(ui),
             place: None,
             is_selected: false,
+        };
+        if width(&verdict.brief) > entry.room_beside(ui, columns) {
+            entry.offer = None;
         }
+        if width(&verdict.brief) > entry.room_beside(ui, columns) {
+            entry.sentence = entry.beside.pop();
+        }
+        entry
     }
 
     pub(super) fn of_problem(
@@ -54,121 +57,50 @@ impl Entry {
         columns: u16,
     ) -> Self {
         let summary = &row.summary;
-        let mut head = Vec::from_iter(describe_time(ui, row, columns));
-        if matches!(row.stage, Stage::Pending | Stage::Ignored) {
-            head.insert(0, row.stage.word().to_owned());
+        let mut beside = Vec::from_iter(row.warning.clone());
+        if row.stage == Stage::Ignored {
+            beside.push(row.stage.word().to_owned());
         }
-        let mut rest = Vec::new();
-        if summary.damage.is_empty() {
-            head.push(summary.evidence.clone());
-        } else {
-            head.push(summary.damage.clone());
-            rest.push(summary.error.as_ref().unwrap_or(&summary.evidence).clone());
+        beside.extend(describe_time(ui, row, columns));
+        // The sentence has the damage of stuck jobs.
+        if !summary.damage.is_empty() && summary.stuck.is_none() {
+            beside.insert(if row.is_quiet() { 0 } else { beside.len() }, summary.damage.clone());
         }
-        if place == 0
-            && let Some(assumption) = ui.app.sample().and_then(|s| s.ways.zone_assumption.clone())
-        {
-            // A narrow screen cuts the end.
-            const WIDE: u16 = 140;
-            if columns < WIDE {
-                head.insert(head.len() - 1, "time zone assumed".to_owned());
-            } else {
-                rest.push(assumption);
-            }
-        }
-        if place == 0
-            && let Some(assumption) = ui.app.sample().and_then(|s| s.ways.ready_assumption.clone())
-        {
-            rest.insert(0, assumption);
-        }
-        let effects: Vec<&str> = row.consequences.iter().map(|it| it.summary.title.as_str()).collect();
-        let link = if row.is_proven_cause() { "as a result," } else { "also:" };
         Self {
             level: (!row.is_quiet()).then(|| row.level()),
             is_pending: row.stage == Stage::Pending,
             title: shorten_middle(&summary.title, usize::from(columns / 2).max(36)),
-            head: head.join(" · "),
-            rest,
-            effects: (!effects.is_empty()).then(|| format!("{link} {}", effects.join(", "))),
+            beside,
+            sentence: Some(row.sentence()),
             offer: keys::of_row(ui, row, is_selected),
             place: Some(place),
             is_selected,
         }
     }
 
-    pub(super) fn add(&mut self, text: String) {
-        self.rest.push(text);
-    }
-
     /// Cells between the title and the key.
-    pub(super) fn room_beside(&self, ui: Ui<'_>, columns: u16) -> usize {
+    fn room_beside(&self, ui: Ui<'_>, columns: u16) -> usize {
         let key = self.offer.map_or(0, |offer| pieces_width(&offer.pieces(ui)) + 2 + usize::from(MARGIN));
         usize::from(columns - INDENT).saturating_sub(width(&self.title) + 2 + key)
     }
 
-    /// The text beside the title, and the lines below. The last one is too long if `most` lines aren't enough.
-    pub(super) fn lines(&self, ui: Ui<'_>, columns: u16, most: usize) -> Vec<String> {
-        let room = self.room_beside(ui, columns);
-        let mut whole = self.head.clone();
-        for part in &self.rest {
-            whole += &format!(" · {part}");
-        }
-        if let Some(effects) = &self.effects {
-            let lines = self.break_up(format!("{whole} · {effects}"), room, columns, most);
-            let last_room = if lines.len() == 1 { room } else { usize::from(columns - INDENT) };
-            if lines.last().is_some_and(|last| width(last) <= last_room) {
-                return lines;
-            }
-        }
-        let mut lines = self.break_up(whole, room, columns, most);
-        // A fact that doesn't fit is left out whole, if another one stays.
-        let last_room = if lines.len() == 1 { room } else { usize::from(columns - INDENT) };
-        let least = if lines.len() == 1 { self.head.len() + 1 } else { 1 };
-        if let Some(last) = lines.last_mut() {
-            let end = last_fitting(last, " · ", last_room);
-            if end >= least {
-                last.truncate(end);
-            }
-        }
-        lines
-    }
-
-    fn break_up(&self, whole: String, room: usize, columns: u16, most: usize) -> Vec<String> {
-        /// Fewer cells of a sentence than this say nothing.
-        const USEFUL: usize = 20;
-        if width(&whole) <= room || most == 1 && width(&self.head) + USEFUL <= room {
-            return vec![whole];
-        }
-        if most == 1 {
-            return vec![self.head.clone()];
-        }
-        // A sentence that wraps around the key is hard to read, so it does that only for lack of room.
-        let mut lines = break_at(&whole, last_fitting(&self.head, " · ", room), columns);
-        if lines.len() > most || lines[0].is_empty() {
-            lines = break_at(&whole, last_fitting(&self.head, " ", room), columns);
-        }
-        if lines.len() > most {
-            let last = lines.split_off(most - 1).join(" ");
-            lines.push(last);
-        }
-        lines
+    /// The text beside the title. An entry of one line ends with its sentence, if there's room.
+    pub(super) fn text_beside(&self, ui: Ui<'_>, columns: u16, is_one_line: bool) -> String {
+        let sentence = self.sentence.iter().filter(|_| is_one_line);
+        fitting(self.beside.iter().chain(sentence), self.room_beside(ui, columns))
     }
 }
 
-fn break_at(text: &str, at: usize, columns: u16) -> Vec<String> {
-    let (beside, below) = text.split_at(at);
-    let mut lines = vec![beside.trim_end_matches(" ·").to_owned()];
-    lines.extend(wrap(below.trim_start_matches([' ', '·']), usize::from(columns - INDENT)));
-    lines
-}
-
-/// The end of the last part that fits into `cells`.
-fn last_fitting(text: &str, separator: &str, cells: usize) -> usize {
-    if width(text) <= cells {
-        return text.len();
+/// Joins the facts that fit whole.
+pub(super) fn fitting<'a>(facts: impl IntoIterator<Item = &'a String>, cells: usize) -> String {
+    let mut line = String::new();
+    for fact in facts {
+        let longer = if line.is_empty() { fact.clone() } else { format!("{line} · {fact}") };
+        if width(&longer) <= cells {
+            line = longer;
+        }
     }
-    let gaps = text.match_indices(separator).map(|(at, _)| at);
-    gaps.take_while(|at| width(&text[..*at]) <= cells).last().unwrap_or(0)
+    line
 }
 
 fn describe_time(ui: Ui<'_>, row: &Problem, columns: u16) -> Option<String> {

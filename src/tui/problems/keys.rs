@@ -27,7 +27,6 @@ impl Offer {
 
     fn of_key(ui: Ui<'_>, action: Action) -> Option<Self> {
         let word = match action {
-            Action::Causes => "why",
             Action::Job(action) => action.word(),
             _ => ui.app.keys().binding(action)?.short,
         };
@@ -72,7 +71,7 @@ pub(super) fn of_row(ui: Ui<'_>, row: &Problem, is_selected: bool) -> Option<Off
     });
     let Some(&best) = safe.first() else {
         if row.summary.stuck.is_some() || row.summary.may_retry {
-            return Some(Offer { needs_cursor: !is_selected, ..Offer::new(Action::Open, "look") });
+            return Some(Offer { needs_cursor: !is_selected, ..Offer::of_key(ui, Action::Open)? });
         }
         return toward_culprit(ui, row);
     };
@@ -140,14 +139,16 @@ pub(super) fn resume(ui: Ui<'_>) -> Option<Offer> {
     Some(Offer::new(Action::Show(Screen::Jobs), "paused jobs"))
 }
 
-/// The key for a guessed table, or for another table that looks like a queue.
-pub(super) fn table(ui: Ui<'_>) -> Option<Offer> {
+/// The key for the evidence of a verdict that has no row. The key bar of the other screens has it for their rows.
+pub(super) fn explain(ui: Ui<'_>) -> Option<Offer> {
+    Offer::of_key(ui, Action::Details).filter(|_| ui.app.explains_verdict() && ui.app.sample().is_some())
+}
+
+/// The key for another table that looks like a queue.
+pub(super) fn other_table(ui: Ui<'_>) -> Option<Offer> {
     let app = ui.app;
-    if app.playing().is_some() {
+    if app.playing().is_some() || app.facts().is_some_and(|facts| facts.is_guessed) {
         return None;
-    }
-    if app.facts().is_some_and(|facts| facts.is_guessed) {
-        return Some(Offer::new(Action::Table, "how pgwake reads this table"));
     }
     let has_other = app.live().offers.iter().any(|offer| offer.doubt.is_none());
     has_other.then(|| Offer::new(Action::Table, "another table looks like a queue"))

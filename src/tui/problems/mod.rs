@@ -1,4 +1,4 @@
-//! The three lines below the tabs: the problems, or else why the queue is healthy and what's left to do.
+//! The lines below the tabs: the problems, or else that the queue is healthy. Notes and other queues follow.
 
 mod entry;
 mod keys;
@@ -13,49 +13,78 @@ use super::state::lists::List;
 use super::state::table::Row;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Scope};
-use crate::diagnosis::Level;
-use crate::diagnosis::describe_pauses;
 use crate::diagnosis::views::queue_row::QueueRow;
-use crate::text::count;
-use entry::{Entry, INDENT};
+use crate::diagnosis::{Diagnosis, Level};
+use crate::text::{count, width, wrap};
+use entry::{Entry, INDENT, fitting};
 use keys::Offer;
 
-pub(super) const LINES: u16 = 3;
+/// The verdict always gets this many lines, so that a problem moves nothing below it.
+pub(super) const LINES: u16 = 2;
+/// The lines for the titles of problems, and for those that don't fit.
+const TITLE_LINES: usize = 3;
 
-/// Returns the number of lines that aren't empty.
+/// Returns the number of lines that it has used. `area` has the most that it may use.
 pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> u16 {
-    let mut shown = entries(ui, area.width);
+    let verdict = ui.app.diagnosis(ui.now);
+    let mut shown = entries(ui, &verdict, area.width);
     let elsewhere = ui.app.trouble_elsewhere(ui.now);
-    let mut offers: Vec<Offer> = keys::table(ui).into_iter().chain(keys::resume(ui)).collect();
-    let needs_last_line =
-        shown.len() > usize::from(LINES) || elsewhere.is_some() || shown.len() == 1 && !offers.is_empty();
-    let lines = usize::from(LINES) - usize::from(needs_last_line);
-    let hidden = hide_overflow(&mut shown, lines);
-    // A lesson needs the lines more than the evidence of health does.
+    let has_more = shown.len() > TITLE_LINES || elsewhere.is_some();
+    let hidden = hide_overflow(&mut shown, TITLE_LINES - usize::from(has_more));
+    let offers: Vec<Offer> = keys::other_table(ui).into_iter().chain(keys::resume(ui)).collect();
+    // A lesson needs the lines more than the notes of a healthy queue do.
     let has_lesson = ui.app.world().guide.as_ref().is_some_and(|(guide, _)| guide.lesson.is_some());
-    let is_brief = has_lesson && shown.iter().all(|entry| entry.level == Some(Level::Ok));
-    let y = draw_entries(ui, buf, area, &shown, if is_brief { shown.len() } else { lines });
-    if y == area.bottom() {
-        return LINES;
+    let notes = if has_lesson && verdict.level == Level::Ok { &[] } else { &verdict.notes[..] };
+    let spare = usize::from(area.height).saturating_sub(shown.len() + usize::from(has_more));
+    let mut y = draw_entries(ui, buf, area, &shown, spare);
+    let end = area.bottom() - u16::from(has_more);
+    if y < end && (!notes.is_empty() || !offers.is_empty()) {
+        y = draw_notes(ui, buf, Rect { y, height: end - y, ..area }, notes, &offers);
     }
     let mut line = Rect { y, height: 1, ..area };
-    if elsewhere.is_none() && is_new_to_demo(ui) {
-        draw_welcome(ui, buf, line);
-        return y + 1 - area.y;
-    }
     if !hidden.is_empty() {
         line = draw_more(ui, buf, line, &hidden, elsewhere.is_none());
     }
     if let Some(other) = elsewhere {
-        line = draw_other_queue(ui, buf, line, &other.row, other.more);
+        draw_other_queue(ui, buf, line, &other.row, other.more);
+    } else if y < area.bottom() && is_new_to_demo(ui) {
+        draw_welcome(ui, buf, line);
+        y += 1;
     }
-    if hidden.is_empty() && shown.iter().any(|entry| entry.place.is_some() && entry.level.is_some()) {
-        offers.push(Offer::new(Action::Alerts, "what to do"));
+    y + u16::from(has_more) - area.y
+}
+
+/// `text` in at most `most` lines. Only a long name or error loses its middle.
+fn lines_of(text: &str, columns: u16, most: usize) -> Vec<String> {
+    let cells = usize::from(columns - INDENT);
+    let mut lines = wrap(text, cells);
+    if most == 0 {
+        lines.clear();
+    } else if lines.len() > most {
+        let rest = lines.split_off(most - 1).join(" ");
+        lines.push(shorten_middle(&rest, cells));
+    }
+    lines
+}
+
+/// Draws the first note, and as many others and keys as fit behind it. Returns the first free line.
+fn draw_notes(ui: Ui<'_>, buf: &mut Buffer, area: Rect, notes: &[String], offers: &[Offer]) -> u16 {
+    let cells = usize::from(area.width - INDENT);
+    let lines = match notes.first() {
+        Some(first) if width(first) > cells => lines_of(first, area.width, area.height.min(2).into()),
+        _ => vec![fitting(notes, cells)],
+    };
+    let mut rest = area;
+    for (y, text) in (area.y..).zip(&lines) {
+        let end =
+            paint::draw_text(buf, area.x + INDENT, y, area.width - INDENT, text, ui.style(Role::Text));
+        rest = from(Rect { y, height: 1, ..area }, if text.is_empty() { end } else { end + 2 });
     }
     for offer in offers {
-        line = draw_offer(ui, buf, from(line, line.x + INDENT), offer);
+        rest = draw_offer(ui, buf, rest, *offer);
+        rest = from(rest, rest.x + 2);
     }
-    y - area.y + u16::from(line.x > area.x)
+    area.y + lines.len() as u16
 }
 
 /// Whether this is the demo, and nothing has happened in it yet.
@@ -77,26 +106,17 @@ fn draw_welcome(ui: Ui<'_>, buf: &mut Buffer, line: Rect) {
     }
 }
 
-fn entries(ui: Ui<'_>, columns: u16) -> Vec<Entry> {
+fn entries(ui: Ui<'_>, verdict: &Diagnosis, columns: u16) -> Vec<Entry> {
     let app = ui.app;
     let rows = app.problem_rows(ui.now);
     let mut entries = Vec::new();
-    if rows.first().is_none_or(|worst| worst.level() == Level::Ok) {
-        let verdict = app.diagnosis(ui.now);
-        if rows.first().is_none_or(|worst| worst.finding.name != verdict.name) {
-            entries.push(Entry::of_verdict(verdict));
-        }
+    if rows.first().is_none_or(|worst| worst.level() == Level::Ok && worst.finding.name != verdict.name) {
+        entries.push(Entry::of_verdict(ui, verdict, columns));
     }
     for (place, row) in rows.iter().enumerate() {
         let is_selected =
             app.list() == List::Problems && app.table(List::Problems).selection.is_on(&row.key());
-        let mut entry = Entry::of_problem(ui, row, place, is_selected, columns);
-        if entries.is_empty()
-            && let Some(paused) = app.finding_facts(ui.now).and_then(describe_pauses)
-        {
-            entry.add(paused);
-        }
-        entries.push(entry);
+        entries.push(Entry::of_problem(ui, row, place, is_selected, columns));
     }
     entries
 }
@@ -111,15 +131,15 @@ fn hide_overflow(entries: &mut Vec<Entry>, lines: usize) -> Vec<Entry> {
     entries.split_off(lines)
 }
 
-/// Spare lines go to the worst problem first, so that no row moves with the cursor. Returns the first free line.
-fn draw_entries(ui: Ui<'_>, buf: &mut Buffer, area: Rect, entries: &[Entry], lines: usize) -> u16 {
-    let mut spare = lines - entries.len();
+/// Only the first entry gets `spare` lines, so that no row moves with the cursor. Returns the first free line.
+fn draw_entries(ui: Ui<'_>, buf: &mut Buffer, area: Rect, entries: &[Entry], spare: usize) -> u16 {
     let mut y = area.y;
     for entry in entries {
-        let text = entry.lines(ui, area.width, 1 + spare);
+        let most = if y == area.y { spare.min(2) } else { 0 };
+        let mut text = vec![entry.text_beside(ui, area.width, most == 0)];
+        text.extend(entry.sentence.iter().flat_map(|sentence| lines_of(sentence, area.width, most)));
         let own = Rect { y, height: text.len() as u16, ..area };
         draw_entry(ui, buf, own, entry, &text);
-        spare -= text.len() - 1;
         y = own.bottom();
     }
     y
@@ -135,12 +155,10 @@ fn draw_entry(ui: Ui<'_>, buf: &mut Buffer, area: Rect, entry: &Entry, text: &[S
     let cursor = if entry.is_selected { "▶" } else { " " };
     let title = format!("{cursor}{} {} ", badge.symbol, entry.title);
     let mut x = paint::draw_text(buf, area.x, area.y, area.width, &title, style) + 1;
-    let mut cells = entry.room_beside(ui, area.width) as u16;
     let role = if entry.level.is_some() { Role::Text } else { Role::Dim };
     for (y, line) in (area.y..).zip(text) {
-        paint::draw_text(buf, x, y, cells, line, ui.style(role));
+        paint::draw_text(buf, x, y, area.right().saturating_sub(x), line, ui.style(role));
         x = area.x + INDENT;
-        cells = area.width - INDENT;
     }
     if let Some(offer) = entry.offer {
         let x = area.right().saturating_sub(pieces_width(&offer.pieces(ui)) as u16 + entry::MARGIN);

@@ -41,6 +41,11 @@ impl App {
             && !matches!(self.screen, Screen::Overview | Screen::WakeUps)
     }
 
+    /// Whether the details in full begin with the evidence of the verdict. A problem and a figure have their own.
+    pub(crate) fn explains_verdict(&self) -> bool {
+        self.shows(Screen::Overview) && !matches!(self.list(), List::Problems | List::Tiles)
+    }
+
     /// Rows for the charts below the list. They depend only on the terminal, so that the list never jumps.
     pub(crate) fn rows_below_list(&self, (columns, rows): (u16, u16)) -> u16 {
         if self.has_pane(columns) && rows >= CHARTS_FROM { (rows / 3).min(24) } else { 0 }
@@ -61,7 +66,8 @@ impl App {
 }
 
 pub(super) fn open(app: &mut App, now: Now) {
-    if app.shows(Screen::WakeUps) || app.table(app.list()).selection.key().is_none() {
+    let has_row = !app.shows(Screen::WakeUps) && app.table(app.list()).selection.key().is_some();
+    if !has_row && !app.explains_verdict() {
         return notice(app, "no row is selected", now);
     }
     app.dialog = Some(Dialog::Details { top: 0 });

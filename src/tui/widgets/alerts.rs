@@ -108,7 +108,7 @@ fn line(
     let (mark, role, word) = match state.phase {
         Phase::Firing { since: at } => (level_symbol(alert.level), Role::for_level(alert.level), since(at)),
         Phase::Pending { .. } if judged.is_some_and(Judged::is_pending) => {
-            ("○", Role::Warn, "pending".to_owned())
+            ("○", Role::Warn, judged.map(Judged::about_warning).unwrap_or_default())
         }
         // The alert waits for a harm.
         Phase::Pending { .. } if judged.is_some_and(|judged| alert.level_for(judged) < alert.level) => {
@@ -116,7 +116,7 @@ fn line(
         }
         Phase::Pending { .. } => {
             let (seen, of) = (state.seen_s, facts.map_or(0.0, |f| alert.fires_after_s(f)));
-            ("○", Role::Warn, format!("{} of {}", whole_seconds(seen), whole_seconds(of)))
+            ("○", Role::Warn, format!("fires in {}", whole_seconds((of - seen).ceil())))
         }
         Phase::Ok if is_skipped => ("·", Role::Dim, String::new()),
         Phase::Ok if unknown.is_some() => ("?", Role::Unknown, String::new()),
@@ -125,6 +125,8 @@ fn line(
     let state = match (state.phase, &unknown) {
         (Phase::Ok, _) if is_skipped => "skipped",
         (Phase::Ok, Some(_)) => "unknown",
+        // The time says so.
+        (Phase::Pending { .. }, _) if cells >= 66 => "",
         (phase, _) => phase.word(),
     };
     let loud = !matches!(role, Role::Ok | Role::Unknown | Role::Dim);

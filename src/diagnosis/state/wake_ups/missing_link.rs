@@ -205,6 +205,10 @@ impl<'a> Facts<'a> {
         Some(format!("claimed within {}", age(bound)))
     }
 
+    pub(in crate::diagnosis) fn do_wake_ups_work(&self) -> bool {
+        self.polling().is_none() && self.lacking().is_none()
+    }
+
     /// The three links, for the Wake-ups screen. `None` if pgwake doesn't listen, or if all is well and workers report their own times.
     pub(crate) fn describe_chain(&self) -> Option<ChainText> {
         let heard = self.heard?;
