@@ -135,7 +135,7 @@ fn ascii_for(symbol: &str) -> &'static str {
     match symbol {
         "─" | "—" => "-",
         "━" => "=",
-        "│" | "┃" => "|",
+        "│" | "┃" | "╻" => "|",
         "╭" | "╮" | "╰" | "╯" | "└" | "┐" => "+",
         "✔" => "v",
         "▲" => "!",
@@ -185,6 +185,11 @@ pub(super) struct Badge {
 }
 
 impl Badge {
+    /// The mark of a sick row or figure. At the level ok, its problem raises no alarm yet.
+    pub(super) fn of_mark(level: Level) -> Self {
+        Self::of(level, true)
+    }
+
     /// What's pending is ok, but mustn't look healthy.
     pub(super) fn of(level: Level, is_pending: bool) -> Self {
         if is_pending && level == Level::Ok {

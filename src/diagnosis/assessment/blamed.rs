@@ -1,9 +1,11 @@
 //! The workers and types that lists mark as sick.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
+use super::problem::Problem;
 use crate::diagnosis::rule::culprit::Culprit;
-use crate::diagnosis::rule::finding::{Finding, Judged, Rows, Verdict};
+use crate::diagnosis::rule::figures::{CLAIM_SUCCESS, OLDEST, QUEUE_USAGE};
+use crate::diagnosis::rule::finding::{Finding, Judged, Level, Rows, Verdict};
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::facts::Facts;
 
@@ -11,48 +13,60 @@ use crate::diagnosis::state::facts::Facts;
 const FAILURES: u64 = 3;
 
 /// The types and workers that have a part in a problem. A finding names only the worst of them.
+///
+/// Each has the level of its problem, so that a row and the verdict have the same mark. Ok means no alarm yet.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Blamed {
-    pub workers: HashSet<String>,
+    pub workers: HashMap<String, Level>,
     /// Running jobs, by id.
     pub jobs: HashSet<String>,
-    pub types: HashSet<String>,
+    pub types: HashMap<String, Level>,
     pub late_types: HashSet<String>,
     pub failing_types: HashSet<String>,
-    pub do_jobs_fail: bool,
+    /// `None` unless jobs fail.
+    pub failing: Option<Level>,
+    /// `None` unless a problem has stuck jobs.
+    pub stuck: Option<Level>,
+    /// These are `None` while their figure is fine.
+    pub oldest: Option<Level>,
+    pub claims: Option<Level>,
+    pub notify_queue: Option<Level>,
+}
+
+fn raise(levels: &mut HashMap<String, Level>, name: String, level: Level) {
+    let worst = levels.entry(name).or_insert(level);
+    *worst = level.max(*worst);
+}
+
+/// A finding may tolerate a value that's beyond its limit. That still gets a mark.
+fn of_figure(ranked: &[(&'static Finding, Judged)], figure: &str, is_beyond_limit: bool) -> Option<Level> {
+    let bad =
+        ranked.iter().filter(|(finding, judged)| finding.rates(figure) && judged.verdict == Verdict::Bad);
+    bad.map(|(finding, judged)| finding.level_for(judged)).max().or(is_beyond_limit.then_some(Level::Ok))
 }
 
 impl Blamed {
-    pub(super) fn find(facts: Facts<'_>, problems: &[(&'static Finding, Judged)]) -> Self {
-        let mut blamed = Self::default();
-        for (finding, judged) in problems {
-            if let Rows::By(rows) | Rows::Amended(rows) = finding.rows
-                && judged.verdict == Verdict::Bad
-                && judged.culprits.iter().any(|culprit| matches!(culprit, Culprit::Lease(_)))
-            {
-                for stuck in rows(facts, Summary::default()).into_iter().filter_map(|row| row.stuck) {
-                    blamed.workers.extend(stuck.holders);
-                    blamed.jobs.extend(stuck.ids);
-                }
-            }
-        }
-        for culprit in problems.iter().flat_map(|(_, judged)| judged.culprits.clone()) {
-            match culprit {
-                Culprit::Worker(name) => _ = blamed.workers.insert(name),
-                Culprit::Type(name) => _ = blamed.types.insert(name),
-                Culprit::Failures { job_type, .. } => {
-                    blamed.do_jobs_fail = true;
-                    blamed.failing_types.extend(job_type);
-                }
-                _ => {}
-            }
+    pub(super) fn find(facts: Facts<'_>, ranked: &[(&'static Finding, Judged)], rows: &[Problem]) -> Self {
+        let (vitals, limits) = (&facts.sample.vitals, facts.thresholds());
+        let oldest_s = vitals.oldest_ready.current().copied().flatten();
+        let success = vitals.claim_success.current().copied().flatten();
+        let usage = vitals.queue_usage.current().copied();
+        let mut blamed = Self {
+            stuck: rows.iter().filter(|row| row.summary.stuck.is_some()).map(Problem::level).max(),
+            oldest: of_figure(ranked, OLDEST, oldest_s > Some(limits.oldest_ready_s)),
+            claims: of_figure(ranked, CLAIM_SUCCESS, success.is_some_and(|it| it < limits.claim_success)),
+            notify_queue: of_figure(ranked, QUEUE_USAGE, usage > Some(limits.queue_usage_warn)),
+            ..Self::default()
+        };
+        for (finding, judged) in ranked {
+            blamed.add(facts, finding, judged);
         }
         for of in facts.ready_types() {
             if of.edge > Some(facts.wait_limit(Some(&of.job_type))) {
                 blamed.late_types.insert(of.job_type.clone());
             }
         }
-        if blamed.do_jobs_fail
+        if blamed.failing.is_some()
             && let Some(attempts) = facts.sample.activity.attempts.current()
         {
             for of in &attempts.types {
@@ -63,5 +77,31 @@ impl Blamed {
             }
         }
         blamed
+    }
+
+    fn add(&mut self, facts: Facts<'_>, finding: &Finding, judged: &Judged) {
+        let level = finding.level_for(judged);
+        if let Rows::By(rows) | Rows::Amended(rows) = finding.rows
+            && judged.verdict == Verdict::Bad
+            && judged.culprits.iter().any(|culprit| matches!(culprit, Culprit::Lease(_)))
+        {
+            for stuck in rows(facts, Summary::default()).into_iter().filter_map(|row| row.stuck) {
+                for holder in stuck.holders {
+                    raise(&mut self.workers, holder, level);
+                }
+                self.jobs.extend(stuck.ids);
+            }
+        }
+        for culprit in judged.culprits.clone() {
+            match culprit {
+                Culprit::Worker(name) => raise(&mut self.workers, name, level),
+                Culprit::Type(name) => raise(&mut self.types, name, level),
+                Culprit::Failures { job_type, .. } => {
+                    self.failing = self.failing.max(Some(level));
+                    self.failing_types.extend(job_type);
+                }
+                _ => {}
+            }
+        }
     }
 }

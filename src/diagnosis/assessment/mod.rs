@@ -66,6 +66,7 @@ impl Assessment {
         let headline = diagnose(grounds, &ranked, &health);
         let is_of_queue = |finding: &Finding| matches!(finding.scope, Scope::Queue | Scope::Samples);
         let of_server = rank(verdicts, alerts, |finding| !is_of_queue(finding));
+        let problems = log.rows(grounds, &ranked);
         Self {
             work: facts.work(),
             verdicts: verdicts.clone(),
@@ -74,10 +75,10 @@ impl Assessment {
                 false => diagnose(grounds, &rank(verdicts, alerts, is_of_queue), &health),
             },
             headline_of_server: worst_problem(grounds, &of_server),
-            problems: log.rows(grounds, &ranked),
             stuck_leases: Arc::new(stuck_leases(facts)),
             schedules: facts.schedules(),
-            blamed: Blamed::find(facts, &ranked),
+            blamed: Blamed::find(facts, &ranked, &problems),
+            problems,
             needs_longer_look: health.needs_longer_look(facts, verdicts, headline.level),
             ranked,
             health,

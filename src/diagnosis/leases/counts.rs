@@ -22,6 +22,10 @@ impl LeaseCounts {
     pub(crate) fn abandoned(&self) -> u64 {
         self.orphaned + self.expired
     }
+
+    pub(crate) fn stuck(&self) -> u64 {
+        self.abandoned() + self.long
+    }
 }
 
 /// Abandoned leases are critical, and long ones get a warning.

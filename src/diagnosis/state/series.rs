@@ -8,7 +8,7 @@ use crate::diagnosis::state::jobs::claimed::{ClaimParts, RunningJobs};
 use crate::diagnosis::state::wake_ups::chain::{Chain, ChainWatch};
 use crate::model::{Reading, Rebuilt, Sample, Stretch, TableRates};
 
-/// Number of points to keep: an hour at one sample per second, about 700 kB.
+/// Number of points to keep: an hour at one sample per second, about 750 kB.
 const KEEP: usize = 3600;
 
 /// Rates are averages over this time.
@@ -36,6 +36,8 @@ pub enum Curve {
     RunningGrowth,
     /// Leases per second that were seen to begin.
     NewLeases,
+    /// Leases that are held.
+    Held,
 }
 
 /// The figures of one sample. A figure without a current reading is `None`.
@@ -45,7 +47,7 @@ struct Point {
     at: Duration,
     /// How long this point stays valid if no newer point follows.
     lasts: Duration,
-    values: [Option<f64>; 9],
+    values: [Option<f64>; 10],
     /// The difference of two estimates says nothing about growth.
     is_ready_exact: bool,
     /// Whether the samples just before had jobs and no wake-up. A lone wake-up, such as a health check, doesn't end that.
@@ -190,6 +192,7 @@ impl Series {
             Curve::Arrived => |s| s.arrived,
             Curve::Done => |s| s.done,
             Curve::Failed => |s| s.failed,
+            Curve::Claimed => |s| Some(s.done? + s.failed.unwrap_or(0)),
             _ => return None,
         };
         mean(&stretches.filter_map(of).map(|jobs| jobs as f64 / Stretch::SECONDS).collect::<Vec<_>>())
@@ -229,6 +232,7 @@ impl Series {
                 claims.claimed(),
                 claims.running_growth,
                 claims.new_leases,
+                sample.shown_running().current().map(|jobs| *jobs as f64),
             ],
             is_ready_exact: sample.counts.ready.exact_value().is_some(),
         };
@@ -269,7 +273,7 @@ impl Series {
             let known: Vec<f64> = points.filter_map(|p| p.values[curve as usize]).collect();
             if !known.is_empty() {
                 let largest = known.iter().copied().fold(f64::MIN, f64::max);
-                let is_bad = matches!(curve, Curve::OldestReady | Curve::Ready);
+                let is_bad = matches!(curve, Curve::OldestReady | Curve::Ready | Curve::Held);
                 return if is_bad { Some(largest) } else { mean(&known) };
             }
             let before = self.points.get(first.checked_sub(1)?)?;

@@ -37,7 +37,8 @@ pub(crate) struct Reconnect {
     pub of: ReconnectOf,
     /// By the server's clock.
     pub at: DateTime<Utc>,
-    noticed: Duration,
+    /// By the monotonic clock.
+    pub noticed: Duration,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,8 +5,10 @@ use super::{events, workers};
 use crate::diagnosis::views::remembered::{UNKNOWN, ended_jobs, time_ago};
 use crate::diagnosis::{Culprit, Schedule, Timing};
 use crate::model::{Backlog, Cause, EndedJobs, Holder, JobRow, JobState, Percentiles, Quality};
-use crate::text::{age, ago, count, counted, fit_apart, millis, pad_left};
+use crate::text::{age, ago, count, counted, fit_apart, millis, pad_left, width};
+use crate::tui::screens::job_list::latest_line;
 use crate::tui::screens::job_list::state_cell;
+use crate::tui::state::Screen;
 use crate::tui::state::lists::{COUNTED, TypeLine};
 use crate::tui::widgets::reading::cause_jobs;
 use crate::tui::widgets::rows::field;
@@ -19,7 +21,8 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         let since = pause.lasted(ui.app.server_now(ui.now)).map_or_else(|| "yes".to_owned(), ago);
         page.fields([("paused", format!("{since}{}", pause.by_whom()))]);
     }
-    if let Some(backlog) = ui.app.backlog() {
+    // A pane adds to the row, which has the counts.
+    if let Some(backlog) = ui.app.backlog().filter(|_| page.is_in_full()) {
         let optional = [(JobState::Blocked, line.blocked), (JobState::Cancelled, line.cancelled)];
         let all =
             COUNTED.into_iter().zip(line.jobs).chain(optional.into_iter().filter(|(_, n)| n.is_some()));
@@ -75,6 +78,7 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         let jobs = pad_left(&cause_jobs(ui, cause), 6);
         vec![ui.piece(jobs, Role::Warn), ui.piece(format!(" {text}"), Role::Text)]
     });
+    list_latest(page);
     workers::list_leases(
         page,
         "Running now",
@@ -89,6 +93,19 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         page.text(error, Role::Text);
     }
     "Job type".to_owned()
+}
+
+/// The Jobs screen has a panel for them.
+fn list_latest(page: &mut Page<'_>) {
+    const MOST: usize = 5;
+    let ui = page.ui;
+    let Some(view) = ui.app.latest_jobs().filter(|_| ui.app.shows(Screen::Overview)) else { return };
+    let mut jobs: Vec<&JobRow> =
+        view.list.iter().filter_map(|(list, _)| list.jobs.value()).flatten().collect();
+    JobRow::sort_by_recency(&mut jobs);
+    jobs.truncate(MOST);
+    let id_width = jobs.iter().map(|job| width(&job.id)).max().unwrap_or(0).min(12);
+    page.list("Latest jobs", jobs.into_iter(), MOST, |job| latest_line(ui, job, id_width));
 }
 
 pub(super) fn schedule(page: &mut Page<'_>, of: &Schedule) -> String {

@@ -13,9 +13,9 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
 use super::screens::crowding::is_crowded;
-use super::state::PANE_FROM;
 use super::state::lists::List;
-use super::widgets::flow;
+use super::state::{PANE_FROM, Screen};
+use super::widgets::figures;
 use super::widgets::rows::Rows;
 use super::{Role, Ui, paint};
 use crate::config::keys::Action;
@@ -30,7 +30,7 @@ const EVIDENCE: &str = "Evidence";
 /// Draws the pane and the charts as far as the terminal has room for them, and returns the area for the lists.
 pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     if !ui.app.has_pane(area.width) {
-        return area;
+        return draw_below(ui, buf, area);
     }
     let left = draw_beside(ui, buf, area);
     let rows = ui.app.rows_below_list((buf.area.width, buf.area.height));
@@ -38,12 +38,32 @@ pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
         return left;
     }
     let [lists, charts] = Layout::vertical([Constraint::Min(0), Constraint::Length(rows)]).areas(left);
-    flow::draw(ui, buf, charts);
+    figures::draw(ui, buf, charts);
     lists
 }
 
+/// Draws the pane in the lines that a short list of leases, workers or sessions has never needed. Returns the rest.
+fn draw_below(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
+    const LEAST_PANE: u16 = 6;
+    // The frame, the heads, and what else the screen has.
+    let chrome = match ui.app.screen() {
+        Screen::Workers => 3,
+        Screen::Leases => 5,
+        Screen::Sessions => 8,
+        _ => return area,
+    };
+    let rows = ui.app.table(ui.app.list()).most_rows.min(1_000) as u16;
+    let height = (chrome + rows).max(area.height / 2);
+    if rows == 0 || area.height < height + LEAST_PANE {
+        return area;
+    }
+    let [list, pane] = Layout::vertical([Constraint::Length(height), Constraint::Min(0)]).areas(area);
+    draw(ui, buf, pane);
+    list
+}
+
 /// The pane's share of this many columns. It gives way to text that the lists would cut.
-pub(super) fn width(ui: Ui<'_>, columns: u16) -> u16 {
+fn width(ui: Ui<'_>, columns: u16) -> u16 {
     let usual = (columns / 5 * 2).min(124);
     if columns >= PANE_FROM && is_crowded(ui, columns - usual) { usual.min(columns / 3) } else { usual }
 }
@@ -51,9 +71,13 @@ pub(super) fn width(ui: Ui<'_>, columns: u16) -> u16 {
 /// Draws the pane on the right of `area`, and returns the rest.
 pub(super) fn draw_beside(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     let width = width(ui, area.width);
-    let pane = Rect { x: area.right() - width, width, ..area };
+    draw(ui, buf, Rect { x: area.right() - width, width, ..area });
+    Rect { width: area.width - width, ..area }
+}
+
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, pane: Rect) {
     let room = usize::from(pane.height.saturating_sub(2));
-    let (title, mut rows) = describe(Page::new(ui, usize::from(width - 4), room));
+    let (title, mut rows) = describe(Page::new(ui, usize::from(pane.width - 4), room));
     if rows.len() > room {
         rows.truncate(room.saturating_sub(1));
         let key = ui.app.keys().key_text(Action::Details);
@@ -66,7 +90,6 @@ pub(super) fn draw_beside(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     }
     let inner = paint::draw_padded_panel(ui, buf, pane, &[ui.piece(title, Role::Title)], Role::Border);
     paint::draw_lines(buf, inner, &rows);
-    Rect { width: area.width - width, ..area }
 }
 
 /// Draws the verdict of the row that's selected in the table of all queues.
@@ -138,6 +161,9 @@ fn without_row(page: &mut Page<'_>) -> String {
             title
         }
     };
-    events::list_recent(page);
+    // The Overview has a panel for them.
+    if page.is_in_full() || !app.shows(Screen::Overview) {
+        events::list_recent(page);
+    }
     title
 }

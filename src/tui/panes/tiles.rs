@@ -1,4 +1,4 @@
-//! The details of a tile: its figures in full, what they mean, and why one is unknown.
+//! The details of a figure: its parts in full, what they mean, and why one is unknown.
 
 use super::page::Page;
 use crate::config::keys::Action;
@@ -8,9 +8,9 @@ use crate::model::{Clients, CountedClaims, Reading, RowLocks, Sample, Screen};
 use crate::text::{age, count, counted, millis, percent, rate};
 use crate::tui::Role;
 use crate::tui::state::Tile;
+use crate::tui::widgets::figures::{claimed, named_holders, paused_jobs};
 use crate::tui::widgets::reading::{format_count, format_reading, whole_seconds};
 use crate::tui::widgets::rows::push_field;
-use crate::tui::widgets::tiles::{claimed, named_holders, paused_jobs};
 
 const MOST_LISTED: usize = 20;
 
@@ -190,7 +190,7 @@ fn reconnects(page: &mut Page<'_>, sample: &Sample, all: &Reconnects) {
         of_workers += &format!(", of which {} may be another program's", count(all.uncertain));
     } else if all.of_workers == 0 && !sample.watches_reconnects() {
         total = if all.total() == 0 { "unknown".to_owned() } else { format!("at least {total}") };
-        of_workers = "— no session is watched".to_owned();
+        of_workers = "— no session was seen to listen or to keep claiming".to_owned();
     }
     page.fields([
         ("in all", format!("{total} since pgwake started at {since}")),

@@ -6,7 +6,7 @@ use crate::diagnosis::Culprit;
 use crate::model::{Holder, Lease};
 use crate::text::fit_middle;
 use crate::tui::Role;
-use crate::tui::paint::level_symbol;
+use crate::tui::paint::Badge;
 use crate::tui::state::lists::{EXPIRY, WorkerLine};
 use crate::tui::widgets::grid::{fit_id, marked_role};
 use crate::tui::widgets::lease::{expiry_bar, held_and_usual};
@@ -74,7 +74,7 @@ pub(super) fn list_leases(
     let cells = page.cells.saturating_sub(EXPIRY + 4) / 3;
     page.list(title, leases.filter(|lease| is_wanted(lease)), MOST_LEASES, |lease| {
         let mark = ui.app.lease_mark(lease);
-        let symbol = mark.map_or(" ", level_symbol);
+        let symbol = mark.map_or(" ", |level| Badge::of_mark(level).symbol);
         let name = name(lease);
         let text = if name.is_empty() {
             format!("{symbol} {} ", fit_id(&lease.id, &lease.job_type, cells * 3 + 1))

@@ -21,7 +21,7 @@ pub(in crate::tui) fn is_crowded(ui: Ui<'_>, width: u16) -> bool {
     let workers = || cuts_text(&workers::columns(ui, room), app.table(List::Workers), room);
     match app.screen() {
         // A problem fills the pane.
-        Screen::Overview => app.table(List::Problems).total == 0 && (types() || workers() || causes()),
+        Screen::Overview => app.table(List::Problems).total == 0 && (types() || workers()),
         Screen::Jobs if app.jobs_view().is_some() => {
             cuts_text(JobRow::COLUMNS, app.table(List::Jobs), room)
         }

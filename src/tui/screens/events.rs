@@ -70,7 +70,14 @@ pub(in crate::tui) fn draw_panel(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
     let height = usize::from(inner.height);
     let cells = |line| usize::from(inner.width).saturating_sub(indent(ui, line)).max(8);
-    let newest = ui.app.world().log.newest().take(height);
+    // The verdict has the problems that last.
+    let firing = ui.app.queue().map(|queue| queue.alerts.firing()).unwrap_or_default();
+    let is_in_verdict = |line: &&Line| {
+        let is_own =
+            line.queue.as_ref().is_none_or(|name| ui.app.queue().is_some_and(|it| it.name == *name));
+        is_own && line.tone != Tone::Good && firing.iter().any(|alert| line.alert == Some(alert.name))
+    };
+    let newest = ui.app.world().log.newest().filter(|line| !is_in_verdict(line)).take(height);
     let lines: Vec<(&Line, Vec<String>)> = newest.map(|l| (l, paint::wrap(&l.text, cells(l)))).collect();
     // at most two rows per event, unless everything fits; the Events screen has the full text
     let all: usize = lines.iter().map(|(_, wrapped)| wrapped.len()).sum();

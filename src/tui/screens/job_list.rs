@@ -181,7 +181,7 @@ pub(super) fn draw_latest(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsV
     }
 }
 
-fn latest_line(ui: Ui<'_>, job: &JobRow, id_width: usize) -> Vec<Piece> {
+pub(in crate::tui) fn latest_line(ui: Ui<'_>, job: &JobRow, id_width: usize) -> Vec<Piece> {
     let (state, style) = state_cell(ui, job, false);
     let now = ui.app.live_server_now(ui.now);
     let when = match (job.state, job.ended, job.due) {
@@ -206,13 +206,13 @@ fn latest_line(ui: Ui<'_>, job: &JobRow, id_width: usize) -> Vec<Piece> {
 /// `▶ running`, in the colour of the state.
 pub(in crate::tui) fn state_cell(ui: Ui<'_>, job: &JobRow, is_expired: bool) -> Piece {
     let (mark, word, role) = match job.state {
-        Some(JobState::Running) if is_expired => ("✖", "expired", Role::Critical),
+        Some(JobState::Running) if is_expired => ("▶", "expired", Role::Warn),
         Some(JobState::Running) => ("▶", "running", grid::marked_role(ui, ui.app.job_mark(job), Role::Ok)),
         Some(JobState::Ready) => ("●", "ready", Role::Text),
         Some(JobState::Scheduled) => ("○", "scheduled", Role::Dim),
-        Some(JobState::Failed) => ("✖", "failed", Role::Warn),
+        Some(JobState::Failed) => ("×", "failed", Role::Warn),
         Some(JobState::Done) => ("✔", "done", Role::Dim),
-        Some(JobState::Cancelled) => ("✖", "cancelled", Role::Dim),
+        Some(JobState::Cancelled) => ("×", "cancelled", Role::Dim),
         Some(JobState::Blocked) => ("○", "blocked", Role::Text),
         None => ("?", "unknown", Role::Unknown),
     };

@@ -69,11 +69,12 @@ pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<TypeLine>> {
     columns
 }
 
-/// Draws the frame. On the Overview it has the queue's rates on the right, as far as the title leaves room.
+/// Draws the frame. On the Overview it has the queue's rates on the right, while a problem takes their place in the verdict.
 fn draw_panel(ui: Ui<'_>, buf: &mut Buffer, area: Rect, border: Role) -> Rect {
     let title = types_title(ui);
     let inner = paint::draw_padded_panel(ui, buf, area, &title, border);
-    if ui.app.screen() != Screen::Overview || inner.is_empty() {
+    let has_problem = ui.app.problem_rows(ui.now).first().is_some_and(|worst| !worst.is_quiet());
+    if ui.app.screen() != Screen::Overview || !has_problem || inner.is_empty() {
         return inner;
     }
     let room = usize::from(area.width).saturating_sub(paint::pieces_width(&title) + BORDER);
@@ -106,6 +107,7 @@ fn queue_rates(ui: Ui<'_>) -> Vec<Piece> {
             _ => sample.flow.failed.is_bound(),
         });
         let value = match value {
+            _ if curve == Curve::Failed && value <= Some(0.0) => continue,
             Some(value) if !is_bound => rate(value),
             Some(value) if value > 0.0 => format!("≥{}", rate(value)),
             _ => "—".to_owned(),
@@ -232,7 +234,7 @@ fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: Widths<'_, TypeColumn>)
         None if b.ready.value().is_none_or(|ready| ready.may_miss_types()) => {
             ("?".to_owned(), Role::Unknown)
         }
-        None => (if line.jobs[0].is_some() { "?" } else { "none" }.to_owned(), Role::Dim),
+        None => (if line.jobs[0].is_some() { "?" } else { "" }.to_owned(), Role::Dim),
         Some(s) if ui.app.is_type_late(&line.job_type) && !is_old => {
             (format!("{mark}{}", age(s)), Role::Warn)
         }

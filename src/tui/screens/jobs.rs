@@ -56,7 +56,7 @@ fn further_lines(ui: Ui<'_>, columns: u16) -> u16 {
     u16::try_from(lines).unwrap_or(u16::MAX)
 }
 
-pub(super) fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let is_current = ui.app.list() == List::Causes;
     let mut title = vec![ui.piece("Why jobs failed", Role::Title)];
     title.extend(filter_title(ui, List::Causes));

@@ -94,9 +94,8 @@ pub(in crate::tui) fn held_and_expired(ui: Ui<'_>, s: &Sample) -> Vec<Piece> {
         return vec![ui.piece(text, Role::Dim)];
     }
     let mut pieces = vec![ui.piece(format!(" · {held} running"), Role::Dim)];
-    if !s.ways.lacks_lease_ends {
-        let role = if s.counts.expired.current() == Some(&0) { Role::Dim } else { Role::Critical };
-        pieces.push(ui.piece(format!(" · {expired} expired"), role));
+    if !s.ways.lacks_lease_ends && s.counts.expired.current() != Some(&0) {
+        pieces.push(ui.piece(format!(" · {expired} expired"), Role::Warn));
     }
     pieces
 }

@@ -1,77 +1,98 @@
-//! The first screen: five tiles, job types and lease holders. More room brings the causes of failure, a chart and events.
+//! The first screen: the five figures, the lease holders and the job types. More room brings details and events.
 //!
-//! Heights depend only on the terminal, so that nothing jumps when a type or a worker comes or goes.
+//! No height follows the number of lease holders, so that nothing jumps as jobs start and end.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Constraint::{Fill, Length};
 use ratatui::layout::{Layout, Rect};
 
 use super::{events, jobs, workers};
-use crate::tui::state::PANE_FROM;
+use crate::tui::state::DETAILS_BESIDE_FROM;
 use crate::tui::state::lists::List;
-use crate::tui::widgets::{flow, tiles};
+use crate::tui::widgets::figures;
 use crate::tui::{Ui, panes};
 
-/// Columns for two panels side by side.
-const TWO_ABREAST: u16 = 110;
-/// Rows for two lists, and for three, above each other.
-const TWO_LISTS: u16 = 11;
-const THREE_LISTS: u16 = 20;
-/// Rows below the tiles from which there's a chart, and from which a narrow terminal has the events too.
-const CHART_FROM: u16 = 22;
-const EVENTS_FROM: u16 = 38;
+/// The lines of a list that aren't rows: its frame and its heads.
+const CHROME: u16 = 3;
+/// The lease holders get no more rows than these while something else can use the room.
+const HOLDERS: u16 = 8;
+/// The smallest panels that are worth drawing.
+const LEAST_DETAILS: u16 = 6;
+const LEAST_EVENTS: u16 = 5;
+/// Lists and details that stand side by side have at least this height before the events get any.
+const LEAST_MIDDLE: u16 = 12;
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let [top, mut lists] = Layout::vertical([Length(tiles::HEIGHT), Fill(1)]).areas(area);
-    tiles::draw(ui, buf, top);
-    if lists.height >= CHART_FROM {
-        lists = draw_history(ui, buf, lists);
+    let height = figures_height(buf.area.height).min(area.height / 2).max(figures::SMALLEST);
+    let [top, mut rest] = Layout::vertical([Length(height), Fill(1)]).areas(area);
+    figures::draw(ui, buf, top);
+    let lists = Lists::of(ui);
+    let wanted = lists.holders + lists.types;
+    if area.width >= DETAILS_BESIDE_FROM {
+        if rest.height >= LEAST_MIDDLE + LEAST_EVENTS {
+            let middle = wanted.max(rest.height * 2 / 3).clamp(LEAST_MIDDLE, rest.height - LEAST_EVENTS);
+            rest = draw_events_below(ui, buf, rest, middle);
+        }
+        if wanted == 0 {
+            return panes::draw(ui, buf, rest);
+        }
+        rest = panes::draw_beside(ui, buf, rest);
+    } else if rest.height >= wanted + LEAST_DETAILS {
+        if rest.height >= wanted + LEAST_MIDDLE + LEAST_EVENTS {
+            rest = draw_events_below(ui, buf, rest, wanted + LEAST_MIDDLE);
+        }
+        let details;
+        [rest, details] = Layout::vertical([Length(wanted), Fill(1)]).areas(rest);
+        panes::draw(ui, buf, details);
     }
-    if area.width >= PANE_FROM {
-        lists = panes::draw_beside(ui, buf, lists);
-    }
-    draw_lists(ui, buf, lists);
+    lists.draw(ui, buf, rest);
 }
 
-/// Draws the chart and the events at the bottom of `area`, and returns the rest.
-fn draw_history(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
-    let height = (area.height / 3).clamp(9, 18);
-    let [mut rest, mut chart] = Layout::vertical([Fill(1), Length(height)]).areas(area);
-    let mut log = Rect::ZERO;
-    if area.width >= TWO_ABREAST {
-        [chart, log] = Layout::horizontal([Fill(1), Length(panes::width(ui, area.width))]).areas(chart);
-    } else if area.height >= EVENTS_FROM {
-        [rest, chart, log] =
-            Layout::vertical([Fill(1), Length(area.height / 4), Length(area.height / 5)]).areas(area);
+/// It depends only on the terminal.
+fn figures_height(rows: u16) -> u16 {
+    match rows.saturating_sub(22) / 6 {
+        0 => figures::SMALLEST,
+        lines => figures::height_for(lines.min(5)),
     }
-    flow::draw(ui, buf, chart);
-    events::draw_panel(ui, buf, log);
-    rest
 }
 
-/// A list that doesn't fit replaces another while it has the focus.
-fn draw_lists(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let focus = ui.app.list();
-    if area.height < TWO_LISTS {
-        return match focus {
-            List::Workers => workers::draw(ui, buf, area),
-            List::Causes => jobs::draw_causes(ui, buf, area),
-            _ => jobs::draw_types(ui, buf, area),
+/// Returns the first `lines` of `area`.
+fn draw_events_below(ui: Ui<'_>, buf: &mut Buffer, area: Rect, lines: u16) -> Rect {
+    let [above, below] = Layout::vertical([Length(lines), Fill(1)]).areas(area);
+    events::draw_panel(ui, buf, below);
+    above
+}
+
+/// The lines that each list wants. 0 for one that has never had a row.
+struct Lists {
+    holders: u16,
+    types: u16,
+}
+
+impl Lists {
+    fn of(ui: Ui<'_>) -> Self {
+        let (holders, types) = (ui.app.table(List::Workers), ui.app.table(List::Types));
+        let has_types = types.most_rows > 0 || !types.filter.is_empty() || ui.app.is_typing();
+        Self {
+            holders: if holders.most_rows > 0 { CHROME + HOLDERS } else { 0 },
+            types: if has_types { CHROME + types.total.clamp(1, 1_000) as u16 } else { 0 },
+        }
+    }
+
+    fn draw(&self, ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+        let has_room_for_both = area.height >= 2 * (CHROME + 1);
+        let holders = match (self.holders, self.types) {
+            (0, _) => 0,
+            (_, 0) => area.height,
+            // Then the list with the cursor replaces the other.
+            _ if !has_room_for_both && ui.app.list() == List::Workers => area.height,
+            _ if !has_room_for_both => 0,
+            (holders, types) => area.height.saturating_sub(types).max(holders.min(area.height / 2)),
         };
+        let [above, below] = Layout::vertical([Length(holders), Fill(1)]).areas(area);
+        workers::draw(ui, buf, above);
+        if self.types > 0 {
+            jobs::draw_types(ui, buf, below);
+        }
     }
-    let has_three = area.height >= THREE_LISTS;
-    let shares = if has_three { [2, 3] } else { [4, 3] };
-    let [types, rest] = Layout::vertical(shares.map(Fill)).areas(area);
-    jobs::draw_types(ui, buf, types);
-    let [holders, causes] = if has_three {
-        Layout::vertical([Fill(1); 2]).areas(rest)
-    } else if area.width >= TWO_ABREAST {
-        Layout::horizontal([Fill(1); 2]).areas(rest)
-    } else if focus == List::Causes {
-        return jobs::draw_causes(ui, buf, rest);
-    } else {
-        return workers::draw(ui, buf, rest);
-    };
-    workers::draw(ui, buf, holders);
-    jobs::draw_causes(ui, buf, causes);
 }

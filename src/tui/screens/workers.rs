@@ -16,10 +16,6 @@ use crate::tui::widgets::lease::{expiry_bar, held_text, last_claim_text, worker_
 use crate::tui::widgets::reading::{empty_list, row_role, title_note};
 use crate::tui::{Role, Ui};
 
-/// The columns that any queue can fill come first. In a list narrower than [`WIDE`], the Overview shows only these.
-const LAST_OF_HOLDERS: WorkerColumn = WorkerColumn::Expiry;
-const WIDE: u16 = 106;
-
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let list = ui.app.workers();
     let is_current = ui.app.list() == List::Workers;
@@ -28,6 +24,9 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let empty = match ui.app.sample() {
         None => ("no data yet".to_owned(), Role::Unknown),
         Some(s) if s.row_locks.is_some() => empty_list(Some(s.shown_holders()), NO_LOCK),
+        Some(s) if ui.app.screen() == Screen::Overview => {
+            empty_list(Some(s.shown_holders()), "no job is running")
+        }
         Some(s) if s.library_workers.is_current() => {
             ("the library lists no worker, and no job is running".to_owned(), Role::Warn)
         }
@@ -50,9 +49,6 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
 
 pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<WorkerLine>> {
     let mut columns = WorkerColumn::columns();
-    if ui.app.screen() == Screen::Overview && room < WIDE {
-        columns.truncate(LAST_OF_HOLDERS.index() + 1);
-    }
     favour(&mut columns, WorkerColumn::Name, room / 5 * 3, ui.app.table(List::Workers), room);
     columns
 }
@@ -62,8 +58,11 @@ fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
     let mut pieces = vec![ui.piece(name, Role::Title)];
     pieces.extend(filter_title(ui, List::Workers));
     let Some(s) = ui.app.sample() else { return pieces };
-    if ui.app.lacks_heartbeats() {
-        pieces.extend(held_and_expired(ui, s));
+    let is_overview = ui.app.screen() == Screen::Overview;
+    if ui.app.lacks_heartbeats() || is_overview {
+        if !is_overview {
+            pieces.extend(held_and_expired(ui, s));
+        }
         pieces.extend(title_note(ui, s.shown_holders()));
         if ui.app.names_no_workers() {
             pieces.push(ui.piece(" · the table names no workers", Role::Dim));
@@ -106,7 +105,7 @@ fn held_cell(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Vec<Piece> {
     match &line.holder {
         None => grid::right_cell(ui, "0", cells, Role::Dim),
         Some(h) => {
-            let role = if h.expired > 0 { Role::Critical } else { Role::Text };
+            let role = grid::marked_role(ui, ui.app.holder_mark(&line.name), Role::Text);
             let is_bound = ui.app.holds_by_lock();
             grid::right_cell(ui, &Quality::of_list(is_bound).count(h.held), cells, role)
         }
@@ -115,6 +114,7 @@ fn held_cell(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Vec<Piece> {
 
 fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerColumn>) -> Vec<Vec<Piece>> {
     let role = match line.of_library {
+        _ if ui.app.screen() == Screen::Overview && !line.holds_leases() => Role::Dim,
         Some(_) => row_role(ui, |s| &s.library_workers),
         None if line.row.is_none() => row_role(ui, Sample::shown_holders),
         None => row_role(ui, |s| &s.workers),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::listing::figure_marks::FigureMarks;
 use super::log::events::Tone;
 use super::log::on_record::log_changes;
 use super::{App, World};
@@ -57,9 +58,14 @@ pub(super) fn on_sample(app: &mut App, sample: &Arc<Sample>, now: Now) -> Option
     let before = queue.sample.as_ref().map(|(before, _)| before.clone());
     let restarts = queue.reconnects.restarts;
     queue.seen_holders.note(sample);
+    queue.seen_states.note(sample);
     queue.type_trends.note(sample);
     queue.scale_expiry_bars(sample);
     let changes = app.world.add_sample(sample.clone(), now.mono);
+    let queue = app.world.queue_or_insert(&sample.queue);
+    if let Some(assessment) = queue.assessment(&app.setup, now.mono) {
+        queue.mark_history.note(FigureMarks::of(&assessment), now.mono);
+    }
     let alarm = log_alerts(&mut app.world, &sample.queue, &changes, now);
     log_changes(app, before.as_deref(), sample, now);
     log_expired(&mut app.world, before.as_deref(), sample, now);

@@ -144,7 +144,10 @@ pub(super) fn search_jobs(app: &mut App, now: Now) -> Option<Intent> {
 
 /// Requests the latest jobs of the selected type, if there's room for them.
 pub(super) fn read_latest_jobs(app: &mut App, now: Now) -> Option<Intent> {
-    let is_shown = app.shows(Screen::Jobs) && app.jobs.is_none() && app.size.1 >= LATEST_FROM;
+    let is_in_pane =
+        app.shows(Screen::Overview) && app.list() == List::Types && app.size.0 >= super::PANE_FROM;
+    let is_shown =
+        (app.shows(Screen::Jobs) && app.jobs.is_none() || is_in_pane) && app.size.1 >= LATEST_FROM;
     if !is_shown || app.frozen.is_some() || app.world.link_refusal().is_some() {
         return None;
     }

@@ -30,7 +30,7 @@ mod update;
 mod world;
 
 pub(super) use culprit::aim_of;
-pub(super) use details::PANE_FROM;
+pub(super) use details::{DETAILS_BESIDE_FROM, PANE_FROM};
 pub(super) use dialogs::before_writing::may_ask;
 pub(super) use dialogs::command_view::CommandView;
 pub(super) use dialogs::drain_plan::{DrainPlan, PlanLine};
@@ -41,6 +41,7 @@ pub use jobs::JobsView;
 pub(super) use lessons::story::Story;
 pub(super) use listing::alert_list::{AlertList, FOLD};
 pub(super) use listing::board::Board;
+pub(super) use listing::figure_marks::FigureMarks;
 pub(super) use listing::queue_lines::QueueLine;
 pub(super) use listing::tiles::Tile;
 pub use listing::{lists, selection, sessions, table};
@@ -102,7 +103,7 @@ pub enum Msg {
     Fleet(Box<FleetView>),
 }
 
-/// Screen rows that a full-height list can't use: five lines at the top, the frame, the column headers and the footer.
+/// Screen rows that a full-height list can't use: usually up to five lines at the top, the frame, the column headers and the footer.
 /// Used to compute the page size.
 pub const LIST_CHROME: u16 = 9;
 

@@ -39,10 +39,10 @@ pub(super) fn sort_by(app: &mut App, list: List, column: usize) {
 
 pub(super) fn next_list(app: &mut App) {
     let next = match (app.list(), app.screen) {
-        (List::Types, Screen::Overview) => List::Workers,
+        (List::Types, Screen::Overview) if app.table(List::Workers).most_rows > 0 => List::Workers,
+        (List::Types | List::Workers, Screen::Overview) => List::Tiles,
         (List::Types, _) if !app.schedules.is_empty() => List::Recurring,
-        (List::Workers, Screen::Overview) | (List::Types | List::Recurring, _) => List::Causes,
-        (List::Causes, Screen::Overview) => List::Tiles,
+        (List::Types | List::Recurring, _) => List::Causes,
         (List::Tiles, _) => List::Problems,
         (List::Causes | List::Problems, _) => List::Types,
         _ => return,
@@ -71,8 +71,14 @@ pub(super) fn show_screen(app: &mut App, screen: Screen) {
     let list = app.list();
     app.table_mut(list).selection.release();
     arrange(app, list);
-    // The Overview has fewer types than the Jobs screen.
+    // The caller may look for a row at once.
+    arrange_for_screen(app);
+}
+
+/// The Overview has fewer types and workers than their own screens, and fewer columns.
+pub(super) fn arrange_for_screen(app: &mut App) {
     arrange(app, List::Types);
+    arrange(app, List::Workers);
 }
 
 pub(super) fn switch_screen(app: &mut App, by: usize) {
@@ -81,7 +87,6 @@ pub(super) fn switch_screen(app: &mut App, by: usize) {
     }
     let at = Screen::ALL.iter().position(|s| *s == app.screen).unwrap_or(0);
     app.screen = Screen::ALL[(at + by) % Screen::ALL.len()];
-    arrange(app, List::Types);
 }
 
 pub(super) fn page_height(app: &App) -> isize {
@@ -242,7 +247,6 @@ pub(super) fn go_back(app: &mut App, now: Now) -> Option<Intent> {
         arrange_lists(app);
     } else if app.screen != Screen::Overview {
         app.screen = Screen::Overview;
-        arrange(app, List::Types);
     } else if list != List::Problems && !app.problem_lines.is_empty() {
         focus_on(app, List::Problems);
     } else if app.is_in_fleet() {

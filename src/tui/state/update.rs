@@ -22,9 +22,9 @@ use super::listing::lists::{List, arrange};
 use super::listing::{alert_list, board};
 use super::log::on_record::{on_audited, on_last_hour};
 use super::navigation::{
-    FEW, go_back, is_list_empty, move_cursor, next_list, next_queue, open_selected, page_height,
-    reverse_list, select_row, show_all_queues, show_leases_of, show_screen, sort_by, sort_list,
-    switch_screen, toggle_freeze, toggle_slow_motion,
+    FEW, arrange_for_screen, go_back, is_list_empty, move_cursor, next_list, next_queue, open_selected,
+    page_height, reverse_list, select_row, show_all_queues, show_leases_of, show_screen, sort_by,
+    sort_list, switch_screen, toggle_freeze, toggle_slow_motion,
 };
 use super::past::time::step_in_time;
 use super::queues::{announce_leases, announce_shown, follow_queues};
@@ -60,7 +60,11 @@ pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
         _ => true,
     };
     let was_searching = app.jobs.as_ref().is_some_and(JobsView::is_searching);
+    let screen = app.screen;
     let mut intents = handle(app, msg, now);
+    if (screen == Screen::Overview) != (app.screen == Screen::Overview) {
+        arrange_for_screen(app);
+    }
     intents.extend(drain_steps::advance(app));
     if was_searching && app.jobs.as_ref().is_none_or(|view| view.is_stopped) {
         intents.push(Intent::StopSearch);
@@ -260,6 +264,7 @@ impl App {
     pub(super) fn replace_data(&mut self, other: App) {
         for (own, theirs) in self.lists.iter_mut().zip(&other.lists) {
             own.widest.clone_from(&theirs.widest);
+            own.most_rows = theirs.most_rows;
         }
         let shown = self.queue().map(|queue| queue.name.clone());
         self.world = other.world;
@@ -440,8 +445,6 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
             culprit::select_for_verdict(app, action, now);
         }
         Action::Details => details::open(app, now),
-        Action::NextScreen if app.list() == List::Tiles => move_cursor(app, 1),
-        Action::PreviousScreen if app.list() == List::Tiles => move_cursor(app, -1),
         Action::Filter | Action::Sort | Action::Reverse if app.list() == List::Tiles => {
             app.focus = List::Types;
             return on_action_key(app, action, now);

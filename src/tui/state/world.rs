@@ -5,8 +5,10 @@ use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::listing::figure_marks::MarkHistory;
 use super::listing::seen_causes::SeenCauses;
 use super::listing::seen_holders::SeenHolders;
+use super::listing::seen_states::SeenStates;
 use super::listing::seen_types::SeenTypes;
 use super::listing::type_trends::TypeTrends;
 use super::log::events::Log;
@@ -30,6 +32,8 @@ pub struct QueueView {
     pub(super) seen_holders: SeenHolders,
     pub(super) type_trends: TypeTrends,
     pub(super) seen_types: SeenTypes,
+    pub(super) seen_states: SeenStates,
+    pub(crate) mark_history: MarkHistory,
 }
 
 impl QueueView {

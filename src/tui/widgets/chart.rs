@@ -1,15 +1,10 @@
-//! Charts of filled columns, sparklines, and their scales.
+//! Bars, sparklines, and their scales.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
-use ratatui::style::Modifier;
-use ratatui::widgets::{Sparkline, SparklineBar, Widget};
+use ratatui::style::Style;
 
-use crate::text::pad_left;
-use crate::tui::{Role, Ui, paint};
-
-/// Cells for the labels of a scale.
-pub(in crate::tui) const SCALE: u16 = 12;
+use crate::tui::paint;
 
 /// The next round number at or above `v`: 1, 2, 3, 4, 6 or 8 times a power of ten, at least 1.
 fn round_up(v: f64) -> f64 {
@@ -30,42 +25,25 @@ pub(in crate::tui) fn scale(columns: &[Option<f64>]) -> f64 {
     round_up(if usual > 0.0 && most > 2.0 * usual { usual } else { most })
 }
 
-/// Draws one bar per value. The axis on the left shows `name` and `top` in its first row. A bar that exceeds
-/// `top` ends in a marker. A missing value is left blank, while zero gets a minimal bar.
-pub(in crate::tui) fn draw_columns(
-    ui: Ui<'_>,
-    buf: &mut Buffer,
-    area: Rect,
-    (name, top): (&str, f64),
-    columns: &[(Option<f64>, Role)],
-) {
-    if area.width <= SCALE || area.height == 0 {
-        return;
-    }
-    let short = if top >= 1000.0 { format!("{:.0}k", top / 1e3) } else { format!("{top:.0}") };
-    let head = format!("{name:<7}{}┐", pad_left(&short, usize::from(SCALE) - 8));
-    for y in area.top()..area.bottom() {
-        let text = if y == area.y { head.clone() } else { pad_left("│", usize::from(SCALE)) };
-        paint::draw_text(buf, area.x, y, SCALE, &text, ui.style(Role::Dim));
-    }
-    let plot = Rect { x: area.x + SCALE, width: area.width - SCALE, ..area };
-    // the smallest bar is an eighth of a cell
-    let (least, most) = (1_000, u64::from(area.height) * 8_000);
-    let bar = |(value, role): &(Option<f64>, Role)| {
-        let ticks = value.map(|v| ((v / top * most as f64) as u64).clamp(least, most));
-        // only columns that warn are bright
-        let dim = if matches!(role, Role::Warn | Role::Failed) { Modifier::empty() } else { Modifier::DIM };
-        SparklineBar::from(ticks).style(ui.style(*role).add_modifier(dim))
-    };
-    Sparkline::default().absent_value_symbol(" ").max(most).data(columns.iter().map(bar)).render(plot, buf);
-    for (x, (value, _)) in (plot.x..plot.right()).zip(columns) {
-        if value.is_some_and(|v| v > top) {
-            paint::draw_text(buf, x, plot.y, 1, "↑", ui.style(Role::Accent));
+const BLOCKS: [&str; 8] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"];
+
+/// Draws a bar that fills `share` of its column, but stays clear of the line above. Zero is the lowest bar, and any
+/// other value is higher. In a tall column, a bar beyond the scale ends in an arrow.
+pub(in crate::tui) fn draw_bar(buf: &mut Buffer, column: Rect, share: f64, style: Style) {
+    let most = usize::from(column.height) * BLOCKS.len() - 2;
+    let least = if share > 0.0 { 2 } else { 1 };
+    let mut eighths = ((share * most as f64).round() as usize).clamp(least, most);
+    for y in (column.top()..column.bottom()).rev() {
+        let own = eighths.min(BLOCKS.len());
+        if own > 0 {
+            paint::draw_text(buf, column.x, y, 1, BLOCKS[own - 1], style);
         }
+        eighths -= own;
+    }
+    if share > 1.0 && column.height > 1 {
+        paint::draw_text(buf, column.x, column.y, 1, "↑", style);
     }
 }
-
-const BLOCKS: [&str; 7] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇"];
 
 /// One character per column, blank for a missing value. `full` must be positive and at least the largest value.
 pub(in crate::tui) fn spark(columns: &[Option<f64>], full: f64) -> String {

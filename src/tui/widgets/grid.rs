@@ -12,7 +12,7 @@ use ratatui::widgets::{Scrollbar, ScrollbarOrientation, ScrollbarState, Stateful
 use super::column_widths::{CURSOR, Layout, lay_out};
 use crate::diagnosis::Level;
 use crate::text::{count, fit_middle, pad_left, width, wrap};
-use crate::tui::paint::{self, Piece, level_symbol, shorten};
+use crate::tui::paint::{self, Badge, Piece, shorten};
 use crate::tui::state::Msg;
 use crate::tui::state::lists::{ColumnName, List};
 use crate::tui::state::selection::Selection;
@@ -170,7 +170,7 @@ impl<R: Row> Grid<'_, R> {
             paint::draw_text(buf, inner.x, y, CURSOR, mark, ui.style(Role::Accent));
             if let Some(level) = mark_of.and_then(|mark_of| mark_of(row)) {
                 let style = ui.style(marked_role(ui, Some(level), Role::Dim));
-                paint::draw_text(buf, body.x, y, 1, level_symbol(level), style);
+                paint::draw_text(buf, body.x, y, 1, Badge::of_mark(level).symbol, style);
             }
             let mut x = body.x + CURSOR;
             let cells = cells(row, Widths { cells: &widths, names: PhantomData });
@@ -256,7 +256,7 @@ pub(in crate::tui) fn filter_title(ui: Ui<'_>, list: List) -> Vec<Piece> {
 /// The colour of a row's mark. Without one, or while the data is stale, it's `usual`.
 pub(in crate::tui) fn marked_role(ui: Ui<'_>, mark: Option<Level>, usual: Role) -> Role {
     match mark {
-        Some(level) if !ui.app.is_stale(ui.now) => Role::for_level(level),
+        Some(level) if !ui.app.is_stale(ui.now) => Badge::of_mark(level).role,
         _ => usual,
     }
 }

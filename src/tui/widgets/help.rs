@@ -11,10 +11,11 @@ use crate::tui::{Role, Ui};
 /// Keys of a higher rank are about the view, and not about the queue.
 const LAST_USEFUL_RANK: u8 = 5;
 
-const GLOSSARY: [(&str, Role, &str); 13] = [
+const GLOSSARY: [(&str, Role, &str); 14] = [
     ("✔", Role::Ok, "healthy"),
-    ("▲", Role::Warn, "needs attention"),
-    ("✖", Role::Critical, "broken or expired"),
+    ("○", Role::Warn, "no alarm yet"),
+    ("▲", Role::Warn, "a warning"),
+    ("✖", Role::Critical, "critical"),
     ("?", Role::Unknown, "not known, also shown as —"),
     ("≥", Role::Text, "at least: counting stopped there"),
     ("~", Role::Text, "an estimate"),
@@ -22,7 +23,7 @@ const GLOSSARY: [(&str, Role, &str); 13] = [
     ("claim", Role::Text, "a worker takes a job"),
     ("lease", Role::Text, "a worker's hold on a running job"),
     ("abandoned", Role::Text, "its worker is gone, or its lease has ended"),
-    ("long", Role::Text, "far longer than usual; its worker may be alive"),
+    ("stuck", Role::Text, "abandoned, or held far longer than usual"),
     ("release", Role::Text, "take a lease away, so that the job runs again"),
     ("wake-up", Role::Text, "a NOTIFY that tells workers to look for jobs"),
 ];

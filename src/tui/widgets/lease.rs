@@ -7,6 +7,7 @@ use crate::model::{Holder, Lease, Sample};
 use crate::text::{age, ago};
 use crate::tui::paint::Piece;
 use crate::tui::state::lists::{EXPIRY, WorkerLine};
+use crate::tui::widgets::grid::marked_role;
 use crate::tui::widgets::reading::{is_old, whole_seconds};
 use crate::tui::{Role, Ui};
 
@@ -31,19 +32,22 @@ pub(in crate::tui) fn expiry_bar(
         if ui.app.sample().is_some_and(|sample| sample.ways.lacks_lease_ends) {
             return vec![("— not recorded".to_owned(), style(Role::Dim))];
         }
-        return vec![("○ never expires".to_owned(), style(Role::Warn))];
+        return vec![("never".to_owned(), style(Role::Warn))];
     };
     let left = (expires - now).as_seconds_f64();
     if left <= 0.0 && stale {
         return vec![(format!("? due {} ago", whole_seconds(-left)), style(Role::Dim))];
     }
     if left <= 0.0 {
-        return vec![(format!("✖ expired {}", whole_seconds(-left)), style(Role::Critical))];
+        return vec![(
+            format!("expired {}", whole_seconds(-left)),
+            style(marked_role(ui, mark, Role::Warn)),
+        )];
     }
     let longest = ui.app.queue().and_then(|q| q.longest_leases.get(worker)).copied();
     let share = (left / longest.unwrap_or(left).max(1.0)).clamp(0.0, 1.0);
     let full = ((share * BAR as f64).round() as usize).clamp(usize::from(share > 0.0), BAR);
-    let role = mark.map_or(if share < 0.2 { Role::Warn } else { Role::Ok }, Role::for_level);
+    let role = marked_role(ui, mark, if share < 0.2 { Role::Warn } else { Role::Ok });
     vec![
         ("━".repeat(full), style(role)),
         ui.piece("─".repeat(BAR - full), Role::Border),
@@ -87,14 +91,14 @@ pub(in crate::tui) fn last_claim_text(ui: Ui<'_>, line: &WorkerLine) -> String {
     }
 }
 
-/// `● alive`, or `✖ 2m ago` with the age of a dead worker's last report. Some libraries don't record their workers.
+/// `● alive`, or `dead 2m ago` with the age of a dead worker's last report. Some libraries don't record their workers.
 pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine) -> Piece {
     let now = ui.app.server_now(ui.now);
     let (seen_at, is_alive, is_unread) = match (&line.row, &line.of_library) {
         (Some(row), _) => (row.seen_at, row.is_alive(now), is_old(ui, |s| &s.workers)),
         (None, Some(other)) => (other.seen_at, other.is_alive(now), is_old(ui, |s| &s.library_workers)),
         (None, None) if !Holder::is_name(&line.name) => return ui.piece("not named", Role::Dim),
-        (None, None) => return ui.piece("○ unknown", Role::Dim),
+        (None, None) => return ui.piece("unknown", Role::Dim),
     };
     let silent = ago((now - seen_at).as_seconds_f64());
     if is_unread {
@@ -106,6 +110,5 @@ pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine) -> Piece {
     if is_alive {
         return ui.piece(if line.here { "● alive here" } else { "● alive" }, Role::Ok);
     }
-    let holds = line.holder.as_ref().is_some_and(|h| h.held > 0);
-    ui.piece(format!("✖ {silent}"), if holds { Role::Critical } else { Role::Warn })
+    ui.piece(format!("dead {silent}"), marked_role(ui, ui.app.worker_mark(&line.name), Role::Warn))
 }

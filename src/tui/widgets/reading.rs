@@ -32,17 +32,19 @@ pub(in crate::tui) fn format_reading<T>(
         return ReadingText { value: "—".to_owned(), note, role: Role::Unknown };
     };
     let value = with_quality(reading.quality(), &text(value));
-    let old = || match reading.at() {
-        Some(at) => {
-            let seconds = (ui.app.server_now(ui.now) - at).num_seconds();
-            format!("{} old", whole_seconds(seconds as f64))
-        }
-        None => "old".to_owned(),
-    };
+    let old = || how_old(ui, reading);
     match reading.trouble() {
         Some(why) => ReadingText { value, note: Some(format!("{}, {why}", old())), role: Role::Dim },
         None if ui.app.is_stale(ui.now) => ReadingText { value, note: Some(old()), role: Role::Dim },
         None => ReadingText { value, note: None, role: Role::Text },
+    }
+}
+
+/// `14s old`.
+pub(in crate::tui) fn how_old<T>(ui: Ui<'_>, reading: &Reading<T>) -> String {
+    match reading.at() {
+        Some(at) => format!("{} old", whole_seconds((ui.app.server_now(ui.now) - at).num_seconds() as f64)),
+        None => "old".to_owned(),
     }
 }
 

@@ -2,6 +2,7 @@
 
 use chrono::{DateTime, Utc};
 
+use super::grid::marked_role;
 use super::lease::{expiry_bar, held_text, last_claim_text, worker_state};
 use super::rows::{Rows, field, field_text, fields, key_hints, no_longer_listed, plain_text, push_wrapped};
 use crate::model::{BudgetState, Holder, LibraryWorker, Percentiles, ScanReason, WorkerRow};
@@ -31,7 +32,7 @@ pub(in crate::tui) fn facts(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Rows
         }
         if line.holds_since.is_some() {
             let longest = held_text(line.holds_since, line.is_start_known, now);
-            let role = ui.app.holder_mark(&line.name).map_or(Role::Text, Role::for_level);
+            let role = marked_role(ui, ui.app.holder_mark(&line.name), Role::Text);
             held.push(ui.piece(format!(", longest {longest}"), role));
         }
         rows.push(field(ui, "leases", held));
@@ -85,8 +86,11 @@ fn report_rows(ui: Ui<'_>, r: &WorkerRow, now: DateTime<Utc>, cells: usize) -> R
     let percentiles =
         |p: &Percentiles| format!("p50 {}  p95 {}  p99 {}", millis(p.p50), millis(p.p95), millis(p.p99));
     let up = age((now - r.started_at).as_seconds_f64());
-    let found: Vec<String> =
-        ScanReason::ALL.iter().map(|s| format!("{} {}", s.word(), n(c.found_by(*s)))).collect();
+    let all_found: i64 = ScanReason::ALL.iter().map(|reason| c.found_by(*reason)).sum();
+    let found = match all_found {
+        0 => String::new(),
+        all => format!("{:.0}% found by NOTIFY", c.found_notify as f64 / all as f64 * 100.0),
+    };
     let mut jobs = format!("done {}  failed {}  lost {}", n(c.jobs_done), n(c.jobs_failed), n(c.jobs_lost));
     if c.jobs_deferred > 0 {
         jobs += &format!("  deferred {}", n(c.jobs_deferred));
@@ -106,7 +110,7 @@ fn report_rows(ui: Ui<'_>, r: &WorkerRow, now: DateTime<Utc>, cells: usize) -> R
     let all = [
         ("process", format!("{} pid {}, version {}, up {up}", r.host, r.pid, r.version)),
         ("types", r.types.join(", ")),
-        ("found by", found.join("  ")),
+        ("jobs", found),
         ("attempts", jobs),
         ("claims", claims),
         ("claim", percentiles(&r.claim)),

@@ -8,7 +8,7 @@ mod waits;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::tui::widgets::flow;
+use crate::tui::widgets::figures;
 use crate::tui::{Role, Ui, paint};
 use lanes::{Lanes, Window};
 
@@ -41,7 +41,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     // A library's workers report no steps, and one line says so.
     if ui.app.facts().is_some_and(|facts| facts.library.is_some()) && top.height >= NO_STEPS + CHART {
         jobs::draw(ui, buf, Rect { height: NO_STEPS, ..top });
-        flow::draw(ui, buf, Rect { y: top.y + NO_STEPS, height: top.height - NO_STEPS, ..top });
+        figures::draw(ui, buf, Rect { y: top.y + NO_STEPS, height: top.height - NO_STEPS, ..top });
     } else {
         jobs::draw(ui, buf, top);
     }

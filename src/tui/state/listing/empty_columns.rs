@@ -1,10 +1,10 @@
-//! The columns that a queue can never fill.
+//! The columns that a list leaves out: those that its queue has never filled, and on the Overview those with details.
 
 use super::column_names::ColumnName;
 use super::rows::{CauseColumn, JobColumn, LeaseColumn, TypeColumn, WorkerColumn};
 use super::unrecorded::{is_unrecorded, lacks_heartbeats, lacks_reports};
 use crate::model::{JobRow, JobState, Sample};
-use crate::tui::state::App;
+use crate::tui::state::{App, Screen};
 
 const TIMES: [TypeColumn; 4] =
     [TypeColumn::WaitP50, TypeColumn::WaitP95, TypeColumn::RunP50, TypeColumn::RunP95];
@@ -34,7 +34,17 @@ pub(super) fn of_types(app: &App) -> Heads {
     let Some((queue, sample)) = app.queue().zip(app.sample()) else { return Heads::new() };
     let unrecorded = sample.ways.unrecorded;
     let has_times = app.types.iter().any(|line| line.times.wait.p50.or(line.run_ms()).is_some());
+    let is_overview = app.screen == Screen::Overview;
+    let never_had = |state| queue.seen_states.has_never_had(sample, state);
     heads(&[
+        (is_overview, &TIMES),
+        (
+            is_overview,
+            &[TypeColumn::LastDone, TypeColumn::DoneInDay, TypeColumn::FailedInDay, TypeColumn::Trend],
+        ),
+        (never_had(JobState::Running), &[TypeColumn::Running]),
+        (never_had(JobState::Failed), &[TypeColumn::Failed]),
+        (never_had(JobState::Scheduled), &[TypeColumn::Scheduled]),
         (
             sample.ways.lacks_due_times && sample.pauses.value().is_none_or(Vec::is_empty),
             &[TypeColumn::Oldest],
@@ -44,7 +54,8 @@ pub(super) fn of_types(app: &App) -> Heads {
         (unrecorded.scheduled_jobs || is_unrecorded(&sample.counts.scheduled), &[TypeColumn::Scheduled]),
         (unrecorded.times && !has_times, &TIMES),
         (!queue.type_trends.has_successes, &[TypeColumn::DoneRate]),
-        (!queue.type_trends.has_attempts, &[TypeColumn::FailRate, TypeColumn::Trend]),
+        (!queue.type_trends.has_failures, &[TypeColumn::FailRate]),
+        (!queue.type_trends.has_successes && !queue.type_trends.has_failures, &[TypeColumn::Trend]),
     ])
 }
 
@@ -94,6 +105,7 @@ pub(super) fn of_workers(app: &App) -> Heads {
     heads(&[
         (sample.ways.lacks_lease_ends, &[WorkerColumn::Expiry]),
         (lacks_heartbeats(sample), &[WorkerColumn::State, WorkerColumn::Host]),
-        (lacks_reports(sample), &REPORTED),
+        (lacks_reports(sample) || app.screen == Screen::Overview, &REPORTED),
+        (app.screen == Screen::Overview, &[WorkerColumn::LastClaim, WorkerColumn::Host]),
     ])
 }

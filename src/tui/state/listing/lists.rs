@@ -16,7 +16,7 @@ use super::type_list::shown_types;
 pub use super::type_list::{COUNTED, TypeLine, type_lines};
 pub use super::worker_list::WorkerLine;
 pub(crate) use super::worker_list::holder_title;
-use super::worker_list::worker_lines;
+use super::worker_list::{lease_holders, worker_lines};
 use super::{empty_columns, marks};
 use crate::diagnosis::leases::counts::LeaseCounts;
 use crate::diagnosis::{Facts, Schedule};
@@ -109,7 +109,12 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
         List::Workers => {
             app.workers = worker_lines(app);
             app.lists[at].hidden = empty_columns::of_workers(app);
-            app.lists[at].arrange(app.workers.iter(), all);
+            if app.screen == Screen::Overview {
+                let rows = lease_holders(app, &app.workers);
+                app.lists[at].arrange_indexed(rows);
+            } else {
+                app.lists[at].arrange(app.workers.iter(), all);
+            }
         }
         List::Sessions => {
             app.sessions = sessions::session_lines(app);
@@ -290,7 +295,7 @@ impl App {
         match self.screen {
             _ if self.board.is_open => List::Queues,
             Screen::Overview if !self.has_left_problems && !self.problem_lines.is_empty() => List::Problems,
-            Screen::Overview if self.focus == List::Recurring => List::Types,
+            Screen::Overview if matches!(self.focus, List::Recurring | List::Causes) => List::Types,
             Screen::Overview => self.focus,
             Screen::Jobs if self.jobs.is_some() => List::Jobs,
             Screen::Jobs if self.focus == List::Causes => List::Causes,

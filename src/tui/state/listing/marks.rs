@@ -73,7 +73,11 @@ impl App {
 
     fn mark_of_running(&self, id: &str) -> Option<Level> {
         let Marks { stuck, blamed, .. } = &self.marks;
-        stuck.by_job.get(id).copied().or(blamed.jobs.contains(id).then_some(Level::Warn))
+        (stuck.by_job.contains_key(id) || blamed.jobs.contains(id)).then(|| self.stuck_mark())
+    }
+
+    pub(crate) fn stuck_mark(&self) -> Level {
+        self.marks.blamed.stuck.unwrap_or(Level::Ok)
     }
 
     pub(crate) fn job_mark(&self, job: &JobRow) -> Option<Level> {
@@ -83,19 +87,24 @@ impl App {
         self.mark_of_running(&job.id)
     }
 
-    /// The mark of this worker's worst lease.
+    /// The mark of this worker's stuck leases.
     pub(crate) fn holder_mark(&self, name: &str) -> Option<Level> {
-        self.marks.stuck.by_holder.get(name).copied()
+        self.marks.stuck.by_holder.contains_key(name).then(|| self.stuck_mark())
     }
 
     pub(crate) fn worker_mark(&self, name: &str) -> Option<Level> {
-        self.holder_mark(name).or(self.marks.blamed.workers.contains(name).then_some(Level::Warn))
+        self.holder_mark(name).max(self.marks.blamed.workers.get(name).copied())
     }
 
     pub(crate) fn type_mark(&self, name: &str) -> Option<Level> {
         let Marks { stuck, blamed, .. } = &self.marks;
-        let sick = [&stuck.types, &blamed.types, &blamed.late_types, &blamed.failing_types];
-        sick.iter().any(|types| types.contains(name)).then_some(Level::Warn)
+        let marks = [
+            stuck.types.contains(name).then(|| self.stuck_mark()),
+            blamed.types.get(name).copied(),
+            blamed.late_types.contains(name).then(|| blamed.oldest.unwrap_or(Level::Ok)),
+            blamed.failing.filter(|_| blamed.failing_types.contains(name)),
+        ];
+        marks.into_iter().max()?
     }
 
     pub(crate) fn is_type_late(&self, name: &str) -> bool {
@@ -107,9 +116,9 @@ impl App {
     }
 
     pub(crate) fn cause_mark(&self, cause: &Cause) -> Option<Level> {
-        let Blamed { do_jobs_fail, failing_types, .. } = &self.marks.blamed;
+        let Blamed { failing, failing_types, .. } = &self.marks.blamed;
         let fits = cause.types > 1 || failing_types.is_empty() || failing_types.contains(&cause.job_type);
-        (*do_jobs_fail && fits && !cause.is_given_up() && is_growing(cause, self.sample()?.taken_at))
-            .then_some(Level::Warn)
+        let is_growing = is_growing(cause, self.sample()?.taken_at);
+        if fits && !cause.is_given_up() && is_growing { *failing } else { None }
     }
 }

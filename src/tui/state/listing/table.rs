@@ -100,6 +100,8 @@ pub struct Table {
     pub hidden: Vec<&'static str>,
     /// The widest text that each column has had. It never shrinks, so that columns don't move as rows come and go.
     pub widest: Vec<usize>,
+    /// The most rows that it has had. That never shrinks either, so that its panel stays.
+    pub(crate) most_rows: usize,
     /// Indexes of the columns that the last frame left out.
     pub(crate) undrawn: Vec<usize>,
 }
@@ -135,6 +137,7 @@ impl Table {
         self.measure(&shown);
         let words: Vec<String> = self.filter.split_whitespace().map(str::to_lowercase).collect();
         self.total = shown.len();
+        self.most_rows = self.most_rows.max(self.total);
         let is_used = |value: &fn(&R) -> Option<Value>| shown.iter().any(|(_, row)| value(row).is_some());
         let head = |column: &Column<R>| {
             column

@@ -1,4 +1,4 @@
-//! The five tiles of the Overview. The cursor treats them as a list whose rows never change.
+//! The five figures of the Overview. The cursor treats them as a list whose rows never change.
 
 use super::selection::RowKey;
 use super::table::Table;

@@ -57,16 +57,16 @@ struct Point {
 #[derive(Clone, Debug, Default)]
 pub(in crate::tui::state) struct TypeTrends {
     by_type: HashMap<String, VecDeque<Point>>,
-    /// Whether the table has ever shown attempts, and successes among them.
-    pub(super) has_attempts: bool,
+    /// Whether the table has ever shown a success, and a failure.
     pub(super) has_successes: bool,
+    pub(super) has_failures: bool,
 }
 
 impl TypeTrends {
     pub(in crate::tui::state) fn note(&mut self, sample: &Sample) {
         let Some(attempts) = fresh_attempts(sample) else { return };
-        self.has_attempts = true;
         self.has_successes |= attempts.has_successes;
+        self.has_failures |= attempts.types.iter().any(|of| of.outcomes.just_now.failed > 0);
         let slot = sample.taken_at.timestamp() / SLOT_S;
         for of in &attempts.types {
             if (self.by_type.len() as i64) < Attempts::MAX_TYPES {

@@ -101,6 +101,29 @@ pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
     lines
 }
 
+/// The rows of the Overview, with their indexes: those who hold a lease, the longest first, and then the live workers.
+pub(super) fn lease_holders<'a>(app: &App, lines: &'a [WorkerLine]) -> Vec<(usize, &'a WorkerLine)> {
+    let Some(sample) = app.sample() else { return Vec::new() };
+    let read_at = sample.workers.at().unwrap_or(sample.taken_at);
+    let mut rows = Vec::new();
+    for (at, line) in lines.iter().enumerate() {
+        let is_alive = line.row.as_ref().is_some_and(|row| row.is_alive(read_at))
+            || line.of_library.as_ref().is_some_and(|worker| worker.is_alive(read_at));
+        if line.holds_leases() || is_alive && line.other_role().is_none() {
+            rows.push((at, line));
+        }
+    }
+    rows.sort_by_cached_key(|(_, line)| {
+        (
+            Reverse(app.worker_mark(&line.name)),
+            !line.holds_leases(),
+            line.holds_since.is_none(),
+            line.holds_since,
+        )
+    });
+    rows
+}
+
 fn with_heartbeats(sample: &Sample, holders: &HashMap<&str, &Holder>) -> Vec<WorkerLine> {
     let mut lines = Vec::new();
     for row in sample.workers.value().into_iter().flatten() {
@@ -123,6 +146,10 @@ fn with_heartbeats(sample: &Sample, holders: &HashMap<&str, &Holder>) -> Vec<Wor
 }
 
 impl WorkerLine {
+    pub(crate) fn holds_leases(&self) -> bool {
+        self.holder.as_ref().is_some_and(|holder| holder.held > 0)
+    }
+
     pub(crate) fn has_heartbeats(&self) -> bool {
         self.row.is_some() || self.of_library.is_some()
     }

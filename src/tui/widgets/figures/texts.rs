@@ -1,0 +1,251 @@
+//! The figure and the note of each row.
+
+use crate::diagnosis::series::Curve;
+use crate::diagnosis::{Facts, Level, oldest_text};
+use crate::model::{Holder, Quality, Reading, Sample};
+use crate::text::{count, percent, rate, width};
+use crate::tui::paint::Badge;
+use crate::tui::state::{FigureMarks, Tile};
+use crate::tui::widgets::reading::{format_count, format_reading, how_old, whole_seconds, with_quality};
+use crate::tui::{Role, Ui};
+
+/// After this many seconds without a start, the rate of claims is 0, whatever its average.
+const STANDSTILL_S: f64 = 10.0;
+
+pub(super) struct Text {
+    /// The longest first.
+    wordings: Vec<String>,
+    pub role: Role,
+}
+
+impl Text {
+    fn new<T: Into<String>>(wordings: impl IntoIterator<Item = T>, role: Role) -> Self {
+        Self { wordings: wordings.into_iter().map(Into::into).collect(), role }
+    }
+
+    fn none() -> Self {
+        Self { wordings: Vec::new(), role: Role::Dim }
+    }
+
+    fn marked(self, mark: Option<Level>) -> Self {
+        let Some(Badge { symbol, role }) = mark.map(Badge::of_mark) else { return self };
+        Self::new(self.wordings.iter().map(|text| format!("{symbol} {text}")), role)
+    }
+
+    /// The first wording that fits, or else the shortest.
+    pub(super) fn fitting(&self, cells: usize) -> &str {
+        let fitting = self.wordings.iter().find(|text| width(text) <= cells);
+        fitting.or(self.wordings.last()).map_or("", String::as_str)
+    }
+}
+
+pub(super) struct Texts {
+    pub figure: Text,
+    pub note: Text,
+}
+
+impl Texts {
+    /// The details have the reason.
+    fn unknown() -> Self {
+        Self { figure: Text::new(["—"], Role::Unknown), note: Text::new(["unknown"], Role::Dim) }
+    }
+
+    /// If the last read has failed, the age of the figure takes the place of the note.
+    fn dated<T>(mut self, ui: Ui<'_>, reading: &Reading<T>) -> Self {
+        if let Some(why) = reading.trouble() {
+            let old = how_old(ui, reading);
+            self.figure.role = Role::Dim;
+            self.note = Text::new([format!("{old}, {why}"), old], Role::Unknown);
+        }
+        self
+    }
+}
+
+pub(super) fn of(ui: Ui<'_>, tile: Tile) -> Texts {
+    let Some((facts, assessment)) = ui.app.finding_facts(ui.now).zip(ui.app.assessment(ui.now)) else {
+        return Texts { note: Text::none(), ..Texts::unknown() };
+    };
+    let marks = if ui.app.is_stale(ui.now) { FigureMarks::default() } else { FigureMarks::of(&assessment) };
+    match tile {
+        Tile::Queue => queue(ui, facts.sample, marks.notify_queue),
+        Tile::Oldest => oldest(ui, facts, marks.oldest),
+        Tile::Leases => leases(ui, facts.sample, marks.leases),
+        Tile::Claims => claims(ui, facts, marks.claims),
+        Tile::Reconnects => reconnects(ui, facts.sample),
+    }
+}
+
+fn queue(ui: Ui<'_>, sample: &Sample, mark: Option<Level>) -> Texts {
+    let Sample { counts, vitals, .. } = sample;
+    let usage = format_reading(ui, &vitals.queue_usage, |share| percent(*share)).value;
+    let mut note = Text::new([format!("NOTIFY {usage}"), usage], Role::Dim);
+    for more in other_waiting(ui, sample) {
+        note.wordings.insert(0, format!("{} · {more}", note.wordings[0]));
+    }
+    let ready = format_reading(ui, &counts.ready, format_count(&counts.ready));
+    let figure = Text::new([format!("{} ready", ready.value), ready.value], ready.role);
+    let texts = Texts { figure, note: note.marked(mark) };
+    match counts.ready.value() {
+        _ if mark.is_some() => texts,
+        None => Texts::unknown(),
+        Some(_) => texts.dated(ui, &counts.ready),
+    }
+}
+
+/// `12 paused`, `3 blocked`, `40 scheduled`.
+fn other_waiting(ui: Ui<'_>, sample: &Sample) -> Vec<String> {
+    let mut all = Vec::new();
+    if let paused @ 1.. = paused_jobs(ui) {
+        all.push(format!("{} paused", count(paused)));
+    }
+    for (word, jobs) in
+        [("blocked", sample.counts.blocked.as_ref()), ("scheduled", Some(&sample.counts.scheduled))]
+    {
+        if let Some(jobs) = jobs
+            && jobs.value() > Some(&0)
+        {
+            all.push(format!("{} {word}", format_reading(ui, jobs, format_count(jobs)).value));
+        }
+    }
+    all
+}
+
+pub(in crate::tui) fn paused_jobs(ui: Ui<'_>) -> u64 {
+    if let Some(jobs) = ui.app.sample().and_then(|sample| sample.counts.paused.as_ref()?.value()) {
+        return *jobs;
+    }
+    // An older recording has only the types.
+    let Some(ready) = ui.app.backlog().and_then(|backlog| backlog.ready.value()) else { return 0 };
+    let types = ready.types.iter().chain(&ready.beyond);
+    types.filter(|it| ui.app.pause_of(&it.job_type).is_some()).map(|it| it.jobs).sum()
+}
+
+fn oldest(ui: Ui<'_>, facts: Facts<'_>, mark: Option<Level>) -> Texts {
+    let reading = &facts.sample.vitals.oldest_ready;
+    let Some(age) = oldest_text(reading) else { return Texts::unknown() };
+    let limit = format!("limit {}", whole_seconds(facts.thresholds().oldest_ready_s));
+    let figure = Text::new([age], Role::Text).marked(mark);
+    Texts { figure, note: Text::new([limit], Role::Dim) }.dated(ui, reading)
+}
+
+fn leases(ui: Ui<'_>, sample: &Sample, mark: Option<Level>) -> Texts {
+    let running = sample.shown_running();
+    let held = match running.value() {
+        None => return Texts::unknown(),
+        // Workers take the first due rows, and none of those is locked.
+        Some(0) if sample.row_locks.is_some() => "~0".to_owned(),
+        Some(_) => format_reading(ui, running, format_count(running)).value,
+    };
+    let figure = Text::new([format!("{held} held"), held], Role::Text);
+    let note = if sample.row_locks.is_some() { Text::none() } else { stuck_leases(ui, mark) };
+    Texts { figure, note }.dated(ui, running)
+}
+
+pub(in crate::tui) fn named_holders(sample: &Sample) -> u64 {
+    sample
+        .shown_holders()
+        .value()
+        .into_iter()
+        .flatten()
+        .filter(|holder| Holder::is_name(&holder.name))
+        .count() as u64
+}
+
+fn stuck_leases(ui: Ui<'_>, mark: Option<Level>) -> Text {
+    let reading = ui.app.lease_counts(ui.now);
+    match reading.current() {
+        None => Text::new(["ages unknown"], Role::Dim),
+        Some(leases) if leases.stuck() > 0 => {
+            Text::new([format!("{} stuck", reading.quality().count(leases.stuck()))], Role::Dim)
+                .marked(mark)
+        }
+        Some(_) if reading.quality() != Quality::Exact => Text::new(["not all read"], Role::Dim),
+        Some(leases) if leases.undated > 0 => Text::new(["ages unknown"], Role::Dim),
+        Some(_) => Text::none(),
+    }
+}
+
+/// Jobs claimed per second. Once the samples stop, it's the last known rate.
+pub(in crate::tui) fn claimed(ui: Ui<'_>) -> Reading<f64> {
+    let Some(queue) = ui.app.queue() else { return Reading::default() };
+    let Some((sample, arrived)) = &queue.sample else { return Reading::default() };
+    queue.series.claimed(sample, *arrived)
+}
+
+fn claims(ui: Ui<'_>, facts: Facts<'_>, mark: Option<Level>) -> Texts {
+    let Sample { vitals, clients, .. } = facts.sample;
+    let claimed = claimed(ui);
+    let is_reported = vitals.claim_success.value().is_some();
+    let success = if is_reported { &vitals.claim_success } else { &clients.claim_success };
+    let is_still = facts.quiet_s().is_none_or(|quiet| quiet >= STANDSTILL_S);
+    let do_jobs_wait = vitals.oldest_ready.current().copied().flatten() >= Some(STANDSTILL_S);
+    let has_stopped = do_jobs_wait && facts.quiet_s().is_some() && is_still;
+    let speed =
+        if has_stopped { rate(0.0) } else { format_reading(ui, &claimed, |jobs| rate(*jobs)).value };
+    let no_claims =
+        || Texts { figure: Text::new([rate(0.0)], Role::Text), note: Text::new(["no claims"], Role::Dim) };
+    match success.value() {
+        Some(Some(share)) => {
+            let share = if is_reported { percent(*share) } else { format!("~{:.0}%", share * 100.0) };
+            let figure = Text::new([format!("{share} ok"), share], Role::Text).marked(mark);
+            let note = if claimed.value().is_some() || has_stopped {
+                Text::new([speed], Role::Dim)
+            } else {
+                Text::none()
+            };
+            Texts { figure, note }.dated(ui, success)
+        }
+        Some(None) if is_still => no_claims(),
+        _ if has_stopped => no_claims(),
+        _ if claimed.value().is_none() => Texts::unknown(),
+        _ => Texts {
+            figure: Text::new([speed], Role::Text),
+            note: Text::new(["success unknown", ""], Role::Dim),
+        },
+    }
+}
+
+fn reconnects(ui: Ui<'_>, sample: &Sample) -> Texts {
+    let Some(all) = ui.app.queue().map(|queue| &queue.reconnects) else { return Texts::unknown() };
+    let total = count(all.total());
+    // Workers that don't report may reconnect unseen.
+    let is_whole = sample.vitals.reconnects.exact_value().is_some() && !sample.ways.is_foreign;
+    let figure = match all.total() {
+        _ if all.uncertain > 0 => format!("~{total}"),
+        _ if is_whole => total,
+        0 if !sample.watches_reconnects() => return Texts::unknown(),
+        0 => "~0".to_owned(),
+        _ => format!("≥{total}"),
+    };
+    let (word, at) = match all.last_at() {
+        Some(last) => ("last", last),
+        None => ("since", all.since.unwrap_or(sample.taken_at)),
+    };
+    let time = ui.app.short_clock(at, sample.taken_at);
+    Texts {
+        figure: Text::new([figure], Role::Text),
+        note: Text::new([format!("{word} {time}"), time], Role::Dim),
+    }
+}
+
+/// The jobs that succeed, and the attempts that fail.
+pub(super) fn done(ui: Ui<'_>) -> Texts {
+    let Some((queue, (sample, arrived))) = ui.app.queue().and_then(|it| Some((it, it.sample.as_ref()?)))
+    else {
+        return Texts { note: Text::none(), ..Texts::unknown() };
+    };
+    let now = if ui.app.is_stale(ui.now) { *arrived } else { ui.app.shown_now(ui.now).mono };
+    let shown = |reading: &Reading<f64>, value: f64| {
+        with_quality(Quality::of_list(reading.is_bound()), &rate(value))
+    };
+    let mut texts = match queue.series.rate(Curve::Done, now) {
+        Some(done) => {
+            Texts { figure: Text::new([shown(&sample.flow.done, done)], Role::Text), note: Text::none() }
+        }
+        None => Texts::unknown(),
+    };
+    if let Some(failed) = queue.series.rate(Curve::Failed, now).filter(|failed| *failed > 0.0) {
+        texts.note = Text::new([format!("× {} fail", shown(&sample.flow.failed, failed))], Role::Failed);
+    }
+    texts
+}
