@@ -15,35 +15,60 @@ text_enum! {
         FreezeListener = "freeze a listener for 30 seconds",
         ListenerDown = "add 100 jobs while no worker runs",
         /// A listener with an open transaction keeps the notification queue from shrinking.
-        HoldQueue = "a listener in a long transaction (again: end it)",
-        DeafListener = "a listener that doesn't read (again: end it)",
+        HoldQueue = "a listener in a long transaction",
+        DeafListener = "a listener that doesn't read",
         /// A commit holds the NOTIFY commit lock while it waits for a standby that doesn't exist.
-        HoldCommit = "a commit that waits for a standby (again: end it)",
-        LockRows = "lock every due job (again: unlock)",
+        HoldCommit = "a commit that waits for a standby",
+        LockRows = "lock every due job",
         /// An ALTER TABLE waits for a reader, and everyone else waits behind it.
-        PendingAlter = "an ALTER that waits for a reader (again: end it)",
+        PendingAlter = "an ALTER that waits for a reader",
         /// Producers add jobs, but send no wake-ups.
-        MuteWakeups = "mute the wake-ups (again: unmute)",
+        MuteWakeups = "mute the wake-ups",
         /// Identical notifications in one transaction arrive as one.
         Burst = "add 1000 jobs and wake-ups in one commit",
-        PauseProducers = "pause the producers (again: resume)",
+        PauseProducers = "pause the producers",
         CrashWorker = "crash a worker that holds leases",
         /// The worker starts again afterwards.
         StopWorker = "stop a worker gracefully (SIGTERM)",
-        KillWorkers = "kill every worker (again: start them)",
+        KillWorkers = "kill every worker",
         /// The publisher has sent messages, but not marked them as SENT.
         CrashPublisher = "crash a publisher before SENT",
         Poison = "add a job that fails at every attempt",
         RestartFast = "restart the server",
         RestartImmediate = "crash and restart the server",
         /// Every job of one type fails.
-        BadDeploy = "a bad deploy (again: roll it back)",
+        BadDeploy = "a bad deploy",
         /// The recurring job no longer comes. The others go on.
-        StopScheduler = "stop the scheduler (again: start it)",
+        StopScheduler = "stop the scheduler",
     }
 }
 
 impl Fault {
+    /// Its line in the menu while it's on. `None` if it doesn't last.
+    pub(crate) fn undo(self) -> Option<&'static str> {
+        Some(match self {
+            Self::HoldQueue => "undo: end the listener's transaction",
+            Self::DeafListener => "undo: end the listener that doesn't read",
+            Self::HoldCommit => "undo: end the commit that waits",
+            Self::LockRows => "undo: unlock the due jobs",
+            Self::PendingAlter => "undo: end the ALTER",
+            Self::MuteWakeups => "undo: unmute the wake-ups",
+            Self::PauseProducers => "undo: resume the producers",
+            Self::KillWorkers => "undo: start the workers",
+            Self::BadDeploy => "undo: roll the deploy back",
+            Self::StopScheduler => "undo: start the scheduler",
+            _ => return None,
+        })
+    }
+
+    /// Whether a session keeps it on, so that it's over once that is ended.
+    pub(crate) fn is_held_by_session(self) -> bool {
+        matches!(
+            self,
+            Self::HoldQueue | Self::DeafListener | Self::HoldCommit | Self::LockRows | Self::PendingAlter
+        )
+    }
+
     /// The menu begins with these, which people meet most often.
     pub(crate) const COMMON: [Self; 6] = [
         Self::BadDeploy,

@@ -200,10 +200,15 @@ fn listener(ui: Ui<'_>) -> Vec<Piece> {
     let lasted = |since: &Duration| {
         whole_seconds(ui.app.shown_now(ui.now).mono.saturating_sub(*since).as_secs_f64())
     };
+    // Without a channel, all there is to say is whether the samples come.
+    let connected = || match world.link {
+        LinkState::Up => vec![ui.piece("● ", Role::Ok), ui.piece("connected", Role::Text)],
+        _ => Vec::new(),
+    };
     match &world.listen {
         ListenState::Connecting => vec![ui.piece("○ listener connecting", Role::Dim)],
         ListenState::Up { .. } if ui.app.facts().is_some_and(|facts| !world.knows_channel(facts)) => {
-            vec![ui.piece("○ no known channel", Role::Dim)]
+            connected()
         }
         ListenState::Up { .. } => vec![ui.piece("● ", Role::Ok), ui.piece("listening", Role::Text)],
         ListenState::Down { loss, .. }
@@ -216,7 +221,7 @@ fn listener(ui: Ui<'_>) -> Vec<Piece> {
             vec![ui.piece(format!("✖ listener lost {}{code}", lasted(since)), Role::Critical)]
         }
         ListenState::Deaf => vec![ui.piece("▲ polling only", Role::Warn)],
-        ListenState::Off => vec![ui.piece("○ polling", Role::Dim)],
+        ListenState::Off => connected(),
     }
 }
 

@@ -5,10 +5,10 @@ use ratatui::layout::Rect;
 
 use super::paint::{self, Piece, shorten};
 use super::state::lists::List;
-use super::state::{Msg, Screen, WorkerSetup, can_work_here, may_ask, start_operation};
+use super::state::{Msg, Screen, can_work_here, may_ask, start_operation};
 use super::widgets::rows::key_hints;
 use super::{Role, Ui};
-use crate::config::keys::{Action, Binding, Key, Scope};
+use crate::config::keys::{Action, Binding, Key};
 use crate::diagnosis::Remedy;
 use crate::model::{JobAction, Play, Sample};
 use crate::text::width;
@@ -77,20 +77,26 @@ pub(super) fn usable(ui: Ui<'_>, remedies: &[Remedy]) -> Vec<Remedy> {
     remedies.iter().copied().filter(is_usable).collect()
 }
 
-/// Puts the keys of the selected problem first, in its order. The best one stays when space is tight.
-fn lead_with_remedies(ui: Ui<'_>, hints: &mut [Hint<'_>]) {
-    if ui.app.list() != List::Problems {
-        return;
+/// Whether the bar begins with the keys that release and drain.
+fn leads_with_both_keys(ui: Ui<'_>) -> bool {
+    ui.app.shows(Screen::Overview) || ui.app.shows(Screen::Leases)
+}
+
+/// Puts the best key of the selected problem first, and then those that release and drain. They stay when space is tight.
+fn put_in_order(ui: Ui<'_>, hints: &mut [Hint<'_>]) {
+    let mut first = Vec::new();
+    if let Some(row) = ui.app.selected_problem().filter(|_| ui.app.list() == List::Problems) {
+        let best =
+            usable(ui, &row.summary.remedies).into_iter().find(|remedy| row.summary.is_safe(*remedy));
+        first.extend(best.map(Remedy::key));
     }
-    let Some(row) = ui.app.selected_problem() else { return };
-    let place = |hint: &Hint<'_>| {
-        row.summary.remedies.iter().position(|remedy| remedy.key() == hint.binding.action)
-    };
+    if leads_with_both_keys(ui) {
+        first.extend([Action::Job(JobAction::Release), Action::Worker]);
+    }
+    let place = |hint: &Hint<'_>| first.iter().position(|action| *action == hint.binding.action);
     hints.sort_by_key(|hint| place(hint).unwrap_or(usize::MAX));
-    if let Some(best) = hints.first_mut()
-        && row.summary.recommends(best.binding.action)
-    {
-        best.rank = best.rank.min(1);
+    for hint in hints.iter_mut().filter(|hint| place(hint).is_some()) {
+        hint.rank = 0;
     }
 }
 
@@ -114,12 +120,8 @@ pub(super) fn is_refused(sample: &Sample, action: Action) -> bool {
 pub(super) fn is_here(ui: Ui<'_>, binding: &Binding) -> bool {
     is_allowed(ui, binding)
         && match binding.action {
-            // The demo's jobs are so short that the hint would come and go.
-            Action::Job(JobAction::Release)
-                if ui.app.offers(Scope::Demo) && ui.app.list() == List::Types =>
-            {
-                ui.app.selected_type().is_some()
-            }
+            // It says so if there's nothing to release.
+            Action::Job(JobAction::Release) if leads_with_both_keys(ui) => true,
             Action::Job(action) => start_operation::fits_selected(ui.app, action),
             _ => ui.app.offers(binding.scope),
         }
@@ -136,11 +138,6 @@ pub(super) fn is_allowed(ui: Ui<'_>, binding: &Binding) -> bool {
 /// Whether the keys that write lead to a profile first.
 fn is_guess(ui: Ui<'_>) -> bool {
     may_ask(ui.app) && ui.app.facts().is_some_and(|facts| facts.is_guessed)
-}
-
-fn can_start_worker(ui: Ui<'_>) -> bool {
-    let has_handler = matches!(ui.app.setup().worker, WorkerSetup::Available { .. });
-    has_handler && !ui.app.live().worker.is_on() && can_work_here(ui.app)
 }
 
 /// Whether the key is of use now: on this queue, this screen and this row.
@@ -164,11 +161,11 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
             app.screen() == Screen::Overview
                 || matches!(app.list(), List::Types | List::Recurring | List::Causes)
         }
-        // The line below the verdict has it when it matters.
-        Action::Table => false,
-        Action::Worker => app.live().worker.is_on() || can_start_worker(ui),
+        Action::Table => is_guess(ui),
+        Action::Worker => app.live().worker.is_on() || can_work_here(app),
         // The session of a problem's row is idle.
         Action::CancelQuery => app.list() == List::Sessions,
+        Action::Job(JobAction::Release) if leads_with_both_keys(ui) => true,
         // The top row shows these keys.
         Action::Job(action) if app.goes_to_top_problem(action) => false,
         Action::Terminate => matches!(app.list(), List::Sessions | List::Problems),
@@ -189,6 +186,37 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
     !binding.short.is_empty() && !binding.keys.is_empty() && is_useful && is_here(ui, binding)
 }
 
+/// The bar has the keys of the selected row, and few others. The help and the palette have them all.
+fn belongs_in_bar(ui: Ui<'_>, action: Action) -> bool {
+    let app = ui.app;
+    let is_remedy = || {
+        app.list() == List::Problems && app.selected_problem().is_some_and(|row| row.summary.offers(action))
+    };
+    match action {
+        Action::Worker => {
+            leads_with_both_keys(ui) || app.live().worker.is_on() || app.shows(Screen::Workers)
+        }
+        // The verdict has it.
+        Action::Details => !app.shows(Screen::Overview),
+        // A healthy type has waiting jobs in one second and none in the next.
+        Action::Job(JobAction::GiveUp | JobAction::RunNow) if app.shows(Screen::Overview) => {
+            app.list() != List::Types
+                || app.selected_type().is_some_and(|line| app.type_mark(&line.job_type).is_some())
+        }
+        Action::Wake => app.shows(Screen::WakeUps) || is_remedy(),
+        Action::Freeze => app.frozen_for(ui.now).is_some(),
+        Action::Queues => app.is_in_fleet(),
+        Action::Sort => app.board().is_some(),
+        Action::Causes
+        | Action::NextQueue
+        | Action::Earlier
+        | Action::Report
+        | Action::Theme
+        | Action::Palette => false,
+        _ => true,
+    }
+}
+
 /// A key in front of a word. A digit gets brackets, or it would read as a count.
 pub(super) fn key_label(key: &Key) -> String {
     if matches!(key, Key::Char('0'..='9')) { format!("[{key}]") } else { key.to_string() }
@@ -201,31 +229,12 @@ fn footer_hint<'a>(ui: Ui<'a>, binding: &'a Binding) -> Hint<'a> {
         Action::Play(Play::PauseOrGoOn) if ui.app.playing().is_some_and(|p| p.paused) => {
             ("resume", binding.rank)
         }
-        Action::Job(JobAction::Retry) if ui.app.list() == List::Causes => {
-            ("retry in batches", binding.rank)
-        }
-        Action::Job(JobAction::Retry) if ui.app.list() == List::Types => ("retry failed", 6),
+        Action::Job(JobAction::Retry) if ui.app.list() == List::Types => (binding.short, 6),
         Action::Job(JobAction::GiveUp) if ui.app.list() != List::Jobs => (binding.short, 3),
         Action::Job(JobAction::RunNow) if ui.app.list() != List::Jobs => (binding.short, 7),
-        Action::Job(JobAction::Release) if ui.app.holds_by_lock() => ("end its session", binding.rank),
-        Action::Job(JobAction::Release) if ui.app.list() == List::Workers => {
-            ("release its jobs", binding.rank)
-        }
-        Action::Details if ui.app.list() == List::Causes => ("whole error", 1),
-        Action::Queues if ui.app.is_in_fleet() => ("back to the fleet", 1),
-        Action::Filter if ui.app.board().is_some() => ("filter", binding.rank),
-        Action::Details if ui.app.shows(Screen::Overview) => (binding.short, 9),
-        Action::RetryAll if ui.app.jobs_view().is_some_and(|view| view.query.cause.is_some()) => {
-            ("retry in batches", binding.rank)
-        }
-        Action::Worker => {
-            let word = if ui.app.live().worker.is_on() { "stop worker" } else { binding.short };
-            // These lists need the room for their own actions.
-            let has_actions = matches!(ui.app.list(), List::Problems | List::Causes | List::Jobs);
-            (word, if has_actions { binding.rank } else { 2 })
-        }
-        // It gives way to the worker and the release, because the line below the verdict has it too.
-        Action::Lessons if ui.app.screen() != Screen::WakeUps => (binding.short, 2),
+        Action::Details if ui.app.list() == List::Causes => (binding.short, 1),
+        Action::Queues => ("back to the fleet", 1),
+        Action::Worker if ui.app.live().worker.is_on() => ("stop draining", 2),
         Action::Pause if ui.app.selected_pause().is_some() => ("resume", binding.rank),
         _ => (binding.short, binding.rank),
     };
@@ -261,10 +270,10 @@ pub(super) fn draw_footer(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         .app
         .keys()
         .iter()
-        .filter(|b| is_offered(ui, b, area.width))
+        .filter(|b| is_offered(ui, b, area.width) && belongs_in_bar(ui, b.action))
         .map(|b| footer_hint(ui, b))
         .collect();
-    lead_with_remedies(ui, &mut hints);
+    put_in_order(ui, &mut hints);
     let why = ui.app.read_only().filter(|_| !is_guess(ui)).map(|why| {
         // the reason must leave room for the keys
         let why = shorten(&why, usize::from(area.width / 3));

@@ -107,7 +107,7 @@ fn describe(row: &Problem, remedy: Remedy) -> Option<String> {
     let summary = &row.summary;
     Some(match remedy {
         Remedy::Wake => return None,
-        Remedy::StartWorker => "start a worker here".to_owned(),
+        Remedy::StartWorker => "drain the queue with a worker here".to_owned(),
         Remedy::EndSession => format!("end session {}", summary.idle_session?),
         Remedy::Pause => "pause these jobs until the fix".to_owned(),
         Remedy::Release => {

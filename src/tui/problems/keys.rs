@@ -26,11 +26,7 @@ impl Offer {
     }
 
     fn of_key(ui: Ui<'_>, action: Action) -> Option<Self> {
-        let word = match action {
-            Action::Job(action) => action.word(),
-            _ => ui.app.keys().binding(action)?.short,
-        };
-        Some(Self::new(action, word))
+        Some(Self::new(action, ui.app.keys().binding(action)?.short))
     }
 
     /// An action without a key appears as its command in the palette.

@@ -154,6 +154,8 @@ pub(in crate::tui) fn reason(line: &SessionLine) -> (String, Role) {
         ("● holds jobs", Role::Dim)
     } else if has(SessionMark::HoldsLocks) {
         ("● may hold jobs", Role::Dim)
+    } else if s.application.starts_with("pgwake") && s.application.ends_with("/listen") {
+        ("● listens", Role::Dim)
     } else {
         ("● probably listens", Role::Dim)
     };

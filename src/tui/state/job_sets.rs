@@ -46,6 +46,11 @@ impl App {
 }
 
 pub(super) fn of_cursor(app: &App, action: JobAction) -> Chosen {
+    let is_none_running =
+        app.sample().is_some_and(|sample| sample.counts.running.exact_value() == Some(&0));
+    if action == JobAction::Release && is_none_running && app.list() != List::Jobs {
+        return Err("nothing to release: no job is running".to_owned());
+    }
     if app.list() == List::Problems || app.goes_to_top_problem(action) {
         return of_problem(app, action);
     }
@@ -80,6 +85,7 @@ pub(super) fn of_cursor(app: &App, action: JobAction) -> Chosen {
         }
         List::Leases => one_job(action, id, Some(JobState::Running)),
         List::Jobs => one_job(action, id, app.selected_job().and_then(|job| job.state)),
+        List::Tiles => Err(format!("select a lease holder or a type to {} its jobs", action.word())),
         _ => Err("no job is selected".to_owned()),
     }
 }

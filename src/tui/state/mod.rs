@@ -158,6 +158,8 @@ pub struct App {
     checklist: Option<lessons::checklist::Checklist>,
     /// Demo only: the step of the lesson that a person has selected. Until then, the cursor is on the newest action.
     lesson_step: Option<usize>,
+    /// Demo only: the faults that were chosen, and not undone.
+    faults_on: Vec<crate::model::Fault>,
     /// Demo only: whether a fault or a lesson was chosen.
     has_had_guide: bool,
     pub theme: usize,

@@ -189,6 +189,9 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
             if let ActionEvent::Preview(preview) = &mut event {
                 start_operation::add_known_deaths(app, preview, now);
             }
+            if matches!(&event, ActionEvent::Ended(ended) if ended.queue.is_empty()) {
+                app.faults_on.retain(|fault| !fault.is_held_by_session());
+            }
             on_operation_event(app, &event, now);
             // refresh the list of jobs at once
             let acted = matches!(&event, ActionEvent::Ended(ended) if !ended.queue.is_empty());
@@ -505,7 +508,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::Redraw => return Some(Intent::Redraw),
         Action::Suspend => return Some(Intent::Suspend),
         Action::Help => app.dialog = Some(Dialog::Help { top: 0 }),
-        Action::Faults => app.dialog = Some(Dialog::of_faults(&app.setup.faults)),
+        Action::Faults => app.dialog = Some(Dialog::of_faults(&app.setup.faults, &app.faults_on)),
         Action::Lessons | Action::LessonAgain if app.live().worker.is_on() => {
             let key = app.keys().key_text(Action::Worker);
             notice(app, format!("your worker would take the lesson's jobs; {key} stops it"), now);

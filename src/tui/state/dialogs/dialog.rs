@@ -94,8 +94,11 @@ pub struct Choice {
 pub const MENU_KEYS: &str = "1234567890abcdefimno";
 
 impl Dialog {
-    pub(in crate::tui::state) fn of_faults(faults: &[Fault]) -> Self {
-        let choice = |f: &Fault| Choice { title: f.title(), expect: f.expect(), intent: Intent::Fault(*f) };
+    pub(in crate::tui::state) fn of_faults(faults: &[Fault], on: &[Fault]) -> Self {
+        let choice = |fault: &Fault| match fault.undo().filter(|_| on.contains(fault)) {
+            Some(title) => Choice { title, expect: "the fault ends", intent: Intent::Fault(*fault) },
+            None => Choice { title: fault.title(), expect: fault.expect(), intent: Intent::Fault(*fault) },
+        };
         let mut faults = faults.to_vec();
         faults.sort_by_key(|fault| {
             Fault::COMMON.iter().position(|common| common == fault).unwrap_or(usize::MAX)
@@ -106,7 +109,7 @@ impl Dialog {
     pub(in crate::tui::state) fn of_lessons() -> Self {
         let choice =
             |l: Lesson| Choice { title: l.question(), expect: l.name(), intent: Intent::Lesson(Some(l)) };
-        Self::Menu { title: "Show me", list: Lesson::ALL.map(choice).to_vec(), at: 0 }
+        Self::Menu { title: "Lessons", list: Lesson::ALL.map(choice).to_vec(), at: 0 }
     }
 
     /// First visible row of a text that scrolls.

@@ -54,6 +54,10 @@ pub(in crate::tui::state) fn on_guide(app: &mut App, guide: Guide, now: Now) {
 }
 
 fn on_injection(app: &mut App, mut guide: Guide, injection: Injection, now: Now) {
+    if matches!(injection.stage, InjectionStage::Done | InjectionStage::Undone) {
+        app.faults_on.retain(|fault| *fault != injection.fault);
+        app.faults_on.extend((injection.stage == InjectionStage::Done).then_some(injection.fault));
+    }
     let earlier = app.checklist.take().filter(|checklist| checklist.goes_on_with(&injection));
     let since = app.world.guide.take().map(|(_, since)| since);
     if injection.stage == InjectionStage::Failed {
