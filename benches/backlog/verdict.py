@@ -36,7 +36,7 @@ class Shown:
             return found[1] if found else None
 
         self.ready = find(rf"({COUNT}) (?:jobs? )?(?:are |is )?(?:ready|due)")
-        self.age = find(rf"oldest for ({DURATION})")
+        self.age = find(rf"oldest (?:for )?({DURATION})")
         self.arrived = find(r"(\S+/s) in\b")
         self.done = find(r"(\S+/s) done")
         self.forecast = find(rf"empty in ({DURATION})")

@@ -267,7 +267,7 @@ pub const KEYS: &[Binding] = &[
         Action::Worker,
         &[Key::Char('w')],
         ("drain", 3),
-        "drain the queue with a worker in this program (asks first), or stop it",
+        "drain the queue with a worker here (asks first), or stop it",
     ),
     binding(
         Action::Job(JobAction::Release),

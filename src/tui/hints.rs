@@ -53,6 +53,7 @@ fn draw_hints(ui: Ui<'_>, buf: &mut Buffer, area: Rect, mut pieces: Vec<Piece>, 
 /// Whether a key of a runbook would do anything in this queue.
 pub(super) fn would_help(ui: Ui<'_>, action: Action) -> bool {
     ui.app.sample().is_none_or(|s| match action {
+        Action::Worker if is_guess(ui) => true,
         Action::Worker => match ui.app.facts().and_then(|facts| facts.work.as_ref()) {
             Some(work) => work.refusal.is_none(),
             None => s.ways.library.is_none(),

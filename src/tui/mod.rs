@@ -105,7 +105,7 @@ fn screen(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if let Some(board) = ui.app.board() {
         return screens::queues::draw(ui, buf, below(2), board);
     }
-    let used = problems::draw(ui, buf, Rect { height: if area.height < 24 { 3 } else { 4 }, ..row(2) });
+    let used = problems::draw(ui, buf, Rect { height: if area.height < 24 { 3 } else { 5 }, ..row(2) });
     // A lesson needs every line of a small terminal.
     let has_lesson = ui.app.world().guide.as_ref().is_some_and(|(guide, _)| guide.lesson.is_some());
     let body =

@@ -20,7 +20,7 @@ async fn each_job_that_does_not_run_has_its_reason() {
     for (what, part) in [
         ("1", "it's due in 59m"),
         ("2", "it has failed: no such user\n  try: pgwake job retry 2 --profile jobs -d "),
-        ("mail", "no worker alive: 1 ready"),
+        ("mail", "no worker alive: "),
     ] {
         let ran = why(what);
         assert!(ran.code == 0 && ran.out.contains(part), "{part}: {ran:?}");

@@ -59,7 +59,7 @@ impl Scene {
     async fn release_in(&self, screen: &mut Screen) {
         screen.wait_for("Oldest ready");
         screen.press("3");
-        screen.wait("the leases", |text| text.contains("attempts") && text.contains("✖ expired"));
+        screen.wait("the leases", |text| text.contains("attempts") && text.contains("  expired "));
         screen.press("R");
         screen
             .wait("the question", |text| text.contains("expired leases") && text.contains("Enter confirm"));

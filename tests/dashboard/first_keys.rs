@@ -199,7 +199,7 @@ async fn leases_expired_is_helped_by_release() {
 #[tokio::test]
 async fn job_runs_long_is_helped_by_release() {
     let scene = Scene::own(&[running("box", "-3 h", "1 h")]).await;
-    scene.work_goes_on("far too long", "r release 1 job, if", "1").await;
+    scene.work_goes_on("is stuck", "r release 1 job, if", "1").await;
 }
 
 #[tokio::test]

@@ -104,7 +104,7 @@ async fn long_jobs_are_released_from_their_row_and_others_keep_running() {
         from (values ('w-1', '3 h'), ('w-2', '3 h'), ('w-1', '0 s')) v(worker, held)";
     client.batch_execute(running).await.unwrap();
     let mut screen = Screen::start(&[db.conninfo(), "--profile", "jobs"], &[], (80, 24));
-    screen.wait_for("▶▲ 2 jobs take far too long");
+    screen.wait_for("▶▲ 2 jobs are stuck");
     screen.press("\r");
     screen.wait_for("release 2 jobs");
     screen.press("r");

@@ -136,7 +136,7 @@ async fn ctrl_z_waits_for_a_dashboard_worker_that_is_already_stopping() {
     screen.wait_for("Start a worker");
     screen.press("\r");
     scene.file("began", 1).await;
-    screen.wait_for("stop worker");
+    screen.wait_for("stop draining");
     screen.press("w\u{1a}");
     screen.wait_for("STOPPED");
     let leased = "select count(*) from pgwake.jobs where status = 'running'";

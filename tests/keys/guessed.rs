@@ -57,7 +57,7 @@ impl Scene {
 
 fn explain(screen: &mut Screen) {
     screen.wait_for("(guessed, watching only)");
-    screen.wait_for("how pgwake reads this table");
+    screen.wait_for("e how it's read");
     screen.press("e");
     screen.wait_for("save as a profile");
 }
@@ -144,9 +144,7 @@ async fn a_typed_command_runs_the_jobs_and_its_worker_feeds_the_figures() {
     screen.press("\u{15}true --typed\r");
     screen.wait_for("go on with all jobs");
     screen.press("\r");
-    screen.wait("its claims", |text| {
-        text.contains("100.0% succeed") && text.contains("only pgwake's worker")
-    });
+    screen.wait_for("100.0% ok");
     screen.press("6");
     screen.wait_for("claims job");
     let client = scene.db.connect().await;

@@ -100,7 +100,7 @@ async fn a_type_that_no_worker_claims_is_named() {
     )
     .await;
     let ran = run(&["check", "--profile", "jobs", db.conninfo()], &[], "");
-    says(&ran, 2, "one type of job waits, 1 report wait for up to 22h0");
+    says(&ran, 2, "one type of job waits, 1 report job waits");
     says(&ran, 2, "m · no worker claims this type");
 }
 

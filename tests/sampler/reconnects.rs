@@ -156,7 +156,7 @@ async fn a_replaced_listener_of_a_library_is_an_event_and_no_alert() {
     );
     assert_eq!(json["diagnosis"]["name"], "healthy");
     assert!(watch.screen('7').contains("mailer on the local socket reconnected within"));
-    assert!(watch.screen('1').contains("│ at least 1"), "{}", watch.screen('1'));
+    assert!(watch.screen('1').contains(" ≥1  last "), "{}", watch.screen('1'));
 }
 
 #[tokio::test]
@@ -214,7 +214,7 @@ async fn a_worker_that_claims_in_transactions_counts_and_is_certain_once_a_claim
     let _third = listener(db.conninfo(), "commit").await;
     let json = watch.until("both", |json| json["reconnects_since_start"]["total"] == 2).await;
     assert_eq!(json["reconnects_since_start"]["uncertain"], 1, "{json}");
-    assert!(watch.screen('1').contains("│ probably 2"), "{}", watch.screen('1'));
+    assert!(watch.screen('1').contains(" ~2  last "), "{}", watch.screen('1'));
 }
 
 #[tokio::test]
@@ -283,7 +283,7 @@ async fn a_spare_session_that_its_pool_closes_is_no_reconnect_and_one_cut_is_one
     let json = watch.until("a reconnect", |json| json["reconnects_since_start"]["total"] != 0).await;
     assert_eq!(json["reconnects_since_start"]["total"], 1, "{json}");
     assert!(
-        watch.text().contains("1 since pgwake started") && watch.screen('1').contains("│ at least 1"),
+        watch.text().contains("1 since pgwake started") && watch.screen('1').contains(" ≥1  last "),
         "{}",
         watch.text()
     );
@@ -317,7 +317,7 @@ async fn a_lock_from_before_the_workers_session_is_remarked_on_and_so_is_its_lea
     let worker = listener(db.conninfo(), r#"LISTEN "public.river_insert""#).await;
     let mut watch = Watch::start(db.conninfo()).await;
     let json = watch
-        .until("a remark", |json| json["diagnosis"].to_string().contains("younger than its lock"))
+        .until("a remark", |json| json["diagnosis"].to_string().contains("have restarted since"))
         .await;
     assert_eq!(json["diagnosis"]["level"], "ok");
     terminate(&admin, worker).await;

@@ -111,7 +111,11 @@ fn the_fleet_with_3_50_and_200_targets() {
             .for_each(|at| watched.fail(&format!("t{at}"), OutageKind::Server, "connection refused"));
         watched.show(0.0);
         insta::assert_snapshot!(format!("fleet_{targets}_80x24"), text(&watched.app, SMALL));
-        assert_shows(&watched.app, (200, 60), &["no worker alive · 1,204 ready", "next attempt in 8s"]);
+        assert_shows(
+            &watched.app,
+            (200, 60),
+            &["no worker alive · none was started", "next attempt in 8s"],
+        );
         assert_shows(&watched.app, (60, 18), &["t001 / jobs", "no worker alive"]);
     }
 }

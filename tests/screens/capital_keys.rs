@@ -52,7 +52,6 @@ fn a_release_takes_the_leases_of_the_rows_that_are_shown() {
         ("1/\n\t/worker-4\nR", JobMatch { workers: words("mail-worker-4"), ..all() }),
         ("1/send\nR", mails()),
         ("1/end\nR", JobMatch { ids: words("4701 4720 4722 4723 4725 4726 4740 4741 4743"), ..all() }),
-        ("1/\n\t\t/HTTP\nR", JobMatch { cause: Some("HTTP 500 from *".into()), ..all() }),
         ("3/zzzz\nR", JobMatch { find: Some("zzzz".into()), ..all() }),
     ] {
         assert_eq!(taken(&mut busy(), pressed), wanted, "{pressed}");
@@ -84,7 +83,6 @@ fn no_other_key_starts_an_operation_on_a_filtered_list() {
     for (list, idle_keys) in [
         ("1/send", "AXUCK"),
         ("1/\n\t/worker-4", "AXUCK"),
-        ("1/\n\t\t/invoice", "RAXUCK"),
         ("2/send", "RAXUCK"),
         ("f/HTTP", "RAXUCK"),
         ("3/send", "AXUCK"),

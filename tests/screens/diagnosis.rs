@@ -135,7 +135,7 @@ fn without_a_worker_it_says_so_at_the_first_sample() {
     assert_eq!((found.name, found.level), ("no-worker", Level::Critical));
     assert_eq!(
         found.detail,
-        "since 21:25 (30s) · 1,204 ready, the oldest for 30.0s · none was started, or all have ended"
+        "since 21:25 (30s) · none was started, or all have ended · 1,204 ready, the oldest for 30.0s"
     );
 }
 
@@ -243,8 +243,8 @@ fn the_row_of_a_missing_worker_offers_the_key_that_helps() {
         after_samples(connected(Setup { worker, ..setup() }), |_, s| abandoned_queue(s))
     };
     let available = with(WorkerSetup::Available { handler: "send-mail".into() });
-    assert_shows(&available, (80, 24), &["w start worker \n"]);
-    assert_shows(&with(WorkerSetup::Unavailable { how: String::new() }), (80, 24), &["w start worker \n"]);
+    assert_shows(&available, (80, 24), &["w drain \n"]);
+    assert_shows(&with(WorkerSetup::Unavailable { how: String::new() }), (80, 24), &["w drain \n"]);
 }
 
 #[test]
@@ -299,7 +299,7 @@ fn a_type_that_waits_while_others_are_done_is_named() {
         &with(&[], [1.0, 79_200.0], same),
         "type-waits",
         Level::Critical,
-        "3 report wait for up to 22h00m",
+        "3 report jobs wait · other types get done · the oldest for 22h00m",
     );
     expect(&with(&["mail"], [70.0, 75.0], same), "type-waits", Level::Warn, "no worker claims this type");
     assert_ne!(diagnose(&with(&[], [70.0, 75.0], same)).name, "type-waits", "all types are late");
@@ -329,7 +329,7 @@ fn a_transaction_that_keeps_dead_rows_is_named() {
         seconds: Some(11_520.0),
         ..VacuumBlocker::default()
     };
-    let text = "pid 4711 (report), open for 3h12m, keeps dead rows, and finding the first job takes 430ms";
+    let text = "pid 4711 (report), open for 3h12m, keeps dead rows · finding the first job takes 430ms";
     expect(&with(Some(blocker)), "old-snapshot", Level::Warn, text);
     assert_eq!(with(None).diagnosis(end()).name, ONLY_BACKLOG);
 }
@@ -353,12 +353,14 @@ fn the_most_serious_finding_is_named_first_and_its_consequences_fold_under_it() 
         hold(s, vec![lease(t, 1, "dead", 900, -600)], &[]);
     });
     expect(&app, "no-worker", Level::Critical, "1,204 ready");
-    let top = super::view::rows(&app, (120, 36))[2..5].join("\n");
-    assert!(
-        top.contains("as a result, work has stopped, leases stay expired, oldest ready job is late")
-            && !top.contains('▲'),
-        "{top}"
-    );
+    let top = super::view::rows(&app, (120, 36))[2..4].join("\n");
+    assert!(top.starts_with("▶✖ no worker alive") && !top.contains("work has stopped"), "{top}");
+    let mut app = app;
+    press(&mut app, pgwake::config::keys::Key::Enter);
+    let effects = ["work has stopped", "leases stay expired", "oldest ready job is late"];
+    for effect in effects {
+        assert_shows(&app, (120, 60), &[&format!("As a result, {effect}")]);
+    }
 }
 
 #[test]

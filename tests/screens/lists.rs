@@ -92,11 +92,13 @@ fn among_60_types_and_40_holders_the_sick_are_on_top_and_the_rest_hold_still() {
         }
         let types: Vec<_> = app.types().iter().map(|line| line.job_type.clone()).collect();
         assert_eq!(types, [57].into_iter().chain(0..57).chain(58..60).map(type_name).collect::<Vec<_>>());
-        let workers: Vec<_> = app.workers().iter().map(|line| line.name.clone()).collect();
-        assert_eq!(
-            workers,
-            [39].into_iter().chain(0..39).map(|n| format!("pool-{n:02}")).collect::<Vec<_>>()
-        );
+        let names = |app: &App| app.workers().iter().map(|line| line.name.clone()).collect::<Vec<_>>();
+        let pools = |all: Vec<u64>| all.iter().map(|n| format!("pool-{n:02}")).collect::<Vec<_>>();
+        let holders = [39].into_iter().chain((0..39).filter(|n| (n + second) % 2 == 0));
+        assert_eq!(names(&app), pools(holders.collect()));
+        keys(&mut app, "4");
+        assert_eq!(names(&app), pools([39].into_iter().chain(0..39).collect()));
+        keys(&mut app, "1");
     }
     assert_shows(&app, SMALL, &["▲ type-57", "▲ pool-39"]);
     keys(&mut app, "4");
@@ -109,6 +111,7 @@ fn among_60_types_and_40_holders_the_sick_are_on_top_and_the_rest_hold_still() {
 #[test]
 fn an_idle_holder_leaves_after_five_minutes() {
     let mut app = watching(library(END, vec![job(END, 1, "pool-1", 0)]));
+    keys(&mut app, "4");
     for (later, listed) in [(290, 1), (310, 0)] {
         show(&mut app, END + later, library(END + later, Vec::new()));
         assert_eq!(app.workers().len(), listed);
@@ -136,10 +139,12 @@ fn a_bad_deploy_shows_in_the_row_of_its_type() {
         sample.activity.attempts = Reading::exact(attempts, sample.taken_at);
         show(&mut app, second, sample);
     }
-    let bad = row_with(&app, "type-01");
-    assert!(bad.contains(" 0 0.9 0 ▅") && bad.contains("× "), "{bad}");
-    let good = row_with(&app, "type-00");
-    assert!(good.contains(" 2.0 0 0 ▅") && !good.contains('×'), "{good}");
+    assert!(row_with(&app, "type-01").contains(" 0 0.9 ") && row_with(&app, "type-00").contains(" 2.0 0 "));
+    keys(&mut app, "2");
+    let shown = rows(&app, (130, 30));
+    let of = |name: &str| shown.iter().find(|row| row.contains(name)).unwrap();
+    assert!(of("type-01").contains('▅') && of("type-01").contains('×'), "{}", of("type-01"));
+    assert!(of("type-00").contains('▅') && !of("type-00").contains('×'), "{}", of("type-00"));
 }
 
 #[test]
@@ -201,7 +206,7 @@ fn the_sort_key_goes_through_the_columns_on_the_screen_and_no_others() {
     let mut app = empty();
     show(&mut app, END, library(END, Vec::new()));
     screenshot::screen(&mut app, SMALL, end(), &Theme::load("dark").unwrap());
-    for head in ["type", "ready", "oldest", "running", "done/s", "fail/s", "failed"] {
+    for head in ["type", "ready", "oldest", "done/s"] {
         keys(&mut app, "s");
         assert_shows(&app, SMALL, &[&format!("sorted by {head}")]);
     }
@@ -231,9 +236,15 @@ fn a_producer_is_no_live_worker_names_are_whole_and_internal_types_come_last() {
     send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
     send(&mut app, END as f64, Event::Sample(Box::new(sample)));
     assert_eq!(app.types().last().unwrap().job_type, "__pgboss__send-it");
-    for size in [SMALL, (140, 42)] {
+    assert!(!text(&app, SMALL).contains(" api "), "a producer holds no lease");
+    keys(&mut app, "4");
+    for size in [(100, 24), (140, 42)] {
         assert_shows(&app, size, &["1 alive", "no worker", &format!("({long} workers)")]);
-        assert_eq!(text(&app, size).matches("● alive").count(), 1);
+        assert_eq!(
+            rows(&app, size).iter().filter(|row| row.contains("runner") && row.contains("● alive")).count(),
+            1
+        );
+        assert!(rows(&app, size).iter().all(|row| !row.contains(" api ") || !row.contains("● alive")));
     }
 }
 
@@ -242,5 +253,5 @@ fn a_narrow_demo_offers_the_worker_and_the_release() {
     let worker = WorkerSetup::Available { handler: "simulate".into() };
     let mut app = connected(Setup { worker, faults: Fault::ALL.to_vec(), ..setup() });
     show(&mut app, END, quiet(END));
-    assert_shows(&app, SMALL, &["w start worker  r release", "F break it"]);
+    assert_shows(&app, SMALL, &["r release  w drain", "F break it"]);
 }

@@ -358,14 +358,12 @@ fn a_job_that_was_opened_from_an_event_is_changed_in_its_own_queue() {
 }
 
 #[test]
-fn upper_r_releases_expired_leases_from_the_list_of_causes_too() {
-    let mut app = busy();
-    while app.list() != List::Causes {
-        press(&mut app, Key::Tab);
+fn the_release_key_says_when_there_is_nothing_to_release() {
+    for screen in ["1", "3"] {
+        let mut app = empty();
+        assert_eq!(keys(&mut app, &format!("{screen}r")), []);
+        assert_eq!(app.notice(end()), Some("nothing to release: no job is running"));
     }
-    let asked = asked(&keys(&mut app, "R"));
-    let all = Which::All(JobMatch::default());
-    assert_eq!(asked, Operation::Jobs { queue: "jobs".into(), action: JobAction::Release, which: all });
 }
 
 #[test]

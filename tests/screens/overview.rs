@@ -47,9 +47,14 @@ fn a_problem_marks_the_tab_that_fixes_it_and_shows_the_keys() {
 }
 
 #[test]
-fn without_a_problem_there_is_no_line_of_keys() {
-    let shown = rows(&calm(), 120, END as f64);
-    assert!(shown[2].starts_with(" ✔ healthy") && shown.concat().contains("no job waits"), "{}", shown[3]);
+fn healthy_is_one_line_and_its_evidence_is_one_key_away() {
+    let mut app = calm();
+    let shown = rows(&app, 80, END as f64);
+    assert!(shown[2].starts_with(" ✔ healthy  3.0/s in · 3.0/s done · oldest 0s "), "{}", shown[2]);
+    assert!(shown[2].ends_with("i explain ") && shown[3].trim().is_empty(), "{}", shown[3]);
+    assert!(!shown.concat().contains("none stuck"));
+    press(&mut app, Key::Char('i'));
+    assert!(rows(&app, 80, END as f64).concat().contains("none stuck"));
 }
 
 #[test]
@@ -75,7 +80,7 @@ fn a_vital_sign_beyond_its_limit_is_never_healthy() {
     send(&mut app, END as f64, Event::Sample(Box::new(s)));
     let shown = rows(&app, 120, END as f64);
     assert!(shown[2].starts_with("▶▲ claims return no jobs"), "{}", shown[2]);
-    assert!(shown.concat().contains("▲ 58.9% succeed"), "{shown:?}");
+    assert!(shown.concat().contains("▲ 58.9% ok"), "{shown:?}");
 }
 
 #[test]
@@ -131,9 +136,9 @@ fn a_count_that_is_old_or_stopped_at_its_limit_says_so() {
         rows(&app, 120, second as f64).join("\n")
     };
     let last = Reading::at_least(10_000, quiet(1).taken_at);
-    assert!(shown(1, last.clone()).contains("│ ≥10k ready"));
+    assert!(shown(1, last.clone()).contains(" ≥10k ready"));
     let old = shown(15, Reading::unknown(Trouble::TimedOut).or_last(&last));
-    assert!(old.contains("│ ≥10k ready") && old.contains("│ 14s old, timed out"), "{old}");
+    assert!(old.contains(" ≥10k ready") && old.contains(" 14s old, timed out"), "{old}");
 }
 
 #[test]
@@ -145,4 +150,19 @@ fn a_type_without_jobs_stays_in_the_list_for_ten_minutes() {
         app.types().iter().find(|line| line.job_type == "search.index").map(|line| line.jobs[0])
     };
     assert_eq!([ready_after(5), ready_after(590), ready_after(610)], [Some(None), Some(None), None]);
+}
+
+#[test]
+fn a_slow_pass_does_not_replace_the_rows_that_a_sample_is_the_sum_of() {
+    let mut app = connected(setup());
+    let mut sample = quiet(END);
+    sample.counts.ready = Reading::exact(900, sample.taken_at);
+    sample
+        .groups
+        .by_type
+        .insert(JobState::Ready, looked(END, false, &[("mail", 893, None), ("sms", 7, None)]));
+    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
+    send(&mut app, END as f64, Event::Backlog(Box::new(no_backlog(END))));
+    super::view::assert_shows(&app, (80, 24), &[" 900 ready  NOTIFY", "· 900 ready", " 893 "]);
+    assert_eq!(app.types().iter().filter_map(|line| line.jobs[0]).sum::<u64>(), 900);
 }

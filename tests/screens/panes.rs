@@ -16,9 +16,9 @@ fn sized(mut app: App, (width, height): (u16, u16)) -> App {
 }
 
 #[test]
-fn every_list_has_a_pane_when_the_terminal_is_wide_and_a_key_when_it_is_not() {
+fn every_list_has_a_pane_when_the_terminal_has_room_and_a_key_when_it_has_not() {
     for (pressed, title, detail) in [
-        ("2", "╭ Job type ─", "900 jobs"),
+        ("2", "╭ Job type ─", "p50 200ms"),
         ("f", "╭ Cause ─", "failed      30 jobs"),
         ("3", "╭ Lease ─", "held since"),
         ("4/mail-worker-3\n", "╭ Worker ─", "found by"),
@@ -31,7 +31,8 @@ fn every_list_has_a_pane_when_the_terminal_is_wide_and_a_key_when_it_is_not() {
         send(&mut app, END as f64, Event::Sample(Box::new(s)));
         keys(&mut app, pressed);
         assert_shows(&app, WIDE, &[title, detail]);
-        assert!(!text(&app, (139, 42)).contains(title));
+        let has_pane_below = pressed.starts_with(['3', '4', '5']);
+        assert_eq!(text(&app, (139, 42)).contains(title), has_pane_below, "{pressed}");
         keys(&mut app, "i");
         assert_shows(&app, SMALL, &[title, detail]);
     }
@@ -80,7 +81,7 @@ fn causes_that_differ_only_at_their_end_have_different_rows() {
 }
 
 #[test]
-fn a_long_verdict_wraps_and_nothing_below_it_moves() {
+fn a_verdict_with_a_long_name_takes_another_line() {
     let mut app = sized(connected(setup()), SMALL);
     let mut lock = |second: u64, application: &str| {
         let mut s = quiet(second);
@@ -96,7 +97,7 @@ fn a_long_verdict_wraps_and_nothing_below_it_moves() {
         shown.iter().position(|row| row.starts_with('╭'))
     };
     let long = lock(END, "the nightly export of all orders to the warehouse of the eastern region");
-    assert_eq!(lock(END + 1, "psql"), long);
+    assert_eq!([lock(END + 1, "psql"), long], [Some(4), Some(5)]);
 }
 
 #[test]
@@ -112,15 +113,15 @@ fn a_cause_shows_its_whole_error_at_every_width() {
     let whole = ["Newest error (job 77)", "│   File \"pay.py\", line 7", "KeyError: 'currency'"];
     keys(&mut app, "f");
     assert_shows(&app, WIDE, &whole);
-    assert_shows(&app, SMALL, &["i whole error"]);
+    assert_shows(&app, SMALL, &["i explain"]);
     keys(&mut app, "i");
     assert_shows(&app, SMALL, &whole);
 }
 
 #[test]
-fn a_tall_terminal_keeps_the_charts_below_a_list() {
+fn a_tall_terminal_keeps_the_figures_below_a_list() {
     let mut app = busy();
     keys(&mut app, "4");
-    assert_shows(&app, (200, 60), &["╭ Workers", "╭ Worker ─", "╭ Jobs over time"]);
-    assert!(!text(&app, WIDE).contains("Jobs over time"));
+    assert_shows(&app, (200, 60), &["╭ Workers", "╭ Worker ─", "Oldest ready"]);
+    assert!(!text(&app, WIDE).contains("Oldest ready"));
 }

@@ -111,9 +111,10 @@ fn report(app: &mut App) -> String {
 #[test]
 fn a_bad_deploy_and_a_dead_worker_both_show_and_one_key_releases() {
     let mut app = incident("pool-28291", true);
-    assert_line(&app, 3, &["▶▲ charge_card jobs fail  since ", "z pause  f why"]);
-    assert_line(&app, 4, &["510 failed for good, 82 retrying", ERROR]);
-    assert_line(&app, 5, &["a dead worker holds jobs  since ", "4 jobs of pool-28291", "r release"]);
+    assert_line(&app, 3, &["▶▲ charge_card jobs fail  since ", "z pause  f causes"]);
+    assert_line(&app, 4, &[ERROR]);
+    assert_shows(&app, (120, 36), &["510 failed for good, 82 retrying"]);
+    assert_line(&app, 5, &["a dead worker holds jobs  since ", "r release"]);
     assert_eq!(matched(&keys(&mut app, "r"), JobAction::Release).workers.unwrap(), ["pool-28291"]);
 }
 
@@ -121,7 +122,7 @@ fn a_bad_deploy_and_a_dead_worker_both_show_and_one_key_releases() {
 fn long_jobs_get_a_look_and_only_they_are_released() {
     for (holder, has_name) in [("pool-28291", true), ("a worker", false), ("", false)] {
         let mut app = incident(holder, false);
-        assert_line(&app, 5, &["3 jobs take far too long", "Enter look"]);
+        assert_line(&app, 5, &["3 jobs are stuck", "Enter details"]);
         assert_eq!(keys(&mut app, "r"), []);
         keys(&mut app, "j\n");
         assert_shows(&app, SMALL, &["Stuck jobs", "r release 3 jobs"]);
@@ -136,12 +137,12 @@ fn long_jobs_get_a_look_and_only_they_are_released() {
 fn the_cursor_reaches_hidden_problems_and_stays_on_its_own() {
     let mut app = connected(setup());
     observe(&mut app, END - 1, |s| fail(s, &["b", "c", "d", "e"]));
-    assert_line(&app, 5, &["+2 more: d jobs fail, e jobs fail"]);
+    assert_line(&app, 6, &["+2 more: d jobs fail, e jobs fail"]);
     keys(&mut app, "jj");
     observe(&mut app, END, |s| fail(s, &["a", "b", "c", "d", "e"]));
     assert_line(&app, 3, &[" ▲ a jobs fail"]);
-    assert_line(&app, 4, &["▶▲ d jobs fail"]);
-    assert_line(&app, 5, &["+3 more"]);
+    assert_line(&app, 5, &["▶▲ d jobs fail"]);
+    assert_line(&app, 6, &["+3 more"]);
 }
 
 #[test]
@@ -159,7 +160,7 @@ fn a_new_problem_leaves_the_cursor_in_the_list_where_somebody_works() {
 fn failed_jobs_stay_as_a_quiet_row_and_a_retry_leads_only_after_a_success() {
     let mut app = incident("alive", false);
     observe(&mut app, END, |s| end_with(s, &[], &Outcomes::default()));
-    assert_shows(&app, SMALL, &["· charge_card failed", "510 jobs are still failed", "f why \n"]);
+    assert_shows(&app, SMALL, &["· charge_card failed", "510 jobs are still failed", "f causes \n"]);
     observe(&mut app, END, succeed);
     assert_line(&app, 3, &["✔ healthy"]);
     assert_shows(&app, SMALL, &["a retry \n"]);

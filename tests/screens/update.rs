@@ -93,7 +93,7 @@ fn screens_change_by_digit_and_by_arrow() {
 #[test]
 fn tab_goes_through_the_lists_of_a_screen() {
     let mut app = calm();
-    for list in [List::Workers, List::Causes, List::Tiles, List::Types] {
+    for list in [List::Workers, List::Tiles, List::Types] {
         press(&mut app, Key::Tab);
         assert_eq!((app.screen(), app.list()), (Screen::Overview, list));
     }
@@ -616,9 +616,9 @@ fn a_silent_worker_without_leases_is_listed_last_and_later_dropped() {
         [worker_row("gone", END, 400), worker_row("quiet", END, 60), worker_row("steady", END, 2)];
     s.workers = Reading::exact(workers.into(), s.taken_at);
     send(&mut app, END as f64, Event::Sample(Box::new(s)));
+    keys(&mut app, "4");
     let names: Vec<&str> = app.workers().iter().map(|w| w.name.as_str()).collect();
     assert_eq!((names.last(), names.contains(&"gone")), (Some(&"quiet"), false), "{names:?}");
-    keys(&mut app, "4");
     let shown = super::alerts::text(&app, END as f64, 120, 36);
     assert!(shown.contains(" · 1 alive") && !shown.contains("dead with jobs"), "{shown}");
 }

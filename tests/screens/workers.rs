@@ -60,7 +60,7 @@ fn a_lock_that_is_older_than_all_sessions_warns_only_with_two_more_signs() {
         assert!(said.name == "healthy" && said.detail.contains("may have gone"), "{said:?}");
     }
     let said = verdict(&after_deploy(true, 60.0));
-    assert!(said.level == Level::Warn && said.headline.contains("probably gone"), "{said:?}");
+    assert!(said.level == Level::Warn && said.brief.starts_with("its worker is probably gone"), "{said:?}");
 }
 
 #[test]

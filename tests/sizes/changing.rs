@@ -267,13 +267,13 @@ fn check_sample(sample: &Sample, truth: &Truth, is_exact: bool, when: &str) {
     }
 }
 
-/// Reads the tiles, and each type's cells under their heads.
+/// Reads the figures, and each type's cells under their heads.
 fn check_screen(screen: &[String], truth: &Truth, when: &str) {
     let all = screen.join("\n");
     let plain = all.replace(',', "");
     for tile in [
-        format!("│ {} ready", truth.total(JobState::Ready)),
-        format!("│ {} held", truth.total(JobState::Running)),
+        format!(" {} ready  ", truth.total(JobState::Ready)),
+        format!(" {} held  ", truth.total(JobState::Running)),
     ] {
         assert!(plain.contains(&tile), "{when}: no {tile:?} in\n{all}");
     }

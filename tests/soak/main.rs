@@ -196,13 +196,17 @@ async fn last_look(scene: &Scene, dashboard: &Dashboard) -> Result<String, Strin
     let failed = format!("Why jobs failed · {} failed for good", count(failed.unsigned_abs()));
     let true_now = |text: &str| {
         let (first, second) = heads(text);
-        let is_calm = ["healthy", "none waits or runs"].iter().all(|words| second.contains(words));
+        let is_calm = ["healthy", "oldest 0s"].iter().all(|words| second.contains(words));
         // Poison jobs never succeed, which is a finding for five minutes after the last of them.
         first.contains("● listening")
             && (is_calm || second.contains("poison jobs fail"))
-            && ["│ 0 ready", "│ 0 held", &failed].iter().all(|words| text.contains(words))
+            && [" 0 ready  ", " 0 held  "].iter().all(|words| text.contains(words))
     };
-    let seen = dashboard.until(SETTLED_WITHIN, true_now).await;
+    let mut seen = dashboard.until(SETTLED_WITHIN, true_now).await;
+    if seen.is_ok() {
+        dashboard.press("f");
+        seen = dashboard.until(SETTLED_WITHIN, |text| text.contains(&failed)).await;
+    }
     seen.map(|text| format!("{} / {}", heads(&text).0.trim(), heads(&text).1.trim()))
         .map_err(|text| format!("after {tidy}, with {failed}:\n{text}"))
 }

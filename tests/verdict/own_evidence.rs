@@ -34,7 +34,7 @@ async fn updated_at_counts_only_if_the_application_sets_it() {
     let own =
         Own::new(&format!("{UPLOADS} alter table upload_jobs drop claimed_at, drop heartbeat_at")).await;
     let said = verdict(&own);
-    assert!(said.contains("has been locked for") && said.contains("usually takes up to 3.0s"), "{said}");
+    assert!(said.contains("held for") && said.contains("usually up to 3.0s"), "{said}");
     own.execute("update upload_jobs set updated_at = created_at").await;
     let said = verdict(&own);
     assert!(said.contains("may have run for"), "{said}");

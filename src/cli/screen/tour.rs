@@ -81,10 +81,12 @@ mod tests {
                 let now = player.sync(&mut app);
                 assert_eq!(app.playing().unwrap().caption, Some(step.text));
                 assert_eq!(app.diagnosis(now).level, Level::Ok, "at {second} s: {:?}", app.diagnosis(now));
-                // Status line, tabs, verdict and tiles. The list of events below tells of the incident.
+                // Status line, tabs, verdict and figures. The list of events below tells of the incident.
                 let screen = screenshot::screen(&mut app, (100, 30), now, &Theme::load("dark").unwrap());
-                let top: String = screen.content().iter().take(8 * 100).map(|cell| cell.symbol()).collect();
-                assert!(top.contains("% succeed") && !top.contains(['▲', '✖']), "at {second} s: {top}");
+                // The top border of the figures has the marks of past alerts.
+                let lines = screen.content().chunks(100).take(10).filter(|line| line[0].symbol() != "╭");
+                let top: String = lines.flatten().map(|cell| cell.symbol()).collect();
+                assert!(top.contains("% ok") && !top.contains(['▲', '✖']), "at {second} s: {top}");
             }
         }
     }

@@ -253,21 +253,35 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
 }
 
 /// `12/s in · 12/s done · oldest 0.4s`. The number of ready jobs stands in for what isn't known.
-pub(in crate::diagnosis) fn three_facts(facts: Facts<'_>) -> String {
-    let Sample { counts, vitals, flow, .. } = facts.sample;
+fn three_facts(facts: Facts<'_>) -> String {
+    let mut parts = rate_facts(facts);
+    let oldest = oldest_fact(facts.sample);
+    if parts.len() < 2 || oldest.is_none() {
+        parts.push(format!(
+            "{} ready",
+            quantity(&facts.sample.counts.ready).unwrap_or_else(|| "—".to_owned())
+        ));
+    }
+    parts.extend(oldest);
+    parts.join(" · ")
+}
+
+/// `12/s in` and `12/s done`, as far as they're known.
+pub(in crate::diagnosis) fn rate_facts(facts: Facts<'_>) -> Vec<String> {
     let mut parts = Vec::new();
     if let Some(arrived) = facts.trend.now.arrived {
-        parts.push(format!("{}{} in", if flow.arrived.is_bound() { "≥" } else { "" }, rate(arrived)));
+        let mark = if facts.sample.flow.arrived.is_bound() { "≥" } else { "" };
+        parts.push(format!("{mark}{} in", rate(arrived)));
     }
     if facts.trend.now.done.is_some() {
         parts.push(format!("{} done", facts.done_text(facts.trend.now.done)));
     }
-    let oldest = oldest_text(&vitals.oldest_ready).filter(|_| vitals.oldest_ready.is_current());
-    if parts.len() < 2 || oldest.is_none() {
-        parts.push(format!("{} ready", quantity(&counts.ready).unwrap_or_else(|| "—".to_owned())));
-    }
-    parts.extend(oldest.map(|oldest| format!("oldest {oldest}")));
-    parts.join(" · ")
+    parts
+}
+
+pub(in crate::diagnosis) fn oldest_fact(sample: &Sample) -> Option<String> {
+    let oldest = &sample.vitals.oldest_ready;
+    oldest_text(oldest).filter(|_| oldest.is_current()).map(|age| format!("oldest {age}"))
 }
 
 /// `4.2s`, and `0s` if no job waits.

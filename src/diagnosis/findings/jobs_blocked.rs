@@ -189,5 +189,5 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, by: &Obstacle) -> String 
         Some(worker) => format!("whether {worker} lives isn't recorded"),
         None => "whether its worker lives isn't recorded".to_owned(),
     };
-    format!("{what}, which {holder} has held for {}; {worker}", age(held_s))
+    format!("{what}, which {holder} has held for {} · {worker}", age(held_s))
 }

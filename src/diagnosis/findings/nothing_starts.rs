@@ -38,17 +38,15 @@ fn judge(facts: Facts<'_>) -> Judged {
     };
     let has_beaten = facts.has_heartbeat_in(still) && facts.about_departure().is_none();
     let unheard = facts.about_unheard_wake_ups().map_or_else(String::new, |text| format!(" · {text}"));
+    let mut evidence =
+        vec![format!("none has started for {}{unheard}", age(still.seconds)), facts.waiting()];
+    // Workers that have left are the cause.
+    evidence.insert(if facts.about_departure().is_some() { 0 } else { 2 }, facts.about_workers());
     let title = has_beaten.then_some("workers are alive, but take no job");
     Judged { title, ..Judged::bad(age(still.seconds)) }
         .pending_until_late(facts)
         .about(JobMatch::in_state(JobState::Ready))
-        .because(format!(
-            "none has started for {}{unheard} · {} · {}{}",
-            age(still.seconds),
-            facts.waiting(),
-            facts.about_workers(),
-            facts.about_usual_pause()
-        ))
+        .because(format!("{}{}", evidence.join(" · "), facts.about_usual_pause()))
         .advising(facts.on_demand_advice())
 }
 

@@ -35,7 +35,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let open = old.blocker.seconds.filter(|_| old.blocker.kind != VacuumBlockerKind::Standby);
     let lasted = open.map_or_else(String::new, |s| format!(", open for {}", age(s)));
     Judged::bad(name.clone()).blaming([Culprit::of_blocker(&old.blocker)]).because(format!(
-        "{name}{lasted}, keeps dead rows, and finding the first job takes {}",
+        "{name}{lasted}, keeps dead rows · finding the first job takes {}",
         millis(Some(old.read_ms))
     ))
 }

@@ -61,7 +61,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         format!("its {jobs}")
     };
     let culprits = leases.iter().take(1).flat_map(|lease| Culprit::of_lease(lease));
-    let detail = format!("{}, and {whose} can't run {until}{others}", death.describe(name));
+    let detail = format!("{} · {whose} can't run {until}{others}", death.describe(name));
     let judged = Judged::bad(jobs).blaming(culprits).because(detail).about_leases(facts);
     super::as_cause_if(facts.is_owed_for(&Vec::from_iter(orphans.values().flatten().copied())), judged)
 }

@@ -55,16 +55,18 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     let mut judge = LeaseJudge::new(facts);
     let mut leases = Vec::new();
     let mut longest: Option<LongRun> = None;
+    let mut are_workers_replaced = true;
     for lease in facts.leases().iter().filter(|lease| !facts.is_forgotten(lease)) {
         if let Standing::Long(run) = judge.standing(lease) {
             leases.push(lease);
+            are_workers_replaced &= matches!(run.limit.basis, Basis::ReplacedHolder);
             if longest.is_none_or(|longest| run.seconds > longest.seconds) {
                 longest = Some(run);
             }
         }
     }
     let Some(longest) = longest else { return vec![row] };
-    let stuck = collect(&leases, false);
+    let stuck = StuckJobs { are_workers_replaced, ..collect(&leases, false) };
     row.jobs = leases.len() as u64;
     if row.jobs > 1 {
         let probably = if longest.dated_by == DatedBy::OtherTimes { " probably" } else { "" };
@@ -111,6 +113,7 @@ pub(in crate::diagnosis) fn collect(leases: &[&Lease], are_abandoned: bool) -> S
         ids: leases.iter().map(|lease| lease.id.clone()).collect(),
         holders,
         are_abandoned,
+        are_workers_replaced: false,
         jobs: leases.len() as u64,
     }
 }

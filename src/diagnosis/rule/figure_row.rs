@@ -46,7 +46,7 @@ pub(crate) enum Source {
     /// `None` if the queue has no such jobs.
     Jobs(fn(&Sample) -> Option<&Reading<u64>>),
     Count(Field<i64>),
-    /// The text has the total of the dashboard's tile.
+    /// The text has the total of the dashboard's figure.
     Reconnects(Field<i64>),
     Seconds(Field<Option<f64>>),
     Milliseconds(Field<Option<f64>>),

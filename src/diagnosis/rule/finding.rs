@@ -1,7 +1,5 @@
 //! A finding: one reason why work isn't getting done.
 
-use std::time::Duration;
-
 use super::culprit::Culprit;
 pub use super::policy::Level;
 use super::policy::{Case, Policy, Reason};
@@ -12,7 +10,7 @@ use crate::config::keys::Action;
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{CONFIRMED_FOR_S, FACT_IS_OVER_S, MARGIN};
 use crate::model::{JobMatch, Reading, Screen, Trouble};
-use crate::text::{counted, time_text};
+use crate::text::{age, counted};
 
 /// One row of [`FINDINGS`](crate::diagnosis::FINDINGS). The headline, the alerts, `status`, `check`, the metrics and the runbooks come
 /// from it.
@@ -440,7 +438,7 @@ impl Judged {
     /// `warns in 40s`, for a finding that's pending.
     pub(crate) fn about_warning(&self) -> String {
         match self.case.ripe_in_s {
-            Some(seconds) => format!("warns in {}", time_text(Duration::from_secs(seconds.max(1)))),
+            Some(seconds) => format!("warns in {}", age(seconds.max(1) as f64).replace(".0s", "s")),
             None => "no alarm yet".to_owned(),
         }
     }

@@ -50,6 +50,8 @@ pub(crate) struct StuckJobs {
     /// The one with the most jobs comes first.
     pub holders: Vec<String>,
     pub are_abandoned: bool,
+    /// Nothing proves that they're abandoned, but all workers have restarted since.
+    pub are_workers_replaced: bool,
     /// More than `ids` if it stands for all expired leases, and only some are listed.
     pub jobs: u64,
 }
@@ -115,7 +117,9 @@ impl Summary {
     /// Whether a person can take the remedy without a closer look. Only such a key is in the headline.
     pub(crate) fn is_safe(&self, remedy: Remedy) -> bool {
         match remedy {
-            Remedy::Release => self.stuck.as_ref().is_some_and(|stuck| stuck.are_abandoned),
+            Remedy::Release => {
+                self.stuck.as_ref().is_some_and(|stuck| stuck.are_abandoned || stuck.are_workers_replaced)
+            }
             Remedy::Retry => self.may_retry,
             Remedy::GiveUp => self.is_flood,
             Remedy::EndSession | Remedy::StartWorker | Remedy::Wake | Remedy::Pause | Remedy::RunNow => {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use super::shown_facts::ShownFacts;
 use crate::diagnosis::assessment::alerts::QueueAlerts;
-use crate::diagnosis::assessment::headline::{describe_pauses, three_facts};
+use crate::diagnosis::assessment::headline::{describe_pauses, oldest_fact, rate_facts};
 use crate::diagnosis::assessment::health::Answer;
 use crate::diagnosis::assessment::ranking::rank;
 use crate::diagnosis::findings::oldest_ready;
@@ -410,8 +410,16 @@ pub fn line(level: Level, text: &str) -> String {
 }
 
 fn describe_healthy(s: &Sample, tracker: &Watch) -> String {
-    let mut text = format!("{}: {}", s.queue, three_facts(tracker.facts(s)));
-    if let Some(pauses) = describe_pauses(tracker.facts(s)) {
+    let ready = &s.counts.ready;
+    let mut text = match ready.current() {
+        Some(jobs) => format!("{}: {}{jobs} ready", s.queue, ready.quality().mark()),
+        None => format!("{}: — ready", s.queue),
+    };
+    let facts = tracker.facts(s);
+    for fact in oldest_fact(s).into_iter().chain(rate_facts(facts)) {
+        text += &format!(", {fact}");
+    }
+    if let Some(pauses) = describe_pauses(facts) {
         text += &format!(", {pauses}");
         if let Some(jobs) = s.counts.paused.as_ref().and_then(quantity) {
             text += &format!(" ({jobs} due)");
@@ -478,7 +486,7 @@ mod tests {
         let (level, line) = checked(s.clone(), &Ranges::default());
         assert_eq!(level.exit_code(), 2);
         assert!(
-            line.starts_with("PGWAKE CRITICAL - jobs: no worker alive, ≥10,000 ready, the oldest for 75.0s · none was started, or all have ended; ")
+            line.starts_with("PGWAKE CRITICAL - jobs: no worker alive, none was started, or all have ended · ≥10,000 ready, the oldest for 75.0s; ")
                 && line.contains("; as a result, oldest ready job is late | "),
             "{line}"
         );

@@ -45,10 +45,12 @@ pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
 /// Draws the pane in the lines that a short list of leases, workers or sessions has never needed. Returns the rest.
 fn draw_below(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     const LEAST_PANE: u16 = 6;
+    let has_footnote = ui.app.holds_by_lock()
+        || ui.app.sample().is_some_and(|sample| sample.ways.lease_assumption.is_some());
     // The frame, the heads, and what else the screen has.
     let chrome = match ui.app.screen() {
-        Screen::Workers => 3,
-        Screen::Leases => 5,
+        Screen::Leases if has_footnote => 5,
+        Screen::Leases | Screen::Workers => 3,
         Screen::Sessions => 8,
         _ => return area,
     };

@@ -111,8 +111,9 @@ fn describe(row: &Problem, remedy: Remedy) -> Option<String> {
         Remedy::EndSession => format!("end session {}", summary.idle_session?),
         Remedy::Pause => "pause these jobs until the fix".to_owned(),
         Remedy::Release => {
-            let condition = if summary.is_safe(remedy) { "" } else { ", if the worker has ended" };
-            format!("release {}{condition}", counted(summary.stuck.as_ref()?.jobs, "job"))
+            let stuck = summary.stuck.as_ref()?;
+            let condition = if stuck.are_abandoned { "" } else { ", if the worker has ended" };
+            format!("release {}{condition}", counted(stuck.jobs, "job"))
         }
         Remedy::Retry if summary.unblocking.is_some() => {
             "retry the failed jobs that are in the way".to_owned()

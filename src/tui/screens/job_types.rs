@@ -113,7 +113,7 @@ fn queue_rates(ui: Ui<'_>) -> Vec<Piece> {
             _ => "—".to_owned(),
         };
         let gap = if pieces.is_empty() { "" } else { " ·" };
-        pieces.push(ui.piece(format!("{gap}{value:>6} {name}"), role));
+        pieces.push(ui.piece(format!("{gap} {value:>5} {name}"), role));
     }
     pieces
 }

@@ -12,7 +12,7 @@ use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::{CauseColumn, ColumnName, List};
 use crate::tui::widgets::grid::{self, Grid, Look, Widths, Wrapped, filter_title};
 use crate::tui::widgets::reading::{cause_jobs, empty_list, format_cap, format_reading, title_note};
-use crate::tui::{Role, Ui};
+use crate::tui::{Role, Ui, panes};
 
 /// The latest jobs of a type need this many lines.
 const LATEST_ROWS: u16 = 5;
@@ -25,14 +25,21 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let schedules = ui.app.table(List::Recurring).total.min(usize::from(u16::MAX / 2)) as u16;
     let share = if schedules > 0 { area.height / 3 } else { area.height / 2 };
     let recurring = if schedules > 0 { (schedules + 3).min(share).max(4) } else { 0 };
-    let one_line_each = (ui.app.causes().len() as u16 + 3).min(share).max(4);
+    let has_causes = has_causes(ui);
+    let one_line_each = if has_causes { (ui.app.causes().len() as u16 + 3).min(share).max(4) } else { 0 };
     let needed = ui.app.types().len() as u16 + 4 + recurring + one_line_each + LATEST_ROWS;
     let causes = one_line_each + further_lines(ui, area.width).min(area.height.saturating_sub(needed) / 2);
     let types =
         (ui.app.types().len() as u16 + 4).clamp(5, area.height.saturating_sub(causes + recurring).max(5));
     let has_room = area.height >= types + recurring + causes + LATEST_ROWS;
     let latest = ui.app.latest_jobs().filter(|_| has_room);
-    let below = if latest.is_some() {
+    let has_details = has_room && !has_causes && latest.is_none() && !ui.app.has_pane(buf.area.width);
+    let types = if has_causes || has_details || latest.is_some() {
+        types
+    } else {
+        area.height.saturating_sub(recurring)
+    };
+    let below = if latest.is_some() || has_details {
         [Constraint::Length(causes), Constraint::Min(0)]
     } else {
         [Constraint::Min(0), Constraint::Length(0)]
@@ -41,12 +48,23 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let [types, recurring, causes, rest] = Layout::vertical(heights).areas(area);
     if let Some(view) = latest {
         super::job_list::draw_latest(ui, buf, rest, view);
+    } else if has_details {
+        panes::draw(ui, buf, rest);
     }
     draw_types(ui, buf, types);
     if schedules > 0 {
         super::recurring::draw(ui, buf, recurring);
     }
     draw_causes(ui, buf, causes);
+}
+
+/// A queue that has never had a failed job gets that panel only when a person asks for it.
+fn has_causes(ui: Ui<'_>) -> bool {
+    let may_have_failed = ui.app.sample().is_some_and(|sample| {
+        let failed = &sample.counts.failed;
+        failed.value() > Some(&0) || failed.trouble().is_some_and(|why| !why.is_unasked())
+    });
+    may_have_failed || ui.app.table(List::Causes).most_rows > 0 || ui.app.list() == List::Causes
 }
 
 /// About how many more lines the causes need when they wrap. They have at least a third of the panel's width.

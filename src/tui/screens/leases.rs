@@ -9,7 +9,7 @@ use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::lists::{ColumnName, LeaseColumn, List, holder_title};
 use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
-use crate::tui::widgets::lease::{expiry_bar, held_text, worker_state};
+use crate::tui::widgets::lease::{expiry_bar, held_text, sampled_at, worker_state};
 use crate::tui::widgets::reading::{empty_list, format_count, format_reading, row_role, title_note};
 use crate::tui::{Role, Ui};
 
@@ -101,7 +101,7 @@ pub(in crate::tui) fn held_and_expired(ui: Ui<'_>, s: &Sample) -> Vec<Piece> {
 }
 
 fn row(ui: Ui<'_>, lease: &Lease, w: Widths<'_, LeaseColumn>) -> Vec<Vec<Piece>> {
-    let now = ui.app.server_now(ui.now);
+    let now = sampled_at(ui);
     let mark = ui.app.lease_mark(lease);
     let role = grid::marked_role(ui, mark, row_role(ui, Sample::shown_leases));
     let holder = ui.app.worker_named(&lease.holder);

@@ -50,7 +50,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
 
 /// It depends only on the terminal.
 fn figures_height(rows: u16) -> u16 {
-    match rows.saturating_sub(22) / 6 {
+    match rows.saturating_sub(22) / 7 {
         0 => figures::SMALLEST,
         lines => figures::height_for(lines.min(5)),
     }

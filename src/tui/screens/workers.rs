@@ -12,7 +12,7 @@ use crate::tui::state::lists::{ColumnName, List, WorkerColumn, WorkerLine};
 use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
-use crate::tui::widgets::lease::{expiry_bar, held_text, last_claim_text, worker_state};
+use crate::tui::widgets::lease::{expiry_bar, held_text, last_claim_text, sampled_at, worker_state};
 use crate::tui::widgets::reading::{empty_list, row_role, title_note};
 use crate::tui::{Role, Ui};
 
@@ -119,7 +119,7 @@ fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerColumn>) -> Vec<Vec<Pi
         None if line.row.is_none() => row_role(ui, Sample::shown_holders),
         None => row_role(ui, |s| &s.workers),
     };
-    let now = ui.app.server_now(ui.now);
+    let now = sampled_at(ui);
     let mark = ui.app.holder_mark(&line.name);
     let longest = if line.holder.is_some() {
         held_text(line.holds_since, line.is_start_known, now)
@@ -142,6 +142,7 @@ fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerColumn>) -> Vec<Vec<Pi
                 cells,
                 grid::marked_role(ui, ui.app.worker_mark(&line.name), role),
             ),
+            (WorkerColumn::State, _) if !Holder::is_name(&line.name) => Vec::new(),
             (WorkerColumn::State, _) => vec![worker_state(ui, line)],
             (WorkerColumn::Held, _) => held_cell(ui, line, cells),
             (WorkerColumn::Longest, _) => figure(&longest, grid::marked_role(ui, mark, role)),

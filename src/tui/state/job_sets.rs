@@ -142,9 +142,6 @@ pub(super) fn of_list(app: &App, action: JobAction) -> Chosen {
         List::Leases => only.ids = Some(app.leases().iter().map(|lease| lease.id.clone()).collect()),
         List::Workers => only.workers = Some(app.workers().iter().map(|line| line.name.clone()).collect()),
         List::Types => return leases_of_shown_types(app),
-        List::Causes if table.order.len() == 1 => {
-            only.cause = app.causes().first().map(|row| row.cause.clone())
-        }
         _ => return Err(FILTER_LEASES.to_owned()),
     }
     all(only)

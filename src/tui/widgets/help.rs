@@ -67,8 +67,8 @@ fn describe_screen(ui: Ui<'_>) -> &'static str {
              15 s after a key. Enter opens a queue's dashboard, and Esc returns from there."
         }
         Screen::Overview => {
-            "Is work getting done, and if not, why? It shows the most important parts of the other screens. Enter opens the \
-             selected row."
+            "Is work getting done, and if not, why? The five figures share one time axis. Tab moves the cursor \
+             to them, and Enter explains one."
         }
         Screen::Jobs if ui.app.jobs_view().is_some() => {
             "Jobs as they were when the list was read. Enter opens a job. Its payload stays hidden until you press the \

@@ -6,7 +6,7 @@ use super::application::{Application, Log, WORKERS};
 use crate::program::Screen;
 use crate::support::{DEADLINE, wait_until};
 
-/// The two lines of each tile, joined.
+/// The figure and the note of each row.
 #[derive(Debug)]
 struct Tiles {
     queue: String,
@@ -18,15 +18,14 @@ struct Tiles {
 
 impl Tiles {
     fn read(text: &str) -> Option<Self> {
-        let mut tiles: [String; 5] = Default::default();
-        let titles = text.lines().position(|line| line.contains("╭ Reconnects"))?;
-        for line in text.lines().skip(titles + 1).take(2) {
-            for (tile, cell) in tiles.iter_mut().zip(line.split("││")) {
-                *tile += cell.trim_matches(['│', ' ', '▲', '✖']);
-                tile.push(' ');
-            }
-        }
-        let [queue, oldest, leases, claims, reconnects] = tiles;
+        let row = |name: &str| {
+            let line = text.lines().find_map(|line| line.strip_prefix(&format!("│ {name} ")))?;
+            let words =
+                line.split('│').next()?.split_whitespace().filter(|word| !["○", "▲", "✖"].contains(word));
+            Some(words.map(|word| format!("{word} ")).collect::<String>())
+        };
+        let [queue, oldest, leases, claims, reconnects] =
+            [row("Queue")?, row("Oldest ready")?, row("Leases")?, row("Claims")?, row("Reconnects")?];
         Some(Self { queue, oldest, leases, claims, reconnects })
     }
 }
@@ -52,10 +51,7 @@ fn is_age_of(text: &str, event: DateTime<Utc>, earliest: DateTime<Utc>) -> bool 
 pub fn compare_tiles(screen: &mut Screen, log: &Log) {
     let asked = Utc::now();
     let ready = format!("{} ready ", log.ready());
-    let held = match log.held().len() {
-        0 => "0 held ".to_owned(),
-        jobs => format!("{jobs} held by {jobs} worker"),
-    };
+    let held = format!("{} held ", log.held().len());
     screen.press("1");
     let text = screen.wait(&format!("{ready}since {}, {held}", log.oldest_added()), |text| {
         Tiles::read(text).is_some_and(|tiles| {
@@ -68,7 +64,8 @@ pub fn compare_tiles(screen: &mut Screen, log: &Log) {
     let tiles = Tiles::read(&text).unwrap();
     println!("{} claims: {tiles:?}", log.claims.len());
     assert!(!tiles.claims.contains('%'), "nothing records the empty claims:\n{text}");
-    assert!(tiles.claims.starts_with(['~', '≥', '—']), "no rate is exact:\n{text}");
+    let is_inexact = tiles.claims.starts_with(['~', '≥', '—']);
+    assert!(is_inexact || tiles.claims.starts_with("0/s no claims"), "no rate is exact:\n{text}");
     match reconnects_in(&text) {
         Some(shown) => assert_eq!(shown, log.reconnects, "{text}"),
         None => assert!(log.reconnects == 0 && tiles.reconnects.starts_with('—'), "{text}"),
@@ -77,12 +74,7 @@ pub fn compare_tiles(screen: &mut Screen, log: &Log) {
 
 /// `None` while the figure is unknown.
 fn reconnects_in(text: &str) -> Option<u32> {
-    let tile = Tiles::read(text)?.reconnects;
-    match tile.split(' ').collect::<Vec<_>>()[..] {
-        ["none", "noticed", ..] => Some(0),
-        ["at", "least", number, ..] | ["probably", number, ..] => number.parse().ok(),
-        _ => None,
-    }
+    Tiles::read(text)?.reconnects.strip_prefix(['≥', '~'])?.split(' ').next()?.parse().ok()
 }
 
 /// The manual promises to follow a session once one of its claims was seen, so this worker polls slowly meanwhile.

@@ -84,7 +84,7 @@ impl<'a> Facts<'a> {
         ))
     }
 
-    /// `, usual pause 2.0s`. It's the time between two starts, and no job's wait.
+    /// ` · usual pause 2.0s`. It's the time between two starts, and no job's wait.
     pub(in crate::diagnosis) fn about_usual_pause(&self) -> String {
         self.usual_pause()
             .map_or_else(String::new, |pause| format!(" · usual pause {}", age(pause.max(1.0))))

@@ -133,9 +133,23 @@ pub(super) fn draw(
         draw_failures(ui, buf, area, axis, &values);
     }
     if area.height > 1 && values.iter().any(Option::is_some) {
-        let label = (graph.label)(top);
-        let cells = width(&label) as u16;
-        paint::draw_text(buf, area.x.saturating_sub(cells + 1), area.y, cells, &label, ui.style(Role::Dim));
+        draw_scale(ui, buf, area, &(graph.label)(top));
+    }
+}
+
+/// The line to the left of a graph, with its highest value.
+fn draw_scale(ui: Ui<'_>, buf: &mut Buffer, area: Rect, top: &str) {
+    let cells = width(top) as u16;
+    paint::draw_text(buf, area.x.saturating_sub(cells + 1), area.y, cells, top, ui.style(Role::Dim));
+    for y in area.top()..area.bottom() {
+        paint::draw_text(
+            buf,
+            area.x - 1,
+            y,
+            1,
+            if y == area.y { "┐" } else { "│" },
+            ui.style(Role::Border),
+        );
     }
 }
 

@@ -41,7 +41,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         .filter(|_| ui.app.is_stale(ui.now))
         .map(|sample| ui.piece(format!("as of {}", ui.clock(sample.taken_at)), Role::Warn));
     let inner = paint::draw_padded_panel(ui, buf, area, title.as_slice(), border);
-    let note = (inner.width / 4).saturating_sub(4).clamp(12, 32);
+    let note = (inner.width / 4).saturating_sub(4).clamp(12, 27);
     let text = (NAME + FIGURE + GAP + note + 1).min(inner.width);
     let plot = Rect { x: inner.x + text, width: inner.width - text, ..inner };
     let axis = Axis::new(ui, plot.width);

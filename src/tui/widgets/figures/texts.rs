@@ -77,7 +77,10 @@ pub(super) fn of(ui: Ui<'_>, tile: Tile) -> Texts {
 
 fn queue(ui: Ui<'_>, sample: &Sample, mark: Option<Level>) -> Texts {
     let Sample { counts, vitals, .. } = sample;
-    let usage = format_reading(ui, &vitals.queue_usage, |share| percent(*share)).value;
+    // The last digits of a harmless share would never hold still.
+    let show =
+        |share: &f64| if mark.is_some() { percent(*share) } else { format!("{:.0}%", share * 100.0) };
+    let usage = format_reading(ui, &vitals.queue_usage, show).value;
     let mut note = Text::new([format!("NOTIFY {usage}"), usage], Role::Dim);
     for more in other_waiting(ui, sample) {
         note.wordings.insert(0, format!("{} · {more}", note.wordings[0]));

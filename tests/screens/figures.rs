@@ -1,4 +1,4 @@
-//! The five tiles, their details, and the layout of the Overview.
+//! The five figures, their details, and the layout of the Overview.
 
 use chrono::TimeDelta;
 use pgwake::config::keys::Key;
@@ -49,30 +49,86 @@ fn focus_tiles(app: &mut App) {
     }
 }
 
+/// The words of a figure's row, without its graph.
+fn figure(app: &App, name: &str) -> String {
+    let row = rows(app, SMALL).into_iter().find(|row| row.starts_with(&format!("│ {name}  "))).unwrap();
+    row.chars().take(44).collect::<String>().split_whitespace().skip(2).collect::<Vec<_>>().join(" ")
+}
+
 #[test]
-fn the_tiles_have_their_names_at_every_size_and_only_height_brings_a_chart() {
+fn each_figure_has_a_row_at_every_size_and_height_brings_done_jobs_and_events() {
     for size in [(60, 18), SMALL, (80, 60), (140, 42), (200, 60)] {
-        let heads = [connected(setup()), calm(), busy(), lost()].map(|app| {
-            for panel in ["╭ Jobs over time", "╭ Events"] {
-                assert_eq!(text(&app, size).matches(panel).count(), usize::from(size.1 > 24), "{size:?}");
+        for app in [connected(setup()), calm(), busy(), lost()] {
+            let shown = text(&app, size);
+            for name in ["Queue", "Oldest ready", "Leases", "Claims", "Reconnects"] {
+                assert_eq!(shown.matches(&format!("│ {name} ")).count(), 1, "{name}\n{shown}");
             }
-            rows(&app, size).into_iter().find(|row| row.contains("Oldest ready")).unwrap()
-        });
-        assert!(heads.iter().all(|head| *head == heads[0]), "{heads:?}");
-        for name in ["Queue", "Leases", "Claims", "Reconnects"] {
-            assert!(heads[0].contains(name), "{}", heads[0]);
+            assert_eq!(shown.contains("│ Done "), size.1 > 24, "{shown}");
+            assert!(shown.contains("╭ Events") || size.0 < 140, "{shown}");
         }
     }
+}
+
+#[test]
+fn a_graph_is_bright_only_for_the_time_of_its_alert() {
+    let mut app = connected(setup());
+    for second in END - 50..=END {
+        let oldest_s = if (END - 30..END - 15).contains(&second) { 90.0 } else { 1.0 };
+        see(&mut app, second, |s| {
+            s.counts.ready = Reading::exact(30, s.taken_at);
+            s.vitals.oldest_ready = Reading::exact(Some(oldest_s), s.taken_at);
+        });
+    }
+    let buf = super::view::buffer(&app, &Theme::load("dark").unwrap(), SMALL);
+    let y = rows(&app, SMALL).iter().position(|row| row.contains("│ Oldest ready")).unwrap() as u16;
+    let bars = (45..78).map(|x| &buf[(x, y)]).filter(|cell| cell.symbol() != " ");
+    let mut is_dim: Vec<bool> =
+        bars.map(|cell| cell.modifier.contains(ratatui::style::Modifier::DIM)).collect();
+    is_dim.dedup();
+    assert_eq!(is_dim, [true, false, true]);
+}
+
+#[test]
+fn while_jobs_wait_and_none_starts_there_are_no_claims_with_or_without_an_estimate() {
+    for has_estimate in [false, true] {
+        let mut app = connected(setup());
+        see(&mut app, END, |s| {
+            s.vitals.oldest_ready = Reading::exact(Some(40.0), s.taken_at);
+            s.activity.pace.get_or_insert_default().last_progress =
+                Some(s.taken_at - TimeDelta::seconds(40));
+            if has_estimate {
+                s.clients.claim_success = Reading::estimate(None, s.taken_at);
+            }
+        });
+        assert_eq!(figure(&app, "Claims"), "0/s no claims");
+    }
+}
+
+#[test]
+fn the_details_of_the_claims_have_what_was_counted() {
+    let mut app = connected(setup());
+    see(&mut app, END, |s| {
+        s.clients.claim_success = Reading::estimate(Some(1.0), s.taken_at);
+        s.clients.counted_claims =
+            Some(CountedClaims { claims: 200, empty: Some(150), are_more_empty: true, seconds: 20.0 });
+    });
+    assert_eq!(figure(&app, "Claims"), "~100% ok ~4.0/s");
+    focus_tiles(&mut app);
+    keys(&mut app, "jjj\n");
+    assert_shows(&app, SMALL, &["200 in 20s", "at least 75.0% of them got no job"]);
 }
 
 #[test]
 fn claimed_jobs_include_those_that_fail_and_an_unknown_rate_has_its_reason() {
     let mut app = connected(setup());
     see(&mut app, END, |_| {});
-    assert_shows(&app, SMALL, &["│ ~4.0/s"]);
+    assert_eq!(figure(&app, "Claims"), "~4.0/s success unknown");
     let mut app = connected(setup());
     see(&mut app, END, |s| s.flow = Flow { done: Reading::unknown(Trouble::TimedOut), ..Flow::default() });
-    assert_shows(&app, SMALL, &["│ — timed out"]);
+    assert_eq!(figure(&app, "Claims"), "— unknown");
+    focus_tiles(&mut app);
+    keys(&mut app, "jjj\n");
+    assert_shows(&app, SMALL, &["— timed out"]);
 }
 
 #[test]
@@ -90,14 +146,14 @@ fn a_restart_counts_once_and_stays() {
             s.clients.reconnects.extend((second < END).then(|| event(24)));
         });
     }
-    assert_shows(&app, SMALL, &["│ at least 3", &format!("│ at {}", &app.clock(event(24).at)[..5])]);
+    assert_eq!(figure(&app, "Reconnects"), format!("≥3 last {}", &app.clock(event(24).at)[..5]));
     focus_tiles(&mut app);
-    keys(&mut app, "llll\n");
+    keys(&mut app, "jjjj\n");
     assert_shows(&app, SMALL, &["1 restart", "1 other reconnect", "1 reconnect", "the server restarted"]);
 }
 
 #[test]
-fn the_leases_tile_counts_expired_and_long_leases() {
+fn expired_and_long_leases_count_as_stuck() {
     let mut app = connected(setup());
     see(&mut app, END, |s| {
         let mut long = lease(END, 2, "b", 0, 60);
@@ -105,19 +161,18 @@ fn the_leases_tile_counts_expired_and_long_leases() {
         long.run.timeout_s = Some(60.0);
         hold(s, vec![lease(END, 1, "a", 0, -5), long, lease(END, 3, "b", 0, 60)], &[]);
     });
-    assert_shows(&app, SMALL, &["│ 3 held ", "│ ✖ 2 stuck"]);
-    assert_shows(&app, (140, 42), &["│ ✖ 1 expired, 1 long"]);
+    assert_eq!(figure(&app, "Leases"), "3 held ▲ 2 stuck");
 }
 
 #[test]
-fn a_click_selects_a_tile_and_a_second_one_opens_it() {
+fn a_click_selects_a_figure_and_a_second_one_opens_it() {
     let mut app = calm();
     let y = rows(&app, SMALL).iter().position(|row| row.contains("Oldest ready")).unwrap() as u16;
     let mut zones = Zones::default();
     let mut terminal = Terminal::new(TestBackend::new(80, 24)).unwrap();
     terminal.draw(|frame| zones = draw_zones(frame, &app, end(), &Theme::load("dark").unwrap())).unwrap();
     for shown in ["▶Claims", "A claim is a worker's request"] {
-        update(&mut app, zones.click(55, y + 1).unwrap(), end());
+        update(&mut app, zones.click(55, y + 2).unwrap(), end());
         assert_shows(&app, SMALL, &[shown]);
     }
     keys(&mut app, "4");
@@ -129,6 +184,6 @@ fn the_chart_marks_an_action() {
     let mut app = calm();
     send(&mut app, END as f64 - 5.0, Event::Action(ActionEvent::FaultDone { text: "done".into() }));
     let shown = rows(&app, (100, 40));
-    let title = shown.iter().position(|row| row.contains("Jobs over time")).unwrap();
-    assert!(shown[title + 1].contains('◆'), "{}", shown.join("\n"));
+    let title = shown.iter().position(|row| row.starts_with('╭')).unwrap();
+    assert!(shown[title].contains('◆'), "{}", shown.join("\n"));
 }

@@ -1,0 +1,112 @@
+//! The Overview of a recording after each sample, read as a person would read it.
+
+use pgwake::recording;
+use pgwake::tui::state::playback::Playback;
+use pgwake::tui::state::{Msg, update};
+use pgwake::tui::{Theme, draw};
+use ratatui::Terminal;
+use ratatui::backend::TestBackend;
+
+pub struct Frame {
+    pub lines: Vec<String>,
+    /// The jobs that the sample has as running, if it has counted them.
+    pub running: Option<u64>,
+}
+
+/// A list: the heads of its columns, and its rows.
+pub struct Panel {
+    pub heads: String,
+    pub rows: Vec<String>,
+    /// Whether it has no scrollbar.
+    pub is_whole: bool,
+}
+
+pub fn frames(name: &str, (width, height): (u16, u16)) -> Vec<Frame> {
+    let bytes =
+        std::fs::read(format!("{}/tests/recordings/{name}.jsonl", env!("CARGO_MANIFEST_DIR"))).unwrap();
+    let recorded = recording::read(bytes.as_slice()).unwrap();
+    let mut playback = Playback::new(serde_json::from_value(recorded.about).unwrap(), recorded.events);
+    let mut app = playback.app();
+    update(&mut app, Msg::Resize(width, height), playback.now());
+    let theme = Theme::load("dark").unwrap();
+    let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
+    let mut frames = Vec::new();
+    let mut at = playback.begin();
+    while let Some(next) = playback.sample_after(at) {
+        at = next;
+        playback.go(&mut app, at);
+        terminal.draw(|frame| draw(frame, &app, playback.now(), &theme)).unwrap();
+        let buf = terminal.backend().buffer();
+        let lines = (0..height).map(|y| (0..width).map(|x| buf[(x, y)].symbol()).collect()).collect();
+        let Some(sample) = app.sample() else { continue };
+        frames.push(Frame { lines, running: sample.shown_running().current().copied() });
+    }
+    assert!(frames.len() > 40, "{name} has {} frames", frames.len());
+    frames
+}
+
+/// The parts of a line between frames, dots and wide gaps.
+pub fn phrases(line: &str) -> Vec<String> {
+    let line = line.replace(['│', '╭', '╮', '╰', '╯', '─', '·', '▶', '▲', '✖', '○', '✔'], "  ");
+    line.split("  ").map(str::trim).filter(|part| !part.is_empty()).map(str::to_owned).collect()
+}
+
+impl Frame {
+    /// The lines between the tabs and the first panel.
+    pub fn verdict(&self) -> Vec<&str> {
+        let above = self.lines[2..].iter().take_while(|line| !line.starts_with('╭'));
+        above.map(|line| line.trim_end()).filter(|line| !line.is_empty()).collect()
+    }
+
+    pub fn title(&self) -> String {
+        phrases(self.verdict()[0]).remove(0)
+    }
+
+    /// Row and column of each occurrence.
+    pub fn places(&self, label: &str) -> Vec<[usize; 2]> {
+        let mut places = Vec::new();
+        for (y, line) in self.lines.iter().enumerate() {
+            places.extend(line.match_indices(label).map(|(at, _)| [y, line[..at].chars().count()]));
+        }
+        places
+    }
+
+    /// The figure with this name, and its note.
+    pub fn figure(&self, name: &str) -> Vec<String> {
+        let mut rows = self.lines.iter().filter(|line| line.starts_with('│')).map(|line| phrases(line));
+        let row = rows.find(|row| row.first().is_some_and(|first| first == name));
+        row.unwrap_or_else(|| panic!("{name} has no row\n{self}")).split_off(1)
+    }
+
+    pub fn panel(&self, title: &str) -> Option<Panel> {
+        let [y, x] = *self.places(&format!("╭ {title} ")).first()?;
+        let width = self.lines[y].chars().skip(x).position(|c| c == '╮')?;
+        let inside = |line: &String| line.chars().skip(x + 1).take(width - 1).collect::<String>();
+        let lines = self.lines[y + 1..].iter().take_while(|line| line.chars().nth(x) == Some('│'));
+        let is_whole = lines.clone().all(|line| line.chars().nth(x + width) == Some('│'));
+        let mut rows: Vec<String> = lines.map(inside).collect();
+        let heads = rows.remove(0);
+        rows.retain(|row| !row.trim().is_empty());
+        Some(Panel { heads, rows, is_whole })
+    }
+}
+
+impl std::fmt::Display for Frame {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.lines.join("\n"))
+    }
+}
+
+impl Panel {
+    /// What stands below a head. Empty if there's no such column.
+    pub fn column(&self, head: &str) -> Vec<String> {
+        let Some(at) = self.heads.find(head) else { return Vec::new() };
+        let from = self.heads[..at].chars().count();
+        let cell = |row: &String| row.chars().skip(from).take(head.len()).collect::<String>();
+        self.rows.iter().map(|row| cell(row).trim().to_owned()).collect()
+    }
+
+    pub fn names(&self) -> Vec<String> {
+        self.rows.iter().map(|row| phrases(row).remove(0)).collect()
+    }
+}
