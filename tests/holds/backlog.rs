@@ -49,6 +49,12 @@ async fn backlog(key: &str) -> Scene {
 }
 
 async fn drain(scene: &Scene, holding: &str, change: &'static str) -> Vec<usize> {
+    let (ran, has_ended_well) = try_to_drain(scene, holding, change).await;
+    assert!(has_ended_well, "{ran:?}");
+    ran
+}
+
+async fn try_to_drain(scene: &Scene, holding: &str, change: &'static str) -> (Vec<usize>, bool) {
     let profile = format!(
         "table = 'outbox'\ncolumns.id = 'id'\ncolumns.payload = 'n'\ncolumns.created_at = 'created_at'\n{holding}"
     );
@@ -63,8 +69,8 @@ async fn drain(scene: &Scene, holding: &str, change: &'static str) -> Vec<usize>
     let ran = Arc::<Mutex<Vec<usize>>>::default();
     let handler = Noting { ran: ran.clone(), application: scene.db.connect().await, change };
     let (_stop, stopped) = Stop::new();
-    Box::pin(worker::run(setup, handler, None, Arc::new(|_: Event| {}), stopped)).await.unwrap();
-    ran.lock().clone()
+    let ended = Box::pin(worker::run(setup, handler, None, Arc::new(|_: Event| {}), stopped)).await;
+    (ran.lock().clone(), ended.is_ok())
 }
 
 #[tokio::test]
@@ -100,4 +106,30 @@ async fn a_listed_job_that_has_ended_does_not_run_and_an_unlisted_one_does() {
         ran.remove(ran.iter().position(|job| *job == 0).expect("the late job"));
         assert_eq!(ran, Vec::from_iter((1..20).chain(991..=JOBS)), "{holding}");
     }
+}
+
+/// A backlog whose trigger runs `body` when the result of job 500 is committed.
+async fn with_trigger_at_commit(body: &str) -> Scene {
+    let scene = backlog("serial").await;
+    let sql = format!(
+        "create function at_commit() returns trigger language plpgsql as $$ begin {body}; return null; end $$;
+         create constraint trigger at_commit after update of sent_at on outbox initially deferred
+           for each row when (new.n = 500) execute function at_commit()"
+    );
+    scene.sql(&sql).await;
+    scene
+}
+
+#[tokio::test]
+async fn no_job_starts_behind_a_result_whose_commit_fails() {
+    let scene = with_trigger_at_commit("perform pg_sleep(0.1); raise exception 'no'").await;
+    let (ran, has_ended_well) = try_to_drain(&scene, ROW_LOCK, "").await;
+    assert_eq!((ran, has_ended_well), (Vec::from_iter(1..=500), false));
+}
+
+#[tokio::test]
+async fn a_result_may_change_the_next_job() {
+    let change = "perform pg_sleep(0.1); update public.outbox set sent_at = now() where n = 501";
+    let scene = with_trigger_at_commit(change).await;
+    assert_eq!(drain(&scene, ROW_LOCK, "").await, Vec::from_iter((1..=500).chain(502..=JOBS)));
 }
