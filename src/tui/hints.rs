@@ -80,7 +80,8 @@ pub(super) fn usable(ui: Ui<'_>, remedies: &[Remedy]) -> Vec<Remedy> {
 
 /// Whether the bar begins with the keys that release and drain.
 fn leads_with_both_keys(ui: Ui<'_>) -> bool {
-    ui.app.shows(Screen::Overview) || ui.app.shows(Screen::Leases)
+    // Before the first sample, they couldn't know their jobs.
+    (ui.app.shows(Screen::Overview) || ui.app.shows(Screen::Leases)) && ui.app.sample().is_some()
 }
 
 /// Puts the best key of the selected problem first, and then those that release and drain. They stay when space is tight.

@@ -90,7 +90,7 @@ fn ask_with_first_key(screen: &mut Screen, problem: &str, offer: &str) {
     }
     screen.press("\r");
     screen.wait(offer, |text| {
-        let keys = ["K end", "w start", "n send", "z pause", "r release", "a retry", "u run", "x give"];
+        let keys = ["K end", "w drain", "n send", "z pause", "r release", "a retry", "u run", "x give"];
         let mut cells = text.lines().flat_map(|line| line.split('│').skip(1)).map(str::trim);
         cells
             .find(|cell| keys.iter().any(|key| cell.starts_with(key)))
@@ -153,7 +153,7 @@ async fn rows_locked_is_helped_by_terminate() {
 async fn no_worker_is_helped_by_worker() {
     Scene::own(&[ready("mail", 1, "-2 min")])
         .await
-        .is_helped("no worker", "w start", "", FIRST_IS_DONE)
+        .is_helped("no worker", "w drain", "", FIRST_IS_DONE)
         .await;
 }
 
@@ -162,7 +162,7 @@ async fn type_waits_is_helped_by_worker() {
     let scene = Scene::own(&[ready("mail", 20, "-2 min"), worker("box", "1 h", "charge")]).await;
     // The worker's row never changes. With the usual interval, it would soon be a second problem, above this one.
     let mut screen = scene.dashboard_with_worker("fallback = '1h'", &[]);
-    press_first_key(&mut screen, "one type of job waits", "w start", "");
+    press_first_key(&mut screen, "one type of job waits", "w drain", "");
     scene.until(FIRST_IS_DONE).await;
 }
 
@@ -231,7 +231,7 @@ async fn nothing_starts_is_helped_by_worker() {
         states = { ready = 'pending', running = 'running', done = 'done', failed = 'failed' }";
     std::fs::write(&profile, text).unwrap();
     let mut screen = scene.dashboard_with(&["--profile", profile.to_str().unwrap()]);
-    ask_with_first_key(&mut screen, "no job starts", "w start");
+    ask_with_first_key(&mut screen, "no job starts", "w drain");
     screen.wait_for("Enter run one job");
     screen.press("\r");
     scene.until("bool_and(status = 'done') from mail_jobs").await;
@@ -241,7 +241,7 @@ async fn nothing_starts_is_helped_by_worker() {
 async fn leftovers_is_helped_by_worker() {
     let rows =
         [ready("mail", 1, "-1 h"), ended("done", 200, "200 s", "1 s"), worker("box", "1 h", "charge")];
-    Scene::own(&rows).await.is_helped("no worker serves", "w start", "", FIRST_IS_DONE).await;
+    Scene::own(&rows).await.is_helped("no worker serves", "w drain", "", FIRST_IS_DONE).await;
 }
 
 #[tokio::test]
@@ -289,7 +289,7 @@ async fn oldest_ready_is_helped_by_give_up() {
 
 #[tokio::test]
 async fn very_late_is_helped_by_give_up() {
-    gives_up_the_flood("-3 h", " late", "very late").await;
+    gives_up_the_flood("-3 h", " late", "▶✖").await;
 }
 
 async fn with_oban_jobs(state: &str, attempt: u32) -> Scene {

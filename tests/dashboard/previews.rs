@@ -93,7 +93,7 @@ async fn the_problem_counts_and_releases_all_expired_leases_although_few_are_lis
     run(&client, "insert into pgwake.jobs (job_type) select 'other' from generate_series(1, 77)").await;
     screen.wait_for("77 ready");
     run(&client, "delete from pgwake.jobs where job_type = 'other'").await;
-    screen.wait("all of them", |text| !text.contains("77 ready") && text.contains("400 jobs of box-"));
+    screen.wait("all of them", |text| !text.contains("77 ready") && text.contains("400 stuck"));
     screen.press("r");
     screen.wait_for("Enter confirm");
     screen.press("\r");

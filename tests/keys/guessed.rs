@@ -152,7 +152,7 @@ async fn a_typed_command_runs_the_jobs_and_its_worker_feeds_the_figures() {
                   where datname = current_database() and application_name like 'pgwake%work%'";
     client.batch_execute(others).await.unwrap();
     screen.press("1");
-    screen.wait_for("the last at ");
+    screen.wait_for("  last ");
     scene.until("to_regnamespace('pgwake') is null").await;
     for file in ["config.toml", "profiles/public.jobs.toml"] {
         assert!(

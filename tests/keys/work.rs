@@ -117,7 +117,8 @@ async fn a_missing_program_is_reported_and_nothing_is_claimed() {
     // If the program is already missing at startup, the dashboard still opens.
     let mut screen = scene.screen();
     screen.press("w");
-    screen.close_dialog("no such program");
+    screen.wait_for("no such program");
+    screen.close_dialog("Esc ");
     screen.press("q");
     assert_eq!(screen.end().0, 0);
     assert_eq!(scene.number(ATTEMPTS).await, 0);

@@ -153,7 +153,11 @@ async fn a_commit_waiting_for_a_standby_is_shown_with_the_sessions_it_blocks() {
     assert_eq!(waiter["lock"]["by"][0], pid);
     let screen = look.screen("5");
     assert!(screen.contains(&format!("pid {pid}")) && screen.contains("IPC/SyncRep"), "{screen}");
-    assert!(look.text().contains("waiting for IPC/SyncRep · 2 waiting"), "{}", look.text());
+    assert!(
+        look.text().contains("waiting for IPC/SyncRep") && look.text().contains("2 waiting"),
+        "{}",
+        look.text()
+    );
     // The lock only blocks transactions that notify, so the queue can still be read.
     assert_eq!(json["ready"]["quality"], "exact");
     run(&admin, "alter system reset synchronous_standby_names").await;

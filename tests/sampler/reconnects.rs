@@ -202,7 +202,11 @@ async fn a_worker_that_claims_in_transactions_counts_and_is_certain_once_a_claim
     let claim = "select id from river_job where false for update skip locked";
     let mut watch = Watch::start(db.conninfo()).await;
     let first = poll_in_transactions(db.conninfo(), &mut watch, claim, "ROLLBACK").await;
-    assert!(watch.screen('1').contains("no session is watched"), "{}", watch.screen('1'));
+    let screen = watch.screen('1');
+    assert!(
+        screen.lines().any(|line| line.contains("│ Reconnects") && line.contains("—  unknown")),
+        "{screen}"
+    );
     assert_eq!(watch.json()["reconnects_since_start"]["workers_watched"], false);
     terminate(&admin, first).await;
     let second = poll_in_transactions(db.conninfo(), &mut watch, claim, "COMMIT /* app */").await;

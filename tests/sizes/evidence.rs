@@ -53,7 +53,7 @@ async fn a_db_scheduler_job_is_silent_after_two_missed_heartbeats() {
         .await;
     assert_check(&table, 0, "0 ready");
     table.sql("update scheduled_tasks set last_heartbeat = now() - interval '25 min'").await;
-    assert_check(&table, 1, "has sent no heartbeat for");
+    assert_check(&table, 1, "no heartbeat for");
 }
 
 #[tokio::test]

@@ -20,7 +20,7 @@ fn verdict(own: &Own) -> String {
 async fn a_heartbeat_says_whether_a_job_is_stuck() {
     let own = Own::new(UPLOADS).await;
     for (beat, expected) in
-        [("claimed_at", "has sent no heartbeat"), ("now()", "none stuck"), ("null", "without a heartbeat")]
+        [("claimed_at", "no heartbeat for"), ("now()", "none stuck"), ("null", "without a heartbeat")]
     {
         own.execute(&format!("update upload_jobs set heartbeat_at = {beat} where status = 'running'"))
             .await;

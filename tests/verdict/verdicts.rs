@@ -231,8 +231,8 @@ async fn a_lease_is_an_orphan_only_with_proof() {
 async fn a_long_job_is_compared_with_its_type_or_its_limit() {
     let held = "insert into rows (state, started, tries, worker) values ('doing', '4 min', 1, 'w1');";
     let scene = Scene::new(&[ALIVE, STEADY, held]).await;
-    scene.expect("job-runs-long", "by w1, and mail usually takes up to 0.1s");
-    scene.expect_job(51, "job-runs-long", "usually takes");
+    scene.expect("job-runs-long", "usually up to 0.1s · its worker counts as alive · job 51 (mail) of w1");
+    scene.expect_job(51, "job-runs-long", "usually up to");
     scene.configure("[limits.tasks.mail]\nlongest_run = '10m'");
     scene.expect("healthy", "none stuck");
 }
@@ -251,7 +251,7 @@ async fn a_cut_list_of_leases_does_not_show_that_none_is_stuck() {
 async fn finished_jobs_without_a_start_still_show_how_long_a_run_takes_at_most() {
     let held = "update rows set started = null;
                 insert into rows (state, started, tries, worker) values ('doing', '4 min', 1, 'w1');";
-    Scene::new(&[ALIVE, STEADY, held]).await.expect("job-runs-long", "mail usually takes up to 0.1s");
+    Scene::new(&[ALIVE, STEADY, held]).await.expect("job-runs-long", "usually up to 0.1s");
 }
 
 #[tokio::test]

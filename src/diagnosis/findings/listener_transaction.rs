@@ -42,7 +42,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     {
         let open = age(open);
         return Judged::bad(open.clone()).blaming([Culprit::Session(s.pid)]).because(format!(
-            "pid {} ({}) has had a transaction open for {open}, and may listen · notifications pile up",
+            "pid {} ({}) has had a transaction open for {open}, and may be a listener · notifications pile up",
             s.pid, s.application
         ));
     }

@@ -416,7 +416,8 @@ fn describe_healthy(s: &Sample, tracker: &Watch) -> String {
         None => format!("{}: — ready", s.queue),
     };
     let facts = tracker.facts(s);
-    for fact in oldest_fact(s).into_iter().chain(rate_facts(facts)) {
+    let oldest = oldest_fact(s).filter(|_| ready.current() != Some(&0));
+    for fact in oldest.into_iter().chain(rate_facts(facts)) {
         text += &format!(", {fact}");
     }
     if let Some(pauses) = describe_pauses(facts) {

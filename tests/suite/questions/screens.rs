@@ -20,6 +20,7 @@ pub fn each_screen(exam: &Exam) {
     let mut screen = Screen::start(&table.arguments(&[]), &[], (140, 42));
     screen.wait_for(&format!(" {} ready", exam.in_state(State::Ready).len()));
     if table.records_all(&exam.in_state(State::Failed), Fact::Error) {
+        screen.press("f");
         // After a long class name, the panel has no room for the last word.
         screen.wait_for(table.story.error_line(DECLINED).rsplit_once(' ').unwrap().0);
     }

@@ -182,7 +182,8 @@ fn claims(ui: Ui<'_>, facts: Facts<'_>, mark: Option<Level>) -> Texts {
     let success = if is_reported { &vitals.claim_success } else { &clients.claim_success };
     let is_still = facts.quiet_s().is_none_or(|quiet| quiet >= STANDSTILL_S);
     let do_jobs_wait = vitals.oldest_ready.current().copied().flatten() >= Some(STANDSTILL_S);
-    let has_stopped = do_jobs_wait && facts.quiet_s().is_some() && is_still;
+    let has_stopped =
+        do_jobs_wait && is_still && (facts.quiet_s().is_some() || claimed.value() == Some(&0.0));
     let speed =
         if has_stopped { rate(0.0) } else { format_reading(ui, &claimed, |jobs| rate(*jobs)).value };
     let no_claims =
