@@ -9,7 +9,7 @@ use crate::tui::Role;
 use crate::tui::paint::Badge;
 use crate::tui::state::lists::{EXPIRY, WorkerLine};
 use crate::tui::widgets::grid::{fit_id, marked_role};
-use crate::tui::widgets::lease::{expiry_bar, held_and_usual};
+use crate::tui::widgets::lease::{expiry_bar, held_and_usual, sampled_at};
 use crate::tui::widgets::rows::field;
 use crate::tui::widgets::worker::facts;
 
@@ -25,7 +25,7 @@ pub(super) fn worker(page: &mut Page<'_>, line: &WorkerLine) -> String {
 
 pub(super) fn lease(page: &mut Page<'_>, lease: &Lease) -> String {
     let ui = page.ui;
-    let now = ui.app.server_now(ui.now);
+    let now = sampled_at(ui);
     let held = ui.app.finding_facts(ui.now).map(|facts| held_and_usual(lease, facts, now));
     page.fields([
         ("job", lease.id.clone()),

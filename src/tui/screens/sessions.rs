@@ -3,10 +3,10 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::diagnosis::describe_notify_lock;
+use crate::diagnosis::{Level, Problem, describe_notify_lock};
 use crate::model::{Quality, Sample, Session, SessionMark, Trouble, VacuumBlocker, VacuumBlockerKind};
 use crate::text::{age, bytes_count, count, counted, fit, millis, percent};
-use crate::tui::paint::{self, Piece};
+use crate::tui::paint::{self, Badge, Piece};
 use crate::tui::state::lists::{List, SessionColumn};
 use crate::tui::state::sessions::{Held, SessionLine};
 use crate::tui::state::table::Row;
@@ -121,60 +121,69 @@ fn title(ui: Ui<'_>, listed: usize) -> Vec<Piece> {
     pieces
 }
 
-/// Why a session is listed, worst reason first.
-pub(in crate::tui) fn reason(line: &SessionLine) -> (String, Role) {
+/// Why a session is listed. Its mark is no worse than that of the verdict.
+pub(in crate::tui) fn reason(ui: Ui<'_>, line: &SessionLine) -> (String, Role) {
+    let (text, level) = worst_reason(line);
+    let Some(level) = level else { return (format!("● {text}"), Role::Dim) };
+    let worst = ui.app.problem_rows(ui.now).first().map_or(Level::Ok, Problem::level);
+    let Badge { symbol, role } = Badge::of_mark(level.min(worst));
+    (format!("{symbol} {text}"), role)
+}
+
+/// The level is the worst that the session can have.
+fn worst_reason(line: &SessionLine) -> (String, Option<Level>) {
     let s = match &line.held {
         Held::Session(s) => s,
         Held::VacuumBlocker(p) => return pin_reason(p, line),
     };
     let has = |m| s.marks.contains(&m);
-    let (text, role) = if has(SessionMark::NotReading) {
-        ("✖ does not read", Role::Critical)
+    let (text, level) = if has(SessionMark::NotReading) {
+        ("does not read", Some(Level::Critical))
     } else if has(SessionMark::LongTransaction) && has(SessionMark::ProbableListener) {
-        ("✖ listener is stuck", Role::Critical)
+        ("listener is stuck", Some(Level::Critical))
     } else if has(SessionMark::NotifyHolder) && line.behind > 0 {
-        ("✖ NOTIFY lock", Role::Critical)
+        ("NOTIFY lock", Some(Level::Critical))
     } else if line.behind > 0 {
-        return (format!("✖ blocks {}", count(line.behind as u64)), Role::Critical);
+        return (format!("blocks {}", count(line.behind as u64)), Some(Level::Critical));
     } else if has(SessionMark::Blocking) {
-        ("✖ blocks others", Role::Critical)
+        ("blocks others", Some(Level::Critical))
     } else if has(SessionMark::NotifyWaiter) {
-        ("▲ waits to commit", Role::Warn)
+        ("waits to commit", Some(Level::Warn))
     } else if has(SessionMark::Blocked) {
-        ("▲ waits for a lock", Role::Warn)
+        ("waits for a lock", Some(Level::Warn))
     } else if line.is_oldest && s.marks != [SessionMark::HoldsRows] {
-        ("▲ oldest snapshot", Role::Warn)
+        ("oldest snapshot", Some(Level::Warn))
     } else if has(SessionMark::IdleInTransaction) {
-        ("▲ idle in transaction", Role::Warn)
+        ("idle in transaction", Some(Level::Warn))
     } else if has(SessionMark::LongTransaction) {
-        ("▲ long transaction", Role::Warn)
+        ("long transaction", Some(Level::Warn))
     } else if has(SessionMark::NotifyHolder) {
-        ("● NOTIFY lock", Role::Dim)
+        ("NOTIFY lock", None)
     } else if has(SessionMark::HoldsRows) {
-        ("● holds jobs", Role::Dim)
+        ("holds jobs", None)
     } else if has(SessionMark::HoldsLocks) {
-        ("● may hold jobs", Role::Dim)
+        ("may hold jobs", None)
     } else if s.application.starts_with("pgwake") && s.application.ends_with("/listen") {
-        ("● listens", Role::Dim)
+        ("listens", None)
     } else {
-        ("● probably listens", Role::Dim)
+        ("probably listens", None)
     };
-    (text.to_owned(), role)
+    (text.to_owned(), level)
 }
 
-fn pin_reason(p: &VacuumBlocker, line: &SessionLine) -> (String, Role) {
-    let (text, role) = match p.kind {
+fn pin_reason(p: &VacuumBlocker, line: &SessionLine) -> (String, Option<Level>) {
+    let (text, level) = match p.kind {
         VacuumBlockerKind::Prepared if line.behind > 0 => {
-            return (format!("✖ prepared, blocks {}", count(line.behind as u64)), Role::Critical);
+            return (format!("prepared, blocks {}", count(line.behind as u64)), Some(Level::Critical));
         }
-        VacuumBlockerKind::Prepared => ("▲ prepared, not ended", Role::Warn),
-        _ if line.is_oldest => ("▲ oldest snapshot", Role::Warn),
-        VacuumBlockerKind::Slot if p.pid.is_none() => ("▲ unused slot", Role::Warn),
-        VacuumBlockerKind::Slot => ("● slot", Role::Dim),
-        VacuumBlockerKind::Standby => ("● standby", Role::Dim),
-        VacuumBlockerKind::Session => ("▲ old snapshot", Role::Warn),
+        VacuumBlockerKind::Prepared => ("prepared, not ended", Some(Level::Warn)),
+        _ if line.is_oldest => ("oldest snapshot", Some(Level::Warn)),
+        VacuumBlockerKind::Slot if p.pid.is_none() => ("unused slot", Some(Level::Warn)),
+        VacuumBlockerKind::Slot => ("slot", None),
+        VacuumBlockerKind::Standby => ("standby", None),
+        VacuumBlockerKind::Session => ("old snapshot", Some(Level::Warn)),
     };
-    (text.to_owned(), role)
+    (text.to_owned(), level)
 }
 
 /// The lock a session waits for and for how long, or its wait event.
@@ -201,7 +210,7 @@ fn tree_indent(ui: Ui<'_>, line: &SessionLine) -> String {
 
 fn row(ui: Ui<'_>, line: &SessionLine, w: Widths<'_, SessionColumn>) -> Vec<Vec<Piece>> {
     let role = row_role(ui, |s| &s.sessions);
-    let (why, why_role) = reason(line);
+    let (why, why_role) = reason(ui, line);
     let why = vec![ui.piece(why, if role == Role::Dim { Role::Dim } else { why_role })];
     let hidden = |t: Option<&String>| t.map_or("—".to_owned(), Clone::clone);
     let s = match &line.held {

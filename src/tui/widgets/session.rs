@@ -64,7 +64,7 @@ pub(super) fn rows(ui: Ui<'_>, kept: &SessionLine, cells: usize) -> Rows {
 }
 
 pub(in crate::tui) fn facts(ui: Ui<'_>, line: &SessionLine, cells: usize) -> Rows {
-    let (why, role) = sessions::reason(line);
+    let (why, role) = sessions::reason(ui, line);
     let mut rows = vec![field(ui, "why", vec![ui.piece(why, role)])];
     match &line.held {
         Held::Session(s) => {

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use super::grid::marked_role;
-use super::lease::{expiry_bar, held_text, last_claim_text, worker_state};
+use super::lease::{expiry_bar, held_text, last_claim_text, sampled_at, worker_state};
 use super::rows::{Rows, field, field_text, fields, key_hints, no_longer_listed, plain_text, push_wrapped};
 use crate::model::{BudgetState, Holder, LibraryWorker, Percentiles, ScanReason, WorkerRow};
 use crate::text::{age, ago, count, millis, percent};
@@ -31,7 +31,7 @@ pub(in crate::tui) fn facts(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Rows
             held.push(ui.piece(format!(", {} expired", count(h.expired)), Role::Critical));
         }
         if line.holds_since.is_some() {
-            let longest = held_text(line.holds_since, line.is_start_known, now);
+            let longest = held_text(line.holds_since, line.is_start_known, sampled_at(ui));
             let role = marked_role(ui, ui.app.holder_mark(&line.name), Role::Text);
             held.push(ui.piece(format!(", longest {longest}"), role));
         }
