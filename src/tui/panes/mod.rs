@@ -163,8 +163,8 @@ fn without_row(page: &mut Page<'_>) -> String {
             title
         }
     };
-    // The Overview has a panel for them.
-    if page.is_in_full() || !app.shows(Screen::Overview) {
+    // A large Overview has a panel for them.
+    if page.is_in_full() || !app.shows(Screen::Overview) || page.rows.is_empty() {
         events::list_recent(page);
     }
     title
