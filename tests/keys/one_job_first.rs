@@ -51,7 +51,7 @@ async fn no_worker_alive_offers_a_worker_and_a_release_without_any_configuration
     )
     .await;
     let mut screen = Screen::start(&[own.db.conninfo()], &[], (80, 24));
-    screen.wait_for("r release  w drain");
+    screen.wait_for("w drain  r release");
     screen.press("w");
     screen.wait_for("--command './job --flag'");
 }
