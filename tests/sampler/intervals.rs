@@ -12,16 +12,21 @@ use pgwake::model::{Backlog, Cost, Trouble};
 use pgwake::queue::profile::builtin;
 use pgwake::sampler::{Sampler, Setup, SlowSampler};
 
-/// Asserts that only the server's work lengthens the interval: passes may take 3 % of the time, if it's all for counts.
-fn assert_follows_the_work(cost: Cost) {
-    let needed_ms = (cost.pass_ms / 0.03).ceil() as u64;
-    assert!(cost.effective_ms <= cost.interval_ms.max(needed_ms), "{cost:?}");
-    report_time("the interval", Duration::from_millis(cost.effective_ms));
+/// The part of the time that passes may take whatever the other reads cost: half of the default budget of 5 %.
+const SURE_SHARE: f64 = 0.025;
+
+/// Asserts that only the server's work lengthens the interval. A slow count may do so for several passes.
+fn assert_follows_the_work(costs: &[Cost]) {
+    let slowest_ms = costs.iter().map(|cost| cost.pass_ms).fold(0.0, f64::max);
+    let needed_ms = (slowest_ms / SURE_SHARE).ceil() as u64;
+    let newest = costs.last().unwrap();
+    assert!(newest.effective_ms <= newest.interval_ms.max(needed_ms), "{costs:?}");
+    report_time("the interval", Duration::from_millis(newest.effective_ms));
 }
 
 fn assert_slow_follows_the_work(backlog: &Backlog) {
     let usual_ms = Sampling::default().slow_interval.as_secs_f64() * 1e3;
-    assert!(backlog.interval_ms as f64 <= usual_ms.max(backlog.pass_ms * 20.0 + 1.0), "{backlog:?}");
+    assert!(backlog.interval_ms as f64 <= usual_ms.max(backlog.pass_ms / SURE_SHARE), "{backlog:?}");
     report_time("the slow interval", Duration::from_millis(backlog.interval_ms));
 }
 
@@ -144,6 +149,7 @@ async fn a_locked_table_does_not_slow_down_sampling_of_the_other_queue() {
     slow.pass().await.unwrap();
     let client = db.connect().await;
     run(&client, "begin; lock table pgwake.jobs in access exclusive mode").await;
+    let mut costs = Vec::new();
     for pass in 0..6 {
         let began = Instant::now();
         let samples = sampler.sample().await.unwrap();
@@ -153,7 +159,8 @@ async fn a_locked_table_does_not_slow_down_sampling_of_the_other_queue() {
         // The first pass prepares its statements, which takes further round trips.
         assert!(pass == 0 || cost.pass_ms > 0.0, "the other statements cost something");
         assert!(millis(cost.pass_ms + 50.0) <= began.elapsed(), "waits for the lock aren't work: {cost:?}");
-        assert_follows_the_work(cost);
+        costs.push(cost);
+        assert_follows_the_work(&costs);
     }
     let backlog = slow.pass().await.unwrap().remove(1);
     assert!(backlog.ready.current().is_some());
@@ -172,11 +179,13 @@ async fn network_latency_does_not_lengthen_the_sampling_interval() {
     let (locker, waiter) = (db.connect().await, db.connect().await);
     run(&locker, "select pg_advisory_lock(1)").await;
     let waits = tokio::spawn(async move { waiter.batch_execute("select pg_advisory_lock(1)").await });
+    let mut costs = Vec::new();
     for pass in 1..=8 {
         let began = Instant::now();
         let cost = sampler.sample().await.unwrap()[0].cost;
         assert!(millis(cost.pass_ms + 250.0) <= began.elapsed(), "a round trip isn't work: {cost:?}");
-        assert_follows_the_work(cost);
+        costs.push(cost);
+        assert_follows_the_work(&costs);
         // The first passes plan their statements.
         if pass >= 4 {
             report_time("a pass", began.elapsed());
