@@ -27,6 +27,8 @@ pub enum Key {
     Alt(char),
     /// Any other key. It can't be bound.
     Other,
+    /// Only text fields take it.
+    Delete,
 }
 
 /// Names of special keys. If a key has several names, all are accepted and the first is displayed.
@@ -50,25 +52,6 @@ const NAMES: [(Key, &str); 18] = [
     (Key::End, "End"),
     (Key::Backspace, "Backspace"),
 ];
-
-impl Key {
-    /// Whether it removes text from a field.
-    pub(crate) fn erases(self) -> bool {
-        matches!(self, Self::Backspace | Self::Ctrl('u' | 'w'))
-    }
-
-    /// As in a shell, Backspace removes a character, Ctrl-W a word, and Ctrl-U all.
-    pub(crate) fn erase(self, text: &mut String) {
-        match self {
-            Self::Backspace => drop(text.pop()),
-            Self::Ctrl('w') => {
-                text.truncate(text.trim_end().trim_end_matches(|c: char| !c.is_whitespace()).len())
-            }
-            Self::Ctrl('u') => text.clear(),
-            _ => {}
-        }
-    }
-}
 
 impl fmt::Display for Key {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -114,20 +97,6 @@ impl FromStr for Key {
             _ => {
                 Err(format!("{text:?} isn't a key; write keys like r, R, Ctrl-L, space, Enter, PgUp or F5"))
             }
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn keys_erase_as_in_a_shell() {
-        for (key, left) in [(Key::Backspace, "to  zoë"), (Key::Ctrl('w'), "to  "), (Key::Ctrl('u'), "")] {
-            let mut text = "to  zoë ".to_owned();
-            key.erase(&mut text);
-            assert!(key.erases() && text == left, "{key}: {text:?}");
         }
     }
 }

@@ -7,6 +7,7 @@ use super::paint::{self, Piece, shorten};
 use super::state::lists::List;
 use super::state::{Msg, Screen, can_work_here, may_ask, start_operation};
 use super::widgets::rows::key_hints;
+use super::widgets::text_field;
 use super::{Role, Ui};
 use crate::config::keys::{Action, Binding, Key};
 use crate::diagnosis::Remedy;
@@ -259,7 +260,14 @@ pub(super) fn draw_footer(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     }
     if ui.app.is_typing() {
         let filter = &ui.app.table(ui.app.list()).filter;
-        let mut pieces = vec![ui.piece(" /", Role::Key), ui.piece(format!("{filter}▏  "), Role::Accent)];
+        let mut pieces = vec![ui.piece(" /", Role::Key)];
+        pieces.extend(text_field::line(
+            ui,
+            filter,
+            ui.app.filter_cursor(),
+            usize::from(area.width).saturating_sub(2),
+        ));
+        pieces.push(ui.piece("  ", Role::Text));
         let enter = if ui.app.would_search() { "search all jobs" } else { "keep" };
         pieces.extend(key_hints(ui, &[("Enter", enter), ("Esc", "show all")]));
         if ui.app.can_search() {

@@ -247,6 +247,7 @@ fn sent(key: Key) -> String {
         Key::PageDown => "\u{1b}[6~".into(),
         Key::F(n) => format!("\u{1b}O{}", char::from(b'O' + n)),
         Key::Alt(c) => format!("\u{1b}{c}"),
+        Key::Delete => "\u{1b}[3~".into(),
         // Insert
         Key::Other => "\u{1b}[2~".into(),
     }

@@ -34,6 +34,7 @@ mod series;
 mod sizes;
 mod starts;
 mod tracker;
+mod typing;
 mod unused_keys;
 mod update;
 mod view;

@@ -121,10 +121,21 @@ fn a_paste_confirms_nothing() {
     {
         let mut app = busy();
         ask(&mut app, pressed, typing, 1);
-        let before = app.dialog().cloned();
-        assert_eq!(update(&mut app, Msg::Paste("y\n4700\r\n".into()), end()), []);
-        assert_eq!(app.dialog(), before.as_ref());
+        for text in ["4700\r\n", "y\n"] {
+            assert_eq!(update(&mut app, Msg::Paste(text.into()), end()), []);
+            assert_eq!(popup(&app).phase, Phase::Asking);
+        }
     }
+}
+
+#[test]
+fn a_confirmation_can_be_pasted_and_mended() {
+    let mut app = busy();
+    let shown = ask(&mut app, "3r", Some(("the job id", "4700")), 1);
+    update(&mut app, Msg::Paste("400\n".into()), end());
+    press(&mut app, Key::Home);
+    press(&mut app, Key::Right);
+    assert_eq!(keys(&mut app, "7\n"), run(shown));
 }
 
 #[test]

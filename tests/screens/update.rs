@@ -366,7 +366,7 @@ fn keys_are_plain_text_while_a_filter_is_typed() {
     assert_eq!(app.table(app.list()).filter, "qrRn");
     press(&mut app, Key::Backspace);
     update(&mut app, Msg::Paste("x\ny\u{1b}".into()), end());
-    assert_eq!(app.table(app.list()).filter, "qrRx y␛");
+    assert_eq!(app.table(app.list()).filter, "qrRx y");
     press(&mut app, Key::Esc);
     assert_eq!(app.table(app.list()).filter, "");
     assert_eq!(press(&mut app, Key::Ctrl('c')), [Intent::Quit]);

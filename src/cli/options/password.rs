@@ -9,7 +9,8 @@ use crossterm::terminal::{disable_raw_mode, enable_raw_mode};
 use crate::cli::{Connect, Failure, Outcome, run_to_end};
 use crate::config::keys::Key;
 use crate::postgres::{self, Conninfo, Secret};
-use crate::tui::{state::Msg, terminal};
+use crate::tui::state::{Cursor, Msg};
+use crate::tui::terminal;
 
 /// Timeout for probing whether the server wants a password. If the server doesn't respond, the command's own connection
 /// attempt waits longer and reports the error.
@@ -96,8 +97,8 @@ fn read_line() -> io::Result<Option<String>> {
         match terminal::message(event::read()?) {
             Some(Msg::Key(Key::Enter | Key::Ctrl('j'))) => return Ok(Some(line)),
             Some(Msg::Key(Key::Ctrl('c' | 'd'))) => return Ok(None),
-            Some(Msg::Key(key)) if key.erases() => key.erase(&mut line),
-            Some(Msg::Key(Key::Char(c))) => line.push(c),
+            // Nobody could see the cursor, so it stays at the end.
+            Some(Msg::Key(key)) => Cursor::default().press(&mut line, key, usize::MAX),
             _ => {}
         }
     }

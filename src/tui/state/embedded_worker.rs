@@ -111,8 +111,7 @@ fn choose_command(app: &mut App, now: Now) -> Option<Intent> {
         return None;
     }
     if app.setup.asks_for_command && may_start {
-        app.dialog =
-            Some(Dialog::Command(CommandView { typed: app.setup.typed_command.clone(), trouble: None }));
+        app.dialog = Some(Dialog::Command(CommandView::new(app.setup.typed_command.clone())));
         return Some(Intent::FindHandler);
     }
     review_worker(app, now)

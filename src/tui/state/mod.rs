@@ -11,6 +11,7 @@ mod actions;
 mod culprit;
 mod details;
 mod dialogs;
+mod editor;
 mod embedded_worker;
 mod hand_over;
 mod incoming;
@@ -36,6 +37,7 @@ pub(super) use dialogs::command_view::CommandView;
 pub(super) use dialogs::drain_plan::{DrainPlan, PlanLine};
 pub(super) use dialogs::drain_view::{DrainStage, DrainView};
 pub use dialogs::{command_palette, dialog, operation_popup, outcome, start_operation, table_view};
+pub(crate) use editor::Cursor;
 pub(super) use embedded_worker::can_work_here;
 pub use jobs::JobsView;
 pub(super) use lessons::story::Story;
@@ -149,6 +151,8 @@ pub struct App {
     /// The focused list, on screens with several lists.
     focus: List,
     typing: bool,
+    /// In the filter that is being typed.
+    filter_cursor: Cursor,
     /// Leases screen: show only this worker's leases.
     only_holder: Option<String>,
     playing: Option<Playing>,
@@ -462,10 +466,7 @@ pub(super) fn arrange_lists(app: &mut App) {
 
 pub(super) fn change_filter(app: &mut App, change: impl FnOnce(&mut String)) {
     let list = app.list();
-    let filter = &mut app.table_mut(list).filter;
-    change(filter);
-    // With one more, a search that's too long is refused and not cut.
-    *filter = filter.chars().take(crate::operations::MAX_SEARCH_CHARS + 1).collect();
+    change(&mut app.table_mut(list).filter);
     // a person who types a filter looks for another row
     if app.typing && list == List::Queues {
         app.table_mut(list).selection = selection::Selection::default();

@@ -29,8 +29,8 @@ use super::navigation::{
 use super::past::time::step_in_time;
 use super::queues::{announce_leases, announce_shown, follow_queues};
 use super::{
-    AlertList, App, FleetPart, JobsView, Msg, QueueState, Screen, culprit, details, job_sets, long_action,
-    problems,
+    AlertList, App, Cursor, FleetPart, JobsView, Msg, QueueState, Screen, culprit, details, job_sets,
+    long_action, problems,
 };
 use crate::config::keys::{Action, Key, Scope};
 use crate::diagnosis::FINDINGS;
@@ -38,6 +38,9 @@ use crate::model::{
     ActionEvent, Embedded, Ending, Event, Fault, Intent, JobAction, Link, Now, Operation, TableIntent,
 };
 use crate::tui::state::{arrange_lists, change_filter, notice, refuse};
+
+/// With one more character, a search that's too long is refused and not cut.
+const MOST_FILTERED: usize = crate::operations::MAX_SEARCH_CHARS + 1;
 
 /// Handles one message. The caller carries out the returned intents.
 pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
@@ -91,23 +94,7 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
         Msg::Key(key) => return on_key(app, key, now).into_iter().collect(),
         Msg::Event(event) => return on_event(app, *event, now),
         Msg::Tick => return on_silence(app, now),
-        Msg::Paste(text) => {
-            // a paste must never confirm an action, so only fields for a search or a command accept it
-            if let Some(Dialog::Palette(palette)) = &mut app.dialog {
-                palette.paste(&text);
-            } else if let Some(Dialog::Command(view)) = &mut app.dialog {
-                view.paste(&text);
-            } else if let Some(Dialog::Drain(view)) = &mut app.dialog
-                && view.paste(&text)
-            {
-                app.notice = None;
-            } else if app.typing && app.dialog.is_none() {
-                let text = crate::text::clean(&text);
-                change_filter(app, |filter| filter.push_str(&text));
-            } else {
-                notice(app, "pasted text was ignored; only search fields take it", now);
-            }
-        }
+        Msg::Paste(text) => paste(app, &text, now),
         Msg::Scroll(rows) if app.dialog.is_none() && app.shows_lesson() => {
             story::move_cursor(app, isize::from(rows), now);
         }
@@ -361,8 +348,7 @@ fn type_filter(app: &mut App, key: Key, now: Now) -> Option<Intent> {
             app.typing = false;
             change_filter(app, String::clear);
         }
-        _ if key.erases() => change_filter(app, |filter| key.erase(filter)),
-        Key::Char(c) => change_filter(app, |filter| filter.push(c)),
+        _ if Cursor::takes(key) => edit_filter(app, |cursor, text| cursor.press(text, key, MOST_FILTERED)),
         Key::Up => move_cursor(app, -1),
         Key::Down => move_cursor(app, 1),
         Key::PageUp => move_cursor(app, -page_height(app)),
@@ -370,6 +356,31 @@ fn type_filter(app: &mut App, key: Key, now: Now) -> Option<Intent> {
         _ => say_unused(app, key, now),
     }
     None
+}
+
+fn edit_filter(app: &mut App, edit: impl FnOnce(&mut Cursor, &mut String)) {
+    let mut text = app.table(app.list()).filter.clone();
+    edit(&mut app.filter_cursor, &mut text);
+    if text != app.table(app.list()).filter {
+        change_filter(app, |filter| *filter = text);
+    }
+}
+
+/// Only a text field takes pasted text, so it never confirms an action.
+fn paste(app: &mut App, pasted: &str, now: Now) {
+    let is_taken = match &mut app.dialog {
+        Some(dialog) => dialog.paste(pasted),
+        None if app.typing => {
+            edit_filter(app, |cursor, text| cursor.paste(text, pasted, MOST_FILTERED));
+            true
+        }
+        None => false,
+    };
+    if is_taken {
+        app.notice = None;
+    } else {
+        notice(app, "pasted text was ignored; only text fields take it", now);
+    }
 }
 
 fn quit(app: &mut App) -> Option<Intent> {
@@ -480,7 +491,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
             return start_operation::on_jobs(app, action, job_sets::of_list(app, action), now);
         }
         Action::StopAction => return long_action::stop(app, now),
-        Action::Filter => app.typing = true,
+        Action::Filter => (app.typing, app.filter_cursor) = (true, Cursor::default()),
         Action::Sort => sort_list(app, now),
         Action::Reverse => reverse_list(app, now),
         Action::Earlier | Action::Later | Action::MuchEarlier | Action::MuchLater => {

@@ -54,6 +54,7 @@ fn key(code: KeyCode, modifiers: KeyModifiers) -> Key {
         KeyCode::Home => Key::Home,
         KeyCode::End => Key::End,
         KeyCode::Backspace => Key::Backspace,
+        KeyCode::Delete => Key::Delete,
         KeyCode::F(n @ 1..=12) => Key::F(n),
         _ => Key::Other,
     }

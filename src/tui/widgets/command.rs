@@ -1,6 +1,7 @@
 //! Draws the question for the worker's command.
 
 use super::rows::{Rows, key_hints, push_wrapped};
+use super::text_field;
 use crate::tui::state::{CommandView, WorkerSetup};
 use crate::tui::{Role, Ui};
 
@@ -10,7 +11,11 @@ pub(super) fn rows(ui: Ui<'_>, view: &CommandView, cells: usize) -> Rows {
                     as done. The command isn't saved.";
     push_wrapped(ui, &mut rows, question, Role::Text, cells);
     rows.push(Vec::new());
-    push_wrapped(ui, &mut rows, &format!("$ {}▏", view.typed), Role::Accent, cells);
+    for (at, row) in
+        text_field::rows(ui, &view.typed, view.cursor, cells.saturating_sub(2)).into_iter().enumerate()
+    {
+        rows.push([vec![ui.piece(if at == 0 { "$ " } else { "  " }, Role::Accent)], row].concat());
+    }
     if let Some(why) = &view.trouble {
         push_wrapped(ui, &mut rows, why, Role::Critical, cells);
     }

@@ -4,8 +4,8 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::rows::{Rows, draw_popup, key_hints};
+use super::text_field;
 use crate::text::{fit, fit_middle, width};
-use crate::tui::paint::shorten;
 use crate::tui::state::command_palette::Palette;
 use crate::tui::state::outcome::Item;
 use crate::tui::{Role, Ui};
@@ -14,11 +14,7 @@ const NAME: usize = 24;
 
 pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, palette: &Palette) {
     let cells = usize::from(area.width.saturating_sub(6)).min(84);
-    let typed = vec![
-        ui.piece(": ", Role::Key),
-        ui.piece(shorten(palette.typed(), cells - 4), Role::Text),
-        ui.piece("▏", Role::Accent),
-    ];
+    let typed = text_field::after(ui, ui.piece(": ", Role::Key), palette.typed(), palette.cursor, cells);
     // an empty row of full width keeps the frame from jumping while you type
     let mut rows: Rows = vec![typed, vec![ui.piece(" ".repeat(cells), Role::Text)]];
     let room = usize::from(area.height.saturating_sub(9)).clamp(1, 16);

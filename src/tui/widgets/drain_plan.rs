@@ -1,6 +1,7 @@
 //! Draws the first step of a drain: what the worker would do, the command, and what may go wrong.
 
 use super::rows::{Rows, key_hints, push_wrapped, scroll};
+use super::text_field;
 use crate::model::{DueTypes, LeftOut, WorkReview};
 use crate::text::{clean, count, fit, width};
 use crate::tui::paint::{Piece, pieces_width, shorten, wrap};
@@ -73,13 +74,19 @@ impl Page<'_> {
     }
 
     fn line(&mut self, label: &str, line: Option<PlanLine>, text: &str, role: Role) {
-        for (at, text) in wrap(text, self.cells.saturating_sub(MARGIN)).into_iter().enumerate() {
+        let mut rows = Rows::new();
+        push_wrapped(self.ui, &mut rows, text, role, self.cells.saturating_sub(MARGIN));
+        self.labelled(label, line, rows);
+    }
+
+    fn labelled(&mut self, label: &str, line: Option<PlanLine>, rows: Rows) {
+        for (at, text) in rows.into_iter().enumerate() {
             let mut row = if at == 0 {
                 self.margin(label, line == Some(self.plan.line))
             } else {
                 self.margin("", false)
             };
-            row.push(self.ui.piece(text, role));
+            row.extend(text);
             self.rows.push(row);
         }
     }
@@ -157,15 +164,22 @@ impl Page<'_> {
 
     fn command(&mut self) {
         let setup = self.ui.app.setup();
-        let (text, role) = match (&self.plan.command, &setup.runs, &setup.worker) {
-            (Some(command), ..) => (format!("{}▏", command.typed), Role::Accent),
-            (None, Some(command), _) => (command.clone(), Role::Text),
-            (None, None, WorkerSetup::Available { handler }) => {
-                (format!("none; the handler is {handler}"), Role::Text)
-            }
-            (None, None, WorkerSetup::Unavailable { .. }) => ("none".to_owned(), Role::Text),
-        };
-        self.line("Command", Some(PlanLine::Command), &text, role);
+        if let Some(command) = &self.plan.command {
+            let rows = text_field::rows(
+                self.ui,
+                &command.typed,
+                command.cursor,
+                self.cells.saturating_sub(MARGIN),
+            );
+            self.labelled("Command", Some(PlanLine::Command), rows);
+        } else {
+            let text = match (&setup.runs, &setup.worker) {
+                (Some(command), _) => command.clone(),
+                (None, WorkerSetup::Available { handler }) => format!("none; the handler is {handler}"),
+                (None, WorkerSetup::Unavailable { .. }) => "none".to_owned(),
+            };
+            self.line("Command", Some(PlanLine::Command), &text, Role::Text);
+        }
         match (&self.plan.trouble, self.plan.reviews.as_slice()) {
             (Some(why), _) => self.line("", None, why, Role::Critical),
             (None, [review]) if self.plan.command.is_some() => {

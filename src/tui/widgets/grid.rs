@@ -235,17 +235,16 @@ impl<R: Row> Grid<'_, R> {
     }
 }
 
-/// The filter of a list for its title: `/mail▏ 3 of 200`.
+/// The filter of a list for its title: `/mail 3 of 200`.
 pub(in crate::tui) fn filter_title(ui: Ui<'_>, list: List) -> Vec<Piece> {
     let table = ui.app.table(list);
     let typing = ui.app.is_typing() && ui.app.list() == list;
     if table.filter.is_empty() && !typing {
         return Vec::new();
     }
-    let cursor = if typing { "▏" } else { "" };
     vec![
         ui.piece(" · ", Role::Dim),
-        ui.piece(format!("/{}{cursor}", shorten(&table.filter, 24)), Role::Accent),
+        ui.piece(format!("/{}", shorten(&table.filter, 24)), Role::Accent),
         ui.piece(
             format!(" {} of {}", count(table.order.len() as u64), count(table.total as u64)),
             Role::Dim,

@@ -20,4 +20,5 @@ mod report;
 pub(super) mod rows;
 pub(super) mod session;
 mod table_reading;
+pub(super) mod text_field;
 pub(super) mod worker;

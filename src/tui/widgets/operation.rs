@@ -64,10 +64,8 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
             }
             if let Some((what, text)) = &p.typed_confirmation {
                 let short = if Popup::is_long(text) { ", or its first letter and →" } else { "" };
-                question.push(vec![
-                    ui.piece(format!("Type {what} to confirm{short}: "), Role::Text),
-                    ui.piece(format!("{}▏", popup.typed), Role::Accent),
-                ]);
+                let prompt = ui.piece(format!("Type {what} to confirm{short}: "), Role::Text);
+                question.push(super::text_field::after(ui, prompt, &popup.typed, popup.cursor, cells));
             }
             if popup.confirmable().is_some() {
                 keys.insert(0, ("Enter", "confirm"));
@@ -116,10 +114,8 @@ pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows
             Role::Dim,
             cells,
         );
-        question.push(vec![
-            ui.piece("Only jobs added since: ", Role::Text),
-            ui.piece(format!("{typed}▏"), Role::Accent),
-        ]);
+        let prompt = ui.piece("Only jobs added since: ", Role::Text);
+        question.push(super::text_field::after(ui, prompt, typed, popup.cursor, cells));
         keys = vec![("Enter", "count them"), ("Esc", "back")];
     }
     if let Some(complaint) = &popup.complaint {

@@ -180,7 +180,13 @@ fn question_rows(ui: Ui<'_>, question: &Question, answer: &Answer, cells: usize)
     }
     if question.takes_text {
         let prompt = if question.choices.is_empty() { "  type it: " } else { "  or type it: " };
-        rows.push(vec![ui.piece(prompt, Role::Dim), ui.piece(format!("{}▏", answer.typed), Role::Accent)]);
+        rows.push(super::text_field::after(
+            ui,
+            ui.piece(prompt, Role::Dim),
+            &answer.typed,
+            answer.cursor,
+            cells,
+        ));
     }
     let has_answer = answer.choice < question.choices.len() || !answer.typed.is_empty();
     let first = if has_answer {

@@ -4,7 +4,7 @@ use super::outcome::{Item, Outcome};
 use crate::config::keys::{Action, Key};
 use crate::diagnosis::is_server_wide;
 use crate::model::JobAction;
-use crate::tui::state::{App, Dialog, MAX_FILTER_CHARS, QueueState};
+use crate::tui::state::{App, Cursor, Dialog, MAX_FILTER_CHARS, QueueState};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
@@ -20,6 +20,7 @@ pub struct Entry {
 pub struct Palette {
     entries: Vec<Entry>,
     typed: String,
+    pub(in crate::tui) cursor: Cursor,
     found: Vec<usize>,
     at: usize,
 }
@@ -35,7 +36,7 @@ impl Palette {
         let entries = queue_entries(app);
         let at = app.current.min(entries.len().saturating_sub(1));
         let found = (0..entries.len()).collect();
-        Self { entries, typed: String::new(), found, at }
+        Self { entries, typed: String::new(), cursor: Cursor::default(), found, at }
     }
 
     /// Updates a queue's entry after a new sample.
@@ -93,7 +94,7 @@ impl Palette {
             entries.push(Entry::new(Item::Runbook(at), name, alert.title));
         }
         let found = (0..entries.len()).collect();
-        Self { entries, typed: String::new(), found, at: 0 }
+        Self { entries, typed: String::new(), cursor: Cursor::default(), found, at: 0 }
     }
 
     pub fn typed(&self) -> &str {
@@ -108,18 +109,10 @@ impl Palette {
         self.at
     }
 
-    /// Adds pasted text to the search field. Line breaks are dropped, so it can't run an action.
+    /// Adds pasted text to the search field. It can't run an action.
     pub fn paste(&mut self, text: &str) {
-        for c in text.chars().filter(|c| !c.is_control()) {
-            self.push(c);
-        }
+        self.cursor.paste(&mut self.typed, text, MAX_FILTER_CHARS);
         self.search();
-    }
-
-    fn push(&mut self, c: char) {
-        if self.typed.chars().count() < MAX_FILTER_CHARS {
-            self.typed.push(c);
-        }
     }
 
     pub(in crate::tui::state) fn key(&mut self, key: Key) -> Outcome {
@@ -138,16 +131,15 @@ impl Palette {
             }
             Key::PageUp => self.at = self.at.saturating_sub(10),
             Key::PageDown => self.at = (self.at + 10).min(last),
-            Key::Home => self.at = 0,
-            Key::End => self.at = last,
+            Key::Home if self.typed.is_empty() => self.at = 0,
+            Key::End if self.typed.is_empty() => self.at = last,
             Key::Backspace if self.typed.is_empty() => return Outcome::Close,
-            _ if key.erases() => {
-                key.erase(&mut self.typed);
-                self.search();
-            }
-            Key::Char(c) => {
-                self.push(c);
-                self.search();
+            _ if Cursor::takes(key) => {
+                let before = self.typed.clone();
+                self.cursor.press(&mut self.typed, key, MAX_FILTER_CHARS);
+                if self.typed != before {
+                    self.search();
+                }
             }
             _ => return Outcome::Unused,
         }
@@ -282,7 +274,7 @@ mod tests {
     #[test]
     fn enter_runs_what_is_selected_and_a_paste_runs_nothing() {
         let mut p = palette();
-        p.paste("nord\n\u{1b}");
+        p.paste("nord\u{1b}\n");
         assert_eq!(p.typed(), "nord");
         assert_eq!(p.key(Key::Enter), Outcome::Run(Item::Theme(1)));
         p.paste("xx");

@@ -3,18 +3,26 @@
 use super::outcome::Outcome;
 use crate::config::keys::Key;
 use crate::model::Intent;
-use crate::text::clean;
+use crate::tui::state::editor::Cursor;
+
+/// A longer command belongs in a script.
+const MOST_TYPED: usize = 4096;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CommandView {
     pub(in crate::tui) typed: String,
+    pub(in crate::tui) cursor: Cursor,
     /// Why the last command can't be run.
     pub(in crate::tui) trouble: Option<String>,
 }
 
 impl CommandView {
+    pub(in crate::tui::state) fn new(typed: String) -> Self {
+        Self { typed, ..Self::default() }
+    }
+
     pub(in crate::tui::state) fn paste(&mut self, text: &str) {
-        self.typed += &clean(text.trim_end_matches(['\r', '\n']));
+        self.cursor.paste(&mut self.typed, text, MOST_TYPED);
     }
 
     pub(super) fn key(&mut self, key: Key) -> Outcome {
@@ -24,8 +32,7 @@ impl CommandView {
                 self.trouble = None;
                 return Outcome::Send(Intent::UseCommand(self.typed.trim().to_owned()));
             }
-            Key::Char(c) => self.typed.push(c),
-            _ if key.erases() => key.erase(&mut self.typed),
+            _ if Cursor::takes(key) => self.cursor.press(&mut self.typed, key, MOST_TYPED),
             _ => return Outcome::Unused,
         }
         Outcome::Stay

@@ -125,6 +125,19 @@ impl Dialog {
         }
     }
 
+    /// Returns whether a field took the text.
+    pub(in crate::tui::state) fn paste(&mut self, text: &str) -> bool {
+        match self {
+            Self::Palette(palette) => palette.paste(text),
+            Self::Command(view) => view.paste(text),
+            Self::Drain(view) => return view.paste(text),
+            Self::Operation(popup) => return popup.paste(text),
+            Self::Table(view) => return view.paste(text),
+            _ => return false,
+        }
+        true
+    }
+
     pub fn key(&mut self, key: Key, keys: &Keymap) -> Outcome {
         let is = |action| keys.binding(action).is_some_and(|b| b.keys.contains(&key));
         let position = match self {

@@ -95,7 +95,7 @@ pub(in crate::tui::state) fn on_drain(app: &mut App, event: DrainEvent, now: Now
                 Err(why) => return view.enter(DrainStage::Refused(why)),
             };
             view.plan.show(reviews);
-            let typed = CommandView { typed: app.setup.typed_command.clone(), trouble: None };
+            let typed = CommandView::new(app.setup.typed_command.clone());
             let command = view.plan.command.take().unwrap_or(typed);
             view.plan.command = app.setup.asks_for_command.then_some(command);
             view.enter(DrainStage::Reviewed);

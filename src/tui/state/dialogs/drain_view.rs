@@ -4,6 +4,7 @@ use super::drain_plan::{DrainPlan, PlanLine};
 use super::outcome::{Outcome, close_on_any_leave};
 use crate::config::keys::Key;
 use crate::model::{FirstJob, Intent, UnrecordedFailure};
+use crate::tui::state::editor::Cursor;
 
 const PAGE: usize = 10;
 
@@ -116,7 +117,7 @@ impl DrainView {
             (Key::Enter, line) => self.enter(DrainStage::Changing(line)),
             (Key::Char('a'), _) if may_skip_trial => self.confirm(true),
             _ => match &mut plan.command {
-                Some(command) if matches!(key, Key::Char(_)) || key.erases() => {
+                Some(command) if Cursor::takes(key) => {
                     (plan.line, plan.trouble) = (PlanLine::Command, None);
                     self.top = 0;
                     return command.key(key);

@@ -6,6 +6,7 @@ use crate::model::{
     ActionEvent, Burst, Ending, Intent, JobAction, JobMatch, JobState, Moment, Operation, Preview, Which,
 };
 use crate::operations::parse_time_range;
+use crate::tui::state::editor::Cursor;
 
 /// Long enough for any id.
 const MOST_TYPED: usize = 128;
@@ -36,6 +37,8 @@ pub struct Popup {
     pub step: String,
     /// The times at which the jobs were added, while a person types them.
     pub(in crate::tui) narrowing: Option<String>,
+    /// In those times, or else in the confirmation.
+    pub(in crate::tui) cursor: Cursor,
     /// Why the last Enter did nothing.
     pub(in crate::tui) complaint: Option<String>,
     /// The command that takes the operation back, once it's over.
@@ -54,6 +57,7 @@ impl Popup {
             phase,
             step,
             narrowing: None,
+            cursor: Cursor::default(),
             complaint: None,
             undo: None,
         }
@@ -153,8 +157,7 @@ impl Popup {
                 Ok(()) => return self.preview_again(),
                 Err(why) => self.complaint = Some(why),
             },
-            _ if key.erases() => key.erase(&mut text),
-            (Key::Char(c), _) if text.chars().count() < MOST_TYPED => text.push(c),
+            _ if Cursor::takes(key) => self.cursor.press(&mut text, key, MOST_TYPED),
             _ => {
                 self.narrowing = Some(text);
                 return Outcome::Unused;
@@ -212,7 +215,9 @@ impl Popup {
             only.ended_since = None;
             return self.preview_again();
         }
-        if let Some(rest) = self.completion().filter(|_| key == Key::Right).map(str::to_owned) {
+        if let Some(rest) =
+            self.completion().filter(|_| key == Key::Right && self.cursor.is_at_end()).map(str::to_owned)
+        {
             self.typed += &rest;
             return Outcome::Stay;
         }
@@ -236,14 +241,26 @@ impl Popup {
             (Key::Enter | Key::Char('y'), Phase::Asking) if key == Key::Enter || !types => {
                 return self.confirm();
             }
-            (_, Phase::Asking) if types && key.erases() => key.erase(&mut self.typed),
-            (Key::Char(c), Phase::Asking) if types && self.typed.chars().count() < MOST_TYPED => {
-                self.typed.push(c)
+            (_, Phase::Asking) if types && Cursor::takes(key) => {
+                self.cursor.press(&mut self.typed, key, MOST_TYPED)
             }
             (_, Phase::Loading | Phase::Running { .. }) => return Outcome::TooEarly,
             _ => return Outcome::Unused,
         }
         Outcome::Stay
+    }
+
+    /// Returns whether a field took the text. It still takes Enter to confirm.
+    pub(super) fn paste(&mut self, text: &str) -> bool {
+        let types = self.preview.as_ref().is_some_and(|preview| preview.typed_confirmation.is_some());
+        match &mut self.narrowing {
+            Some(times) => self.cursor.paste(times, text, MOST_TYPED),
+            None if types && self.phase == Phase::Asking => {
+                self.cursor.paste(&mut self.typed, text.trim(), MOST_TYPED)
+            }
+            None => return false,
+        }
+        true
     }
 
     pub(in crate::tui::state) fn answer(&mut self, event: &ActionEvent) {

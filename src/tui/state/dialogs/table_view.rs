@@ -5,6 +5,7 @@ use super::drain_view::DrainView;
 use super::outcome::Outcome;
 use crate::config::keys::Key;
 use crate::model::{Intent, JobAction, Offer, Question, QueueFacts, TableIntent, TableReading, Which};
+use crate::tui::state::editor::Cursor;
 
 const MAX_TYPED: usize = 63;
 
@@ -44,6 +45,7 @@ pub(in crate::tui) enum Next {
 pub struct Answer {
     pub choice: usize,
     pub typed: String,
+    pub(in crate::tui) cursor: Cursor,
 }
 
 impl TableView {
@@ -149,6 +151,16 @@ impl TableView {
         Outcome::Stay
     }
 
+    /// Returns whether an open question took the text.
+    pub(super) fn paste(&mut self, text: &str) -> bool {
+        let takes_text = self.question().is_some_and(|question| question.takes_text);
+        match &mut self.answer {
+            Some(answer) if takes_text => answer.cursor.paste(&mut answer.typed, text, MAX_TYPED),
+            _ => return false,
+        }
+        true
+    }
+
     fn answer_key(&mut self, key: Key) -> Outcome {
         let Some((question, mut answer)) = self.question().cloned().zip(self.answer.take()) else {
             return Outcome::Stay;
@@ -156,10 +168,9 @@ impl TableView {
         let last = question.choices.len().saturating_sub(1);
         match key {
             Key::Esc => return Outcome::Stay,
-            Key::Char(c) if question.takes_text && answer.typed.chars().count() < MAX_TYPED => {
-                answer.typed.push(c)
+            _ if question.takes_text && Cursor::takes(key) => {
+                answer.cursor.press(&mut answer.typed, key, MAX_TYPED)
             }
-            _ if key.erases() => key.erase(&mut answer.typed),
             Key::Up | Key::Down | Key::Char('j' | 'k') if answer.choice > last => answer.choice = 0,
             Key::Up | Key::Char('k') => answer.choice = answer.choice.saturating_sub(1),
             Key::Down | Key::Char('j') => answer.choice = (answer.choice + 1).min(last),

@@ -144,6 +144,10 @@ impl App {
         self.typing
     }
 
+    pub(in crate::tui) fn filter_cursor(&self) -> crate::tui::state::Cursor {
+        self.filter_cursor
+    }
+
     /// Rows of the Leases screen. By default, stuck leases are on top.
     pub fn leases(&self) -> Vec<&Lease> {
         let all = self.sample().and_then(|s| s.shown_leases().value()).map_or(&[][..], Vec::as_slice);
