@@ -28,10 +28,15 @@ pub struct Settings {
     pub targets: Vec<Target>,
 }
 
+impl Settings {
+    /// Stands for `dark` or `light`, as the terminal is, unless a theme has this name.
+    pub(crate) const AUTO_THEME: &str = "auto";
+}
+
 impl Default for Settings {
     fn default() -> Self {
         Self {
-            theme: "dark".to_owned(),
+            theme: Self::AUTO_THEME.to_owned(),
             theme_background: true,
             ascii: false,
             mouse: false,

@@ -107,7 +107,7 @@ fn any_time(value: &Value) -> Result<Duration, String> {
 
 #[rustfmt::skip]
 pub(super) const SETTINGS: &[Setting] = &[
-    row!("", "theme", "Colour theme. Press t to try them all. Themes of your own go into the folder `themes` next to this file.", theme, word, show),
+    row!("", "theme", "Colour theme. `auto` is dark or light, as the terminal is. Your own go into the folder `themes` next to this file.", theme, word, show),
     row!("", "theme_background", "Let a theme draw its own background colour.", theme_background, switch, show),
     row!("", "ascii", "Draw with ASCII characters only, even if the locale has more.", ascii, switch, show),
     row!("", "mouse", "Use the mouse: click rows, tabs, column heads and keys. To select text, hold Shift.", mouse, switch, show),

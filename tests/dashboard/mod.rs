@@ -1,5 +1,6 @@
 //! The dashboard in a pseudo-terminal: its other keys, its dialogs, and how it treats the terminal.
 
+mod background;
 mod bulk_actions;
 mod emulator;
 mod first_keys;

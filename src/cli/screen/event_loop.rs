@@ -9,26 +9,23 @@ use std::time::{Duration, Instant};
 
 use chrono::Local;
 use clap::Args;
-use crossterm::event::EventStream;
-use futures_util::StreamExt;
-use futures_util::stream::select_all;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 
 use super::keepsakes::{self, Saving};
 use super::source::{Live, Recorder, Source};
 use crate::cli::signals::{Request, Signals};
-use crate::config::Keymap;
+use crate::config::{Keymap, Settings};
 use crate::diagnosis::FleetView;
 use crate::model::{ActionEvent, Event, Intent, LinkState, Now};
 use crate::sampler::EventBuffer;
 use crate::tui::state::{self, App, Msg};
-use crate::tui::terminal::{self, Colours, Guard, Pace, TerminalError};
+use crate::tui::terminal::{self, Colours, Guard, Input, Pace, TerminalError};
 use crate::tui::{self, Theme, ThemeError, Themes};
 
 #[derive(Clone, Debug, Default, Args)]
 pub struct Appearance {
-    /// Theme name. Press t on the screen to try them all [default: dark].
+    /// Theme name. Press t on the screen to try them all [default: auto, which is dark or light as the terminal is].
     #[arg(long, value_name = "NAME")]
     pub theme: Option<String>,
     /// Draw with ASCII characters only.
@@ -132,13 +129,14 @@ pub(in crate::cli) async fn show_app(
     mut options: ScreenOptions,
     mut fleet: Option<watch::Receiver<FleetView>>,
 ) -> Result<(), ScreenError> {
-    let themes = themes(&options).map_err(|error| error.because_of(&options.notes))?;
+    let follows_terminal =
+        options.theme == Settings::AUTO_THEME && options.themes.get(&options.theme).is_err();
+    let first = if follows_terminal { "dark" } else { &options.theme };
+    let mut themes = themes_from(first, &options).map_err(|error| error.because_of(&options.notes))?;
     let mut signals = Signals::new()?;
     // Needed for replays. The dashboard already called this before starting its network thread.
     terminal::watch_panics();
     fleet.iter_mut().for_each(watch::Receiver::mark_changed);
-    let names = themes.iter().map(|t| t.name().to_owned()).collect();
-    app.set_keys_and_themes(std::mem::take(&mut options.keys), names);
     let mut event_loop = EventLoop {
         app,
         source,
@@ -152,19 +150,29 @@ pub(in crate::cli) async fn show_app(
         own_intents: Vec::new(),
         saving: Saving::default(),
     };
-    for text in options.notes {
+    for text in &options.notes {
         event_loop
-            .add_event(Event::Note(crate::model::Note { warn: true, text: crate::text::clean(&text) }));
+            .add_event(Event::Note(crate::model::Note { warn: true, text: crate::text::clean(text) }));
     }
     if !event_loop.wait_for_connection(&mut signals).await? {
         return Ok(());
     }
     let mut guard = Guard::enter().map_err(ScreenError::NoTerminal)?;
+    let mut given_up_at = None;
+    if follows_terminal && options.colours != Colours::None {
+        let background = terminal::background();
+        given_up_at = background.given_up_at;
+        if background.is_light {
+            themes = themes_from("light", &options)?;
+        }
+    }
+    let names = themes.iter().map(|t| t.name().to_owned()).collect();
+    event_loop.app.set_keys_and_themes(options.keys, names);
     if options.mouse {
         guard.take_mouse()?;
     }
     event_loop.update_size(&guard);
-    event_loop.run(&mut guard, &mut signals, &themes).await
+    event_loop.run(&mut guard, &mut signals, Input::new(given_up_at), &themes).await
 }
 
 /// The current offset of the local time zone, in seconds east of UTC.
@@ -174,7 +182,7 @@ pub(in crate::cli) fn utc_offset_s() -> i32 {
 
 /// All themes, adapted to this terminal, in the order that the theme key cycles through: the chosen theme, then themes
 /// with the same kind of background (dark or light), then the rest.
-fn themes(options: &ScreenOptions) -> Result<Vec<Theme>, ThemeError> {
+fn themes_from(chosen: &str, options: &ScreenOptions) -> Result<Vec<Theme>, ThemeError> {
     let adapt = |name: &str| {
         let theme = options.themes.get(name)?.with_ascii(options.ascii);
         let theme = if options.filled { theme } else { theme.unfilled() };
@@ -184,8 +192,8 @@ fn themes(options: &ScreenOptions) -> Result<Vec<Theme>, ThemeError> {
             Colours::True => Ok(theme),
         }
     };
-    let others = options.themes.names().filter(|n| *n != options.theme);
-    let all = std::iter::once(options.theme.as_str()).chain(others);
+    let others = options.themes.names().filter(|n| *n != chosen);
+    let all = std::iter::once(chosen).chain(others);
     let mut themes = all.map(adapt).collect::<Result<Vec<_>, _>>()?;
     let is_dark = themes.first().is_some_and(Theme::is_dark);
     themes.sort_by_key(|theme| theme.is_dark() != is_dark);
@@ -223,10 +231,9 @@ impl EventLoop<'_> {
         mut self,
         guard: &mut Guard,
         signals: &mut Signals,
+        mut keys: Input,
         themes: &[Theme],
     ) -> Result<(), ScreenError> {
-        // The set polls its stream only after a key. A poll without one spins on the lock of crossterm's thread.
-        let mut keys = select_all([EventStream::new()]);
         loop {
             let now = self.now();
             let wait = self.pace.wait(self.start.elapsed(), self.app.is_moving(now));
