@@ -80,10 +80,14 @@ fn draw_all(frame: &mut Frame<'_>, ui: Ui<'_>) {
     }
     screen(ui, buf, area);
     if let Some(dialog) = app.dialog() {
+        // The top line keeps its colours, because they may warn of production.
+        paint::dim(ui, buf, Rect { y: area.y + 1, height: area.height - 1, ..area });
         widgets::dialog::draw(ui, buf, area, dialog);
         // A tall dialog covers the footer, which says why a key did nothing.
         if app.notice(ui.now).is_some() {
-            hints::draw_footer(ui, buf, Rect { y: area.bottom() - 1, height: 1, ..area });
+            let footer = Rect { y: area.bottom() - 1, height: 1, ..area };
+            paint::clear(buf, footer);
+            hints::draw_footer(ui, buf, footer);
         }
     }
     theme.fill_background(buf);

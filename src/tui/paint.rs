@@ -109,6 +109,11 @@ pub(super) fn select(ui: Ui<'_>, buf: &mut Buffer, row: Rect) {
     }
 }
 
+/// Takes all colour and emphasis out of what's drawn there.
+pub(super) fn dim(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+    buf.set_style(area, Style::reset().patch(ui.style(Role::Dim)));
+}
+
 pub(super) fn clear(buf: &mut Buffer, area: Rect) {
     let area = area.intersection(buf.area);
     Clear.render(area, buf);

@@ -13,7 +13,7 @@ use crate::tui::{Role, Ui};
 const NAME: usize = 24;
 
 pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, palette: &Palette) {
-    let cells = usize::from(area.width.saturating_sub(6)).min(84);
+    let cells = usize::from(area.width.saturating_sub(4)).min(84);
     let typed = text_field::after(ui, ui.piece(": ", Role::Key), palette.typed(), palette.cursor, cells);
     // an empty row of full width keeps the frame from jumping while you type
     let mut rows: Rows = vec![typed, vec![ui.piece(" ".repeat(cells), Role::Text)]];

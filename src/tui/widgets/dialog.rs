@@ -13,7 +13,7 @@ use crate::tui::{Role, Ui, panes};
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Dialog) {
     // the width of the widest dialog
-    let cells = usize::from(area.width.saturating_sub(6)).min(84);
+    let cells = usize::from(area.width.saturating_sub(4)).min(84);
     let room = usize::from(area.height.saturating_sub(2));
     let (title, rows, role) = match dialog {
         Dialog::Help { top } => {
@@ -25,7 +25,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Di
         }
         Dialog::Palette(palette) => return super::command_palette::draw(ui, buf, area, palette),
         Dialog::Details { top } => {
-            let (title, rows) = panes::in_full(ui, usize::from(area.width.saturating_sub(6)).min(120));
+            let (title, rows) = panes::in_full(ui, usize::from(area.width.saturating_sub(4)).min(120));
             let keys = key_hints(ui, &[("j k", "scroll"), ("Esc", "back")]);
             (title, scroll(ui, rows, *top, room, keys), Role::Focus)
         }

@@ -90,7 +90,7 @@ pub(super) fn no_longer_listed(ui: Ui<'_>) -> Vec<Piece> {
 
 pub(super) fn draw_popup(ui: Ui<'_>, buf: &mut Buffer, area: Rect, title: &str, rows: &Rows, role: Role) {
     let widest = rows.iter().map(|r| paint::pieces_width(r)).max().unwrap_or(0).max(width(title) + 2);
-    let width = (widest as u16).saturating_add(4).clamp(24, area.width.saturating_sub(2).max(24));
+    let width = (widest as u16).saturating_add(4).clamp(24, area.width.max(24));
     let height = (rows.len() as u16).saturating_add(2).min(area.height);
     let at = Rect::new(
         area.x + area.width.saturating_sub(width) / 2,
@@ -98,7 +98,8 @@ pub(super) fn draw_popup(ui: Ui<'_>, buf: &mut Buffer, area: Rect, title: &str, 
         width.min(area.width),
         height,
     );
-    paint::clear(buf, at);
+    // Beside the frame, only scraps of words would be left.
+    paint::clear(buf, Rect { x: area.x, width: area.width, ..at });
     let inner = paint::draw_padded_panel(ui, buf, at, &[ui.piece(title, Role::Title)], role);
     paint::draw_lines(buf, inner, rows);
 }
