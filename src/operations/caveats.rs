@@ -53,7 +53,7 @@ pub(super) fn comparison(queue: &Queue, action: JobAction, jobs: &[ShownJob]) ->
         return Some(format!("This action wasn't compared with what {library} itself does."));
     }
     has(Some(Compared::Reading))
-        .then(|| format!("This action was only compared with the source of {library}, not run against it."))
+        .then(|| format!("This was only compared with the source of {library}, not run against it."))
 }
 
 /// Says which of the previewed jobs the action leaves alone, and which it doesn't make ready.

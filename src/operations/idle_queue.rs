@@ -14,10 +14,7 @@ const ENDS: i64 = 100;
 pub(super) async fn warning(scene: Scene<'_>) -> Result<Option<String>, Error> {
     match stalled_s(scene).await {
         Ok(seconds) => Ok(seconds.map(|seconds| {
-            format!(
-                "The oldest ready job has waited {} already. A release starts no worker, so released jobs will wait, too.",
-                age(seconds)
-            )
+            format!("A release starts no worker, and a ready job has waited {} already.", age(seconds))
         })),
         Err(e) if e.is_session_lost() => Err(e),
         Err(_) => Ok(None),

@@ -20,9 +20,7 @@ pub fn preview_end(operation: Operation) -> Preview {
         Ending::Terminate if s.wait.as_deref() == Some("IPC/SyncRep") => {
             "The session ends. Its change is already committed and stays. Only the wait for the standby ends."
         }
-        Ending::Terminate => {
-            "The session ends, its transaction is rolled back, and its program loses the connection."
-        }
+        Ending::Terminate => "Its transaction is rolled back, and its program loses the connection.",
     };
     let hidden = || "— hidden from this role".to_owned();
     let transaction =

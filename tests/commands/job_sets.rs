@@ -55,7 +55,7 @@ async fn the_count_must_be_typed_and_jobs_that_arrive_after_the_preview_stay() {
     for (answer, left) in [("yes\r", 255), ("254\r", 2)] {
         let mut screen =
             Screen::start(&["job", "give-up", "--type", "letter", "-d", db.conninfo()], &[], (200, 30));
-        screen.wait_for("Type the number of jobs");
+        screen.wait_for(" to confirm: ");
         run(&client, "insert into pgwake.jobs (job_type) values ('letter')").await;
         screen.press(answer);
         screen.end();

@@ -108,7 +108,7 @@ async fn long_jobs_are_released_from_their_row_and_others_keep_running() {
     screen.press("\r");
     screen.wait_for("release 2 jobs");
     screen.press("r");
-    screen.wait_for("Type the number of jobs");
+    screen.wait_for("Type 2 to confirm");
     screen.press("2\r");
     screen.wait_for("2 jobs released");
     let left =

@@ -34,8 +34,27 @@ async fn enter_releases_the_unexpired_lease_of_a_dead_worker_without_a_warning()
     screen.press("r");
     let text = screen.wait("the preview", |text| text.contains("Ctrl-Y copy"));
     assert!(text.contains("Enter confirm") && !text.contains("twice"), "{text}");
+    assert!(text.contains("Its worker is gone: gone is dead."), "{text}");
     screen.press("\r");
     until(&client, 1, "status = 'ready'").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_release_says_why_warns_once_and_keeps_the_rest_behind_tab() {
+    let db = crate::support::database().await;
+    run(&db.connect().await, include_str!("../libraries/fixtures/river.sql")).await;
+    let mut screen = Screen::start(&[db.conninfo()], &[], (80, 24));
+    screen.wait_for("gone_host_10");
+    screen.press("R");
+    let text = screen.wait_for("Their leases have expired");
+    assert!(text.contains(&format!("╭ Release 2 expired leases · river in {} ", db.name)), "{text}");
+    assert_eq!(text.matches("still run").count(), 1, "{text}");
+    let hidden = ["pgwake job release", "such as", "pgwake_found"];
+    assert!(hidden.iter().all(|part| !text.contains(part)), "{text}");
+    screen.press("\t");
+    screen.wait("the rest", |text| hidden[..2].iter().all(|part| text.contains(part)));
+    screen.press("\u{1b}[6~");
+    screen.wait_for(hidden[2]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

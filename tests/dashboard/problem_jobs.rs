@@ -84,7 +84,7 @@ async fn a_queue_without_workers_offers_no_scheduled_job() {
 async fn a_job_that_was_left_behind_is_offered_alone() {
     let rows =
         [ready("charge", 1, "-30 days"), ready("charge", 40, "1 h"), ended("done", 200, "200 s", "1 s")];
-    of_own_queue(&rows, "left behind", "x", &["1 ready job", "Type the job id"]).await;
+    of_own_queue(&rows, "left behind", "x", &["1 ready job", "job: 1 "]).await;
 }
 
 #[tokio::test]
@@ -93,7 +93,7 @@ async fn a_job_that_keeps_coming_back_is_offered_alone() {
     let rows = [ready("mail", 41, "1 h"), repeats.to_owned()];
     let (mut screen, _db) = of_own_queue(&rows, "no worker", "", &["coming back"]).await;
     screen.press("jx");
-    screen.wait("the one job", |text| text.contains("1 waiting job") && text.contains("Type the job id"));
+    screen.wait("the one job", |text| text.contains("1 waiting job") && text.contains("job: 1 "));
 }
 
 #[tokio::test]

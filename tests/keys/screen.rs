@@ -73,13 +73,13 @@ async fn a_live_lease_needs_its_id_typed_and_a_paste_does_not_confirm() {
     screen.wait("the leases", |t| t.contains("Leases") && t.contains("attempts"));
     screen.press("G");
     screen.press("r");
-    screen.wait_for("Type the job id to confirm");
+    screen.wait_for(" to confirm: ");
     screen.press("\r");
     screen.press("\u{1b}[200~2\r\u{1b}[201~");
     screen.press("3\r");
     screen.wait_for("Release job 2");
     assert_eq!(state(&db, 2).await, "running");
-    screen.press("\u{7f}2\r");
+    screen.press("\u{7f}\r");
     wait_until("job 2 is ready again", DEADLINE, async || (state(&db, 2).await == "ready").then_some(()))
         .await;
 }

@@ -3,6 +3,7 @@
 pub mod check;
 pub(crate) mod queue_row;
 mod quieting;
+pub(crate) mod release_grounds;
 pub(crate) mod remembered;
 pub mod runbook;
 pub(crate) mod shown_facts;

@@ -3,6 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use super::place::place;
 use super::rows::{Rows, draw_popup, key_hints, push_wrapped, scroll};
 use super::{alerts, command, details, drain, help, operation, session, table_reading, worker};
 use crate::diagnosis::FINDINGS;
@@ -32,7 +33,10 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Di
         Dialog::Worker(line) => ("Worker".to_owned(), worker::dialog(ui, line, cells), Role::Focus),
         Dialog::Session(s) => ("Session".to_owned(), session::rows(ui, s, cells), Role::Focus),
         Dialog::Job(view) => (format!("Job {}", view.id), details::job(ui, view, cells, room), Role::Focus),
-        Dialog::Operation(popup) => (popup.title(), operation::rows(ui, popup, cells, room), Role::Warn),
+        Dialog::Operation(popup) => {
+            let operation::Page { title, rows } = operation::page(ui, popup, cells, room);
+            (title, rows, Role::Warn)
+        }
         Dialog::Table(view) => {
             let of_drain = view.drain().map(|drain| drain::title(ui, drain, cells));
             (
@@ -52,7 +56,13 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, dialog: &Di
                 Some(_) => (&[("Enter", "yes"), ("Esc", "no")][..], Role::Warn),
                 None => (&[("Esc", "back")][..], Role::Focus),
             };
-            (title.clone(), text_rows(ui, lines, keys, cells), role)
+            let title = match intent {
+                Some(Intent::StartWorker { queues }) => {
+                    format!("{title} · {}", place(ui, &queues.join(", ")))
+                }
+                _ => title.clone(),
+            };
+            (title, text_rows(ui, lines, keys, cells), role)
         }
         Dialog::Report { text, top } => {
             ("Report".to_owned(), super::report::rows(ui, text, *top, cells, room), Role::Focus)

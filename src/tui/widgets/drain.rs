@@ -1,13 +1,13 @@
 //! Draws the steps of a drain, and what it did to its first job. `drain_plan.rs` draws the first step.
 
 use super::drain_plan;
+use super::place::place;
 use super::rows::{Rows, key_hints, push_field, push_wrapped, scroll};
 use crate::model::FirstJob;
 use crate::text::{clean, fit, fit_middle, width};
 use crate::tui::state::{DrainStage, DrainView};
 use crate::tui::{Role, Ui};
 
-/// Names the database, too, because the same table often exists in several.
 pub(super) fn title(ui: Ui<'_>, view: &DrainView, cells: usize) -> String {
     let step = match view.stage {
         DrainStage::Refused(_) => return "Can't start a worker here".to_owned(),
@@ -15,12 +15,7 @@ pub(super) fn title(ui: Ui<'_>, view: &DrainView, cells: usize) -> String {
         DrainStage::Failed { .. } | DrainStage::Trying | DrainStage::Tried(_) => "step 2 of 3",
         _ => "step 1 of 3",
     };
-    let mut target = view.queues.join(", ");
-    if let Some((_, database)) =
-        ui.app.live().server.as_ref().and_then(|server| server.address.rsplit_once('/'))
-    {
-        target += &format!(" in {database}");
-    }
+    let target = place(ui, &view.queues.join(", "));
     let room = cells.saturating_sub(width("Drain  · ") + width(step) + 2);
     format!("Drain {} · {step}", fit_middle(&target, width(&target).min(room)))
 }

@@ -15,6 +15,8 @@ pub(super) mod guide;
 mod help;
 pub(super) mod lease;
 pub(super) mod operation;
+mod operation_text;
+mod place;
 pub(super) mod reading;
 mod report;
 pub(super) mod rows;

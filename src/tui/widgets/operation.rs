@@ -1,152 +1,168 @@
-//! The popup for an operation: target, effect, question and outcome.
+//! The popup for an operation: target, effect, question and outcome. `operation_text.rs` has its facts.
 
-use std::collections::HashSet;
-
-use super::lease::{held_and_usual, held_text, last_claim_text, worker_state};
-use super::rows::{Rows, field, key_hints, plain_text, push_field, push_wrapped};
-use crate::model::{JobAction, JobMatch, Operation, Preview, Which};
-use crate::text::{counted, fit};
+use super::place::place;
+use super::rows::{Rows, key_hints, plain_text, push_marked, push_wrapped};
+use super::{operation_text, text_field};
+use crate::model::{JobAction, Operation, Preview, Which};
+use crate::text::{counted, width};
+use crate::tui::paint::{Piece, pieces_width, shorten, shorten_middle};
 use crate::tui::state::operation_popup::{Phase, Popup};
 use crate::tui::{Role, Ui};
 
-/// The popup's rows. To fit into `room`, the facts or the SQL are truncated, but never the confirmation prompt.
-pub(super) fn rows(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Rows {
+pub(super) struct Page {
+    pub title: String,
+    pub rows: Rows,
+}
+
+/// What doesn't fit into `room` scrolls, but the question always shows.
+pub(super) fn page(ui: Ui<'_>, popup: &Popup, cells: usize, room: usize) -> Page {
+    let place = shorten_middle(&place_of(ui, &popup.operation), cells / 2);
+    let title_cells = cells.saturating_sub(width(&place) + 4);
+    let with_target = heading_with_target(popup).filter(|heading| width(heading) <= title_cells);
     let mut rows = Rows::new();
-    let mut question: Rows = vec![Vec::new()];
-    let mut keys = vec![("Esc", "back")];
-    if let Some(p) = &popup.preview {
-        push_wrapped(ui, &mut rows, &p.target, Role::Title, cells);
+    if let Some(preview) = &popup.preview {
+        if with_target.is_none() {
+            push_wrapped(ui, &mut rows, &preview.target, Role::Title, cells);
+        }
         // The way back matters more now.
         if popup.undo.is_none() {
-            push_wrapped(ui, &mut rows, &p.effect, Role::Text, cells);
+            push_wrapped(ui, &mut rows, &preview.effect, Role::Text, cells);
+        }
+        if popup.shows_sql {
+            rows.extend(operation_text::in_full(ui, preview, cells));
+        } else if popup.phase == Phase::Asking {
+            rows.extend(operation_text::grounds(ui, preview, cells));
         }
         rows.push(Vec::new());
-        if popup.shows_sql {
-            if !p.details.is_empty() {
-                push_wrapped(ui, &mut rows, &p.details, Role::Text, cells);
-            }
-            push_wrapped(ui, &mut rows, &p.sql, Role::Accent, cells);
-        } else {
-            if popup.phase == Phase::Asking
-                && let Some(held) = longest_hold(ui, p)
-            {
-                push_field(ui, &mut rows, "held", &held, Role::Accent, cells);
-            }
-            for (name, value) in &p.facts {
-                let role = if name == "error" { Role::Warn } else { Role::Text };
-                push_field(ui, &mut rows, name, value, role, cells);
-            }
-            if let Operation::Jobs {
-                which: Which::All(JobMatch { live: true, workers: Some(names), .. }),
-                ..
-            } = &popup.operation
-            {
-                let workers = names.iter().filter_map(|name| ui.app.worker_named(name));
-                for line in workers {
-                    if line.has_heartbeats() {
-                        rows.push(field(ui, "last seen", vec![worker_state(ui, line)]));
-                    } else if line.last_claim.is_some() {
-                        rows.push(field(ui, "last claim", plain_text(ui, last_claim_text(ui, line))));
-                    }
-                }
-            }
-            if popup.phase == Phase::Asking && !p.command.is_empty() {
-                push_field(ui, &mut rows, "command", &fit(&p.command, cells * 3), Role::Dim, cells);
-            }
-        }
-        if popup.phase == Phase::Asking && popup.narrowing.is_none() {
-            for warning in &p.warnings {
-                push_wrapped(ui, &mut question, &format!("▲ {warning}"), Role::Warn, cells);
-            }
-            if let Some(burst) = popup.burst() {
-                let only = format!("takes only the {} of the burst", counted(burst.jobs, "job"));
-                question.push(key_hints(ui, &[("b", &only)]));
-            }
-            if let Some((what, text)) = &p.typed_confirmation {
-                let short = if Popup::is_long(text) { ", or its first letter and →" } else { "" };
-                let prompt = ui.piece(format!("Type {what} to confirm{short}: "), Role::Text);
-                question.push(super::text_field::after(ui, prompt, &popup.typed, popup.cursor, cells));
-            }
-            if popup.confirmable().is_some() {
-                keys.insert(0, ("Enter", "confirm"));
-            }
-        }
-        if popup.completion().is_some() {
-            keys.insert(0, ("→", "complete it"));
-        }
-        if popup.older_jobs().is_some() {
-            keys.insert(keys.len() - 1, ("o", "older ones, too"));
-        }
-        if popup.can_narrow() {
-            keys.insert(keys.len() - 1, ("/", "narrow by time added"));
-        }
-        if popup.undo.is_some() || popup.phase == Phase::Asking && !p.command.is_empty() {
-            keys.insert(keys.len() - 1, ("Ctrl-Y", "copy"));
-        }
-        if !p.sql.is_empty() {
-            keys.insert(keys.len() - 1, ("Tab", if popup.shows_sql { "facts" } else { "SQL" }));
-        }
     }
-    match &popup.phase {
-        Phase::Asking => {}
-        Phase::Loading => question.push(plain_text(ui, "loading, nothing is changed yet …")),
-        Phase::Running { .. } => {
-            question.push(plain_text(ui, "sent, waiting for the server …"));
-            keys = vec![("Esc", "close")];
+    let mut question = question(ui, popup, cells);
+    let shown = room.saturating_sub(question.len() + 1);
+    let last_top = rows.len().saturating_sub(shown);
+    ui.zones.borrow_mut().last_top = last_top;
+    question.push(keys(ui, popup, cells, last_top > 0));
+    let heading = with_target.unwrap_or_else(|| shorten(&popup.title(), title_cells));
+    let rows = rows.into_iter().skip(popup.top.min(last_top)).take(shown).chain(question).collect();
+    Page { title: format!("{heading} · {place}"), rows }
+}
+
+fn place_of(ui: Ui<'_>, operation: &Operation) -> String {
+    match operation {
+        Operation::Jobs { queue, .. }
+        | Operation::Wake { queue }
+        | Operation::Pause { queue, .. }
+        | Operation::Undo { queue, .. } => place(ui, queue),
+        Operation::End { session, .. } => match &session.database {
+            Some(other) => format!("in the database {other}"),
+            None => place(ui, ui.app.queue().map_or("a session", |queue| &queue.name)),
+        },
+    }
+}
+
+/// Such as `Release 5 stuck jobs`.
+fn heading_with_target(popup: &Popup) -> Option<String> {
+    let target = &popup.preview.as_ref().filter(|preview| preview.refusal.is_none())?.target;
+    Some(match &popup.operation {
+        Operation::Jobs { which: Which::Job(_), .. } => return None,
+        Operation::Jobs { action: JobAction::Release, .. } => format!("Release {target}"),
+        Operation::Jobs { action: JobAction::Retry, .. } => format!("Retry {target}"),
+        Operation::Jobs { action: JobAction::GiveUp, .. } => format!("Give up {target}"),
+        Operation::Jobs { action: JobAction::RunNow, .. } => format!("Run {target} now"),
+        Operation::End { how, .. } => format!("{} {target}", Popup::name_of(*how)),
+        _ => return None,
+    })
+}
+
+/// The rows between the facts and the keys.
+fn question(ui: Ui<'_>, popup: &Popup, cells: usize) -> Rows {
+    let mut rows = Rows::new();
+    match (&popup.phase, &popup.preview) {
+        (Phase::Asking, Some(preview)) if popup.narrowing.is_none() => {
+            push_confirmation(ui, &mut rows, popup, preview, cells)
         }
-        Phase::Over { ok, text } => {
+        (Phase::Asking, _) => {}
+        (Phase::Loading, _) => rows.push(plain_text(ui, "loading, nothing is changed yet …")),
+        (Phase::Running { .. }, _) => rows.push(plain_text(ui, "sent, waiting for the server …")),
+        (Phase::Over { ok, text }, _) => {
             let (mark, role) = if *ok { ("✔", Role::Ok) } else { ("▲", Role::Warn) };
-            push_wrapped(ui, &mut question, &format!("{mark} {text}"), role, cells);
+            push_marked(ui, &mut rows, mark, text, role, cells);
             if let Some(undo) = &popup.undo {
-                question.push(plain_text(ui, "To undo this, run:"));
-                push_wrapped(ui, &mut question, undo, Role::Accent, cells);
-            }
-            if popup.may_try_again() {
-                keys.insert(0, ("r", "try again"));
+                rows.push(plain_text(ui, "To undo this, run:"));
+                push_wrapped(ui, &mut rows, undo, Role::Accent, cells);
             }
         }
     }
     if let Some(typed) = &popup.narrowing {
         push_wrapped(
             ui,
-            &mut question,
+            &mut rows,
             "Such as 15m, 03:14, 03:14..03:20 or ..03:14. Empty: all.",
             Role::Dim,
             cells,
         );
         let prompt = ui.piece("Only jobs added since: ", Role::Text);
-        question.push(super::text_field::after(ui, prompt, typed, popup.cursor, cells));
-        keys = vec![("Enter", "count them"), ("Esc", "back")];
+        rows.push(text_field::after(ui, prompt, typed, popup.cursor, cells));
     }
     if let Some(complaint) = &popup.complaint {
-        push_wrapped(ui, &mut question, &format!("▲ {complaint}"), Role::Warn, cells);
+        push_marked(ui, &mut rows, "▲", complaint, Role::Warn, cells);
     }
-    question.push(key_hints(ui, &keys));
-    rows.truncate(room.saturating_sub(question.len()));
-    rows.extend(question);
     rows
 }
 
-/// How long the leases of a release have been held, and what's usual. It's live, even while the screen is frozen.
-fn longest_hold(ui: Ui<'_>, preview: &Preview) -> Option<String> {
-    let Operation::Jobs { queue, action: JobAction::Release, which } = &preview.operation else {
-        return None;
-    };
-    let queue = ui.app.live().queue(queue)?;
-    let facts = queue.facts(ui.app.setup(), ui.now.mono)?;
-    let now = queue.server_time(ui.now.mono)?;
-    let ids: HashSet<&String> = match which {
-        Which::Job(id) => HashSet::from([id]),
-        Which::All(_) | Which::Listed(_) => preview.jobs.iter().map(|job| &job.id).collect(),
-    };
-    let leases: Vec<_> =
-        facts.sample.leases.current()?.iter().filter(|lease| ids.contains(&lease.id)).collect();
-    let mut text = held_and_usual(leases.iter().min_by_key(|lease| lease.known_start())?, facts, now);
-    // A worker with one stuck job may have just begun another.
-    if ids.len() > 1 && leases.len() == ids.len() {
-        let newest = leases.iter().max_by_key(|lease| lease.known_start())?;
-        text +=
-            &format!(" · the newest for {}", held_text(newest.known_start(), newest.is_start_known(), now));
+fn push_confirmation(ui: Ui<'_>, rows: &mut Rows, popup: &Popup, preview: &Preview, cells: usize) {
+    if !popup.shows_sql {
+        for warning in operation_text::risks(preview) {
+            push_marked(ui, rows, "▲", &warning, Role::Warn, cells);
+        }
     }
-    Some(text)
+    if let Some(burst) = popup.burst() {
+        let only = format!("takes only the {} of the burst", counted(burst.jobs, "job"));
+        rows.push(key_hints(ui, &[("b", &only)]));
+    }
+    if let Some((what, text)) = &preview.typed_confirmation {
+        let prompt = match Popup::is_long(text) {
+            true => format!("Type {what} to confirm, or its first letter and →: "),
+            false => format!("Type {text} to confirm: "),
+        };
+        rows.push(text_field::after(ui, ui.piece(prompt, Role::Text), &popup.typed, popup.cursor, cells));
+    }
+}
+
+/// The row is as wide as the popup, so that the frame stays where it is.
+fn keys(ui: Ui<'_>, popup: &Popup, cells: usize, is_cut: bool) -> Vec<Piece> {
+    let has_copy = popup.to_copy().is_some() && (popup.undo.is_some() || popup.phase == Phase::Asking);
+    let narrow = match popup.operation {
+        Operation::Jobs { action: JobAction::Release, .. } => popup.shows_sql && popup.can_narrow(),
+        _ => popup.can_narrow(),
+    };
+    let copy = if popup.shows_sql { "copy SQL" } else { "copy command" };
+    let all = [
+        (popup.may_try_again(), ("r", "try again")),
+        (popup.completion().is_some(), ("→", "complete it")),
+        (popup.confirmable().is_some(), ("Enter", "confirm")),
+        (popup.older_jobs().is_some(), ("o", "older ones, too")),
+        (is_cut, ("↓", "read on")),
+        (narrow, ("/", "narrow by time")),
+        (has_copy, ("Ctrl-Y", copy)),
+    ];
+    let mut keys: Vec<(&str, &str)> =
+        all.into_iter().filter(|(is_offered, _)| *is_offered).map(|(_, key)| key).collect();
+    let mut last = vec![("Esc", "back")];
+    if popup.preview.is_some() {
+        last.insert(0, ("Tab", if popup.shows_sql { "less" } else { "more" }));
+    }
+    if popup.narrowing.is_some() {
+        (keys, last) = (vec![("Enter", "count them")], vec![("Esc", "back")]);
+    } else if matches!(popup.phase, Phase::Running { .. }) {
+        (keys, last) = (Vec::new(), vec![("Esc", "close")]);
+    }
+    let mut row = key_hints(ui, &[keys.as_slice(), &last].concat());
+    // The last hint's padding may be cut.
+    while pieces_width(&row) > cells + 3 && keys.pop().is_some() {
+        row = key_hints(ui, &[keys.as_slice(), &last].concat());
+    }
+    if let Some((word, _)) = row.last_mut() {
+        word.truncate(word.trim_end().len());
+    }
+    row.push(ui.piece(" ".repeat(cells.saturating_sub(pieces_width(&row))), Role::Text));
+    row
 }

@@ -60,6 +60,13 @@ pub(in crate::tui) fn push_wrapped(ui: Ui<'_>, rows: &mut Rows, text: &str, role
     rows.extend(paint::wrap(text, cells).into_iter().map(|l| vec![ui.piece(l, role)]));
 }
 
+/// Adds a text whose further rows are indented past its mark.
+pub(super) fn push_marked(ui: Ui<'_>, rows: &mut Rows, mark: &str, text: &str, role: Role, cells: usize) {
+    for (at, line) in paint::wrap(text, cells.saturating_sub(2)).into_iter().enumerate() {
+        rows.push(vec![ui.piece(format!("{} {line}", if at == 0 { mark } else { " " }), role)]);
+    }
+}
+
 /// The rows that fit into `room`, starting at `top`, with `keys` below. Hidden rows also count towards the width, so
 /// that the popup doesn't jump while you scroll.
 pub(super) fn scroll(ui: Ui<'_>, rows: Rows, top: usize, room: usize, mut keys: Vec<Piece>) -> Rows {

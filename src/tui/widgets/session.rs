@@ -57,7 +57,7 @@ pub(super) fn rows(ui: Ui<'_>, kept: &SessionLine, cells: usize) -> Rows {
     rows.push(Vec::new());
     let key = |action| ui.app.keys().key_text(action);
     let (cancel, end) = (key(Action::CancelQuery), key(Action::Terminate));
-    let all = [(cancel.as_str(), "cancel"), (end.as_str(), "terminate"), ("Esc", "back")];
+    let all = [(cancel.as_str(), "cancel query"), (end.as_str(), "end session"), ("Esc", "back")];
     let offered = if matches!(line.held, Held::Session(_)) { &all[..] } else { &all[2..] };
     rows.push(key_hints(ui, offered));
     rows

@@ -121,6 +121,7 @@ impl Dialog {
             | Self::Runbook { top, .. } => Some(top),
             Self::Drain(view) => Some(&mut view.top),
             Self::Job(view) => Some(&mut view.top),
+            Self::Operation(popup) => Some(&mut popup.top),
             _ => None,
         }
     }
@@ -145,6 +146,7 @@ impl Dialog {
                 Some((at, list.len().saturating_sub(1)))
             }
             Self::Drain(view) if view.is_editing() => None,
+            Self::Operation(_) => None,
             // no limit here: `limit_scrolling` applies it after drawing
             _ => self.top().map(|top| (top, usize::MAX)),
         };

@@ -10,6 +10,7 @@ use crate::tui::state::editor::Cursor;
 
 /// Long enough for any id.
 const MOST_TYPED: usize = 128;
+const PAGE: usize = 10;
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Phase {
@@ -31,7 +32,10 @@ pub struct Popup {
     pub operation: Operation,
     pub preview: Option<Preview>,
     pub typed: String,
+    /// Whether it shows all that the preview has: also the command, the ids and the SQL.
     pub shows_sql: bool,
+    /// The first row that shows.
+    pub(in crate::tui) top: usize,
     pub phase: Phase,
     /// Progress text of a careful retry, which tries a few jobs before the rest.
     pub step: String,
@@ -54,6 +58,7 @@ impl Popup {
             preview,
             typed,
             shows_sql: false,
+            top: 0,
             phase,
             step,
             narrowing: None,
@@ -84,14 +89,19 @@ impl Popup {
                 JobAction::RunNow => "Run scheduled jobs now",
             }
             .to_owned(),
-            Operation::End { how: Ending::Cancel, session, .. } => {
-                format!("Cancel the statement: pid {}", session.pid)
-            }
-            Operation::End { session, .. } => format!("Terminate the session: pid {}", session.pid),
+            Operation::End { how, session, .. } => format!("{} pid {}", Popup::name_of(*how), session.pid),
             Operation::Undo { .. } => "Undo a give-up".to_owned(),
             Operation::Wake { .. } => "Send a wake-up".to_owned(),
             Operation::Pause { on: true, .. } => "Pause".to_owned(),
             Operation::Pause { .. } => "Resume".to_owned(),
+        }
+    }
+
+    /// As the key bar names it.
+    pub(in crate::tui) fn name_of(how: Ending) -> &'static str {
+        match how {
+            Ending::Cancel => "Cancel the query of",
+            Ending::Terminate => "End the session",
         }
     }
 
@@ -222,8 +232,14 @@ impl Popup {
             return Outcome::Stay;
         }
         let types = self.preview.as_ref().is_some_and(|p| p.typed_confirmation.is_some());
+        // After the end, the arrows move in the list again.
+        let scrolls = self.shows_sql || self.phase == Phase::Asking;
         match (key, &self.phase) {
-            (Key::Tab, _) => self.shows_sql = !self.shows_sql,
+            (Key::Up, _) if scrolls => self.top = self.top.saturating_sub(1),
+            (Key::Down, _) if scrolls => self.top += 1,
+            (Key::PageUp, _) if scrolls => self.top = self.top.saturating_sub(PAGE),
+            (Key::PageDown, _) if scrolls => self.top += PAGE,
+            (Key::Tab, _) => (self.shows_sql, self.top) = (!self.shows_sql, 0),
             (Key::Ctrl('y'), _) => {
                 return self
                     .to_copy()

@@ -173,7 +173,7 @@ pub(in crate::tui::state) fn on_session(app: &mut App, how: Ending, now: Now) {
             || "No other session is waiting for it.".to_owned(),
             |(rows, by)| {
                 format!(
-                    "It has locked {} of the {} due jobs that pgwake checked. They can't start until it ends.",
+                    "It has locked {} of the first {} due jobs, so they can't start.",
                     by.rows, rows.seen
                 )
             },
