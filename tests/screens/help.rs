@@ -79,6 +79,22 @@ fn the_help_lists_exactly_the_keys_of_its_screen_in_full() {
 }
 
 #[test]
+fn the_first_page_of_the_help_fits_a_small_screen() {
+    for screen in '1'..='7' {
+        let mut app = busy();
+        press(&mut app, Key::Char(screen));
+        press(&mut app, Key::Char('?'));
+        let page = rows(&app, 80, 24);
+        let at = |start: &str| page.iter().position(|row| row.starts_with(&format!("│ {start} ")));
+        assert!(at("Fix").is_some() && at("Fix") < at("Look") && at("Look") < at("Move"), "{page:#?}");
+        assert!(at("All keys").is_none() && page.concat().contains("q     quit"), "{page:#?}");
+        let last =
+            page.iter().take(22).map(|row| row.trim_matches(['│', ' '])).rfind(|row| !row.is_empty());
+        assert!(last.unwrap().ends_with('.'), "the text about the screen is cut: {page:#?}");
+    }
+}
+
+#[test]
 fn the_palette_finds_every_action_and_shows_its_key() {
     let mut app = busy();
     update(&mut app, Msg::Resize(120, 36), end());
@@ -106,8 +122,8 @@ fn keys_that_the_queue_refuses_are_neither_in_the_footer_nor_first_in_the_help()
         assert_eq!(rows(&app, 200, 60)[59].contains("z pause"), !is_refused);
         press(&mut app, Key::Char('?'));
         let help = rows(&app, 200, 60).join("\n");
-        let (first, _) = help.split_once("Other keys").unwrap();
-        assert_eq!([first.contains("│ z  "), first.contains("│ n  ")], [!is_refused; 2], "{help}");
+        let (first, _) = help.split_once("All keys").unwrap();
+        assert_eq!([first.contains(" z  "), first.contains(" n  ")], [!is_refused; 2], "{help}");
     }
 }
 
