@@ -120,7 +120,8 @@ impl<'a> Stage<'a> {
     }
 
     pub(super) async fn commit_job(&mut self, producer: &Actor) -> Result<(), DemoError> {
-        self.run(producer, Step::Committed { jobs: 1, wakeups: 1 }, &[sql::ADD_JOB], None).await
+        let statements = [sql::BEGIN, sql::ADD_JOB, sql::NOTIFY, sql::COMMIT];
+        self.run(producer, Step::Committed { jobs: 1, wakeups: 1 }, &statements, None).await
     }
 
     /// Sums `number` over the steps since the last action, per worker. Omits workers whose sum is 0.

@@ -34,13 +34,13 @@ pub(super) async fn at_commit(stage: &mut Stage<'_>) -> Result<(), DemoError> {
     start_idle_workers(stage).await?;
     let producer = stage.producer().await?;
     let begins = did("BEGIN, adds a job, NOTIFY … and doesn't commit");
-    stage.run(&producer, begins, &[sql::BEGIN, sql::ADD_JOB], None).await?;
+    stage.run(&producer, begins, &[sql::BEGIN, sql::ADD_JOB, sql::NOTIFY], None).await?;
     stage.expect_silence().await?;
     stage.run(&producer, Step::Committed { jobs: 1, wakeups: 1 }, &[sql::COMMIT], None).await?;
     stage.expect(|s| s.heard().len() >= WORKERS).await?;
     stage.expect(|s| s.done() == 1).await?;
     let rolls_back = did("BEGIN, adds a job, NOTIFY, ROLLBACK");
-    stage.run(&producer, rolls_back, &[sql::BEGIN, sql::ADD_JOB, sql::ROLLBACK], None).await?;
+    stage.run(&producer, rolls_back, &[sql::BEGIN, sql::ADD_JOB, sql::NOTIFY, sql::ROLLBACK], None).await?;
     stage.expect_silence().await
 }
 
@@ -48,7 +48,8 @@ pub(super) async fn folding(stage: &mut Stage<'_>) -> Result<(), DemoError> {
     start_idle_workers(stage).await?;
     let producer = stage.producer().await?;
     let commits = Step::Committed { jobs: BURST, wakeups: BURST };
-    stage.run(&producer, commits, &[sql::ADD_1000_JOBS], None).await?;
+    let statements = [sql::BEGIN, sql::ADD_1000_JOBS, sql::NOTIFY_1000_TIMES, sql::COMMIT];
+    stage.run(&producer, commits, &statements, None).await?;
     stage.expect(|s| s.heard().len() >= WORKERS && s.heard().values().all(|n| *n == 1)).await?;
     stage.expect(|s| s.done() == BURST).await
 }

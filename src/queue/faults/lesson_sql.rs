@@ -17,9 +17,15 @@ pub(crate) const COMMIT: &str = "commit";
 pub(crate) const ROLLBACK: &str = "rollback";
 
 /// The job runs long enough to be seen on the screen.
-pub(crate) const ADD_JOB: &str = r#"select pgwake.enqueue('mail', '{"ms": 300}')"#;
-pub(crate) const ADD_1000_JOBS: &str =
-    r#"select count(pgwake.enqueue('mail', '{"ms": 15}')) from generate_series(1, 1000)"#;
+pub(crate) const ADD_JOB: &str =
+    r#"insert into pgwake.jobs (job_type, payload) values ('mail', '{"ms": 300}')"#;
+pub(crate) const NOTIFY: &str = "notify pgwake_work";
+pub(crate) const ADD_1000_JOBS: &str = concat!(
+    "insert into pgwake.jobs (job_type, payload) ",
+    r#"select 'mail', '{"ms": 15}' from generate_series(1, 1000)"#
+);
+pub(crate) const NOTIFY_1000_TIMES: &str =
+    "select count(pg_notify('pgwake_work', '')) from generate_series(1, 1000)";
 pub(crate) const ADD_3_JOBS_QUIETLY: &str = concat!(
     "insert into pgwake.jobs (job_type, payload) ",
     r#"select 'mail', '{"ms": 300}' from generate_series(1, 3)"#

@@ -15,7 +15,7 @@ use crate::tui::{Role, Ui};
 /// The timelines give way only if there would be no room for one step and its SQL.
 const FEWEST_ROWS: u16 = 2;
 const SQL_LABEL: &str = "SQL ";
-const MOST_SQL_ROWS: usize = 2;
+const MOST_SQL_ROWS: usize = 4;
 /// Cells for what a step says, if its SQL follows.
 const TEXT: usize = 52;
 /// Cells before that SQL: time, who, mark and text.
