@@ -64,6 +64,7 @@ pub enum Action {
     Help,
     Quit,
     Play(Play),
+    NextLesson,
 }
 
 impl Action {
@@ -381,6 +382,13 @@ pub const KEYS: &[Binding] = &[
         &[Key::Char('o')],
         HELP_ONLY,
         "run the lesson again (demo only)",
+    ),
+    binding(
+        Action::NextLesson,
+        Scope::Demo,
+        &[Key::Char('N')],
+        HELP_ONLY,
+        "start the next lesson (demo only)",
     ),
     binding(
         Action::PauseProducers,

@@ -45,6 +45,16 @@ impl Lesson {
         !matches!(self, Self::StartRace | Self::PooledConnection)
     }
 
+    /// Its place among the lessons, from 1.
+    pub(crate) fn number(self) -> usize {
+        Self::ALL.iter().take_while(|other| **other != self).count() + 1
+    }
+
+    /// The first follows the last.
+    pub(crate) fn next(self) -> Self {
+        Self::ALL[self.number() % Self::ALL.len()]
+    }
+
     /// What the class should guess.
     pub(crate) fn question(self) -> &'static str {
         match self {

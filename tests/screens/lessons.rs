@@ -105,9 +105,43 @@ fn a_lesson_gives_away_nothing_before_it_has_happened() {
     begun.truncate(first_guide + 1);
     let shown = Played::new(begun).rows(SMALL).concat();
     assert!(shown.contains("How many of 1,000 equal wake-ups"), "{shown}");
-    assert!(!shown.contains("not 1,000") && !shown.contains("Never count"), "{shown}");
+    assert!(
+        !shown.contains("not 1,000") && !shown.contains("as one") && !shown.contains("Never count"),
+        "{shown}"
+    );
     let shown = Played::new(events(Lesson::Folding)).rows(SMALL).concat();
-    assert!(shown.contains("not 1,000") && shown.contains("Never count"), "{shown}");
+    assert!(shown.contains("arrive as one") && shown.contains("Never count"), "{shown}");
+    row(&Played::new(events(Lesson::Folding)).rows((140, 42)), "not 1,000");
+}
+
+#[test]
+fn the_question_is_on_top_the_conclusion_follows_the_steps_and_one_key_goes_on() {
+    for (at, lesson) in Lesson::ALL.into_iter().enumerate() {
+        let mut played = Played::new(events(lesson));
+        let shown = played.rows(SMALL);
+        let places = [lesson.question(), "│▶", &lesson.title()[1..], "N next lesson"]
+            .map(|text| shown.iter().position(|row| row.contains(text)));
+        assert!(places[0].is_some() && places.is_sorted(), "{shown:#?}");
+        assert_eq!(
+            played.press(Key::Char('N')),
+            [Intent::Lesson(Some(Lesson::ALL[(at + 1) % Lesson::ALL.len()]))]
+        );
+    }
+}
+
+#[test]
+fn a_step_that_sends_a_wake_up_has_its_notify_in_its_sql() {
+    for lesson in Lesson::ALL {
+        let all: String = Played::new(events(lesson))
+            .guide()
+            .script
+            .actions
+            .into_iter()
+            .map(|action| action.sql)
+            .collect();
+        assert!(all.contains("listen pgwake_work") && !all.contains("enqueue"), "{all}");
+        assert_eq!(all.contains("notify"), lesson != Lesson::WakeUpsLost, "{all}");
+    }
 }
 
 #[test]
@@ -125,11 +159,11 @@ fn the_timelines_of_the_traps_show_which_session_was_woken() {
 fn a_wide_screen_has_the_sql_beside_each_step_and_enter_opens_a_step() {
     let mut played = Played::new(events(Lesson::Broadcast));
     let shown = played.rows((140, 42));
-    assert!(row(&shown, "COMMIT of 1 job").contains("select pgwake.enqueue("), "{shown:#?}");
+    assert!(row(&shown, "COMMIT of 1 job").contains("insert into pgwake.jobs"), "{shown:#?}");
     assert!(row(&shown, "claims job").contains("pgwake.claim("), "{shown:#?}");
     played.press(Key::Enter);
-    row(&played.rows((60, 18)), "select pgwake.enqueue(");
-    assert!(matches!(&played.press(Key::Char('y'))[..], [Intent::Copy(sql)] if sql.contains("enqueue")));
+    row(&played.rows((60, 18)), "notify pgwake_work;");
+    assert!(matches!(&played.press(Key::Char('y'))[..], [Intent::Copy(sql)] if sql.contains("notify")));
 }
 
 #[test]

@@ -35,7 +35,8 @@ use super::{
 use crate::config::keys::{Action, Key, Scope};
 use crate::diagnosis::FINDINGS;
 use crate::model::{
-    ActionEvent, Embedded, Ending, Event, Fault, Intent, JobAction, Link, Now, Operation, TableIntent,
+    ActionEvent, Embedded, Ending, Event, Fault, Intent, JobAction, Lesson, Link, Now, Operation,
+    TableIntent,
 };
 use crate::tui::state::{arrange_lists, change_filter, notice, refuse};
 
@@ -520,7 +521,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::Suspend => return Some(Intent::Suspend),
         Action::Help => app.dialog = Some(Dialog::Help { top: 0 }),
         Action::Faults => app.dialog = Some(Dialog::of_faults(&app.setup.faults, &app.faults_on)),
-        Action::Lessons | Action::LessonAgain if app.live().worker.is_on() => {
+        Action::Lessons | Action::LessonAgain | Action::NextLesson if app.live().worker.is_on() => {
             let key = app.keys().key_text(Action::Worker);
             notice(app, format!("your worker would take the lesson's jobs; {key} stops it"), now);
         }
@@ -529,6 +530,10 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
             Some(lesson) => return Some(Intent::Lesson(Some(lesson))),
             None => notice(app, "no lesson is shown", now),
         },
+        Action::NextLesson => {
+            let shown = app.world.guide.as_ref().and_then(|(guide, _)| guide.lesson);
+            return Some(Intent::Lesson(Some(shown.map_or(Lesson::ALL[0], Lesson::next))));
+        }
         Action::PauseProducers => return Some(Intent::Fault(Fault::PauseProducers)),
         Action::Alerts => {
             // The status line counts the alerts of all queues, so the firing alert may be on another queue.

@@ -1,4 +1,4 @@
-//! What happened in a lesson: timelines, steps, and the SQL of the selected step. All stay when the lesson is over.
+//! A lesson's question, and what happened: timelines, steps, and the SQL of the selected step. All stay when the lesson is over.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -7,6 +7,7 @@ use super::NAME;
 use super::jobs::{shorten, step};
 use super::lanes::{Lanes, Window, draw_legend};
 use crate::config::keys::Action;
+use crate::model::Lesson;
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::Story;
 use crate::tui::state::timeline::Line;
@@ -14,6 +15,8 @@ use crate::tui::{Role, Ui};
 
 /// The timelines give way only if there would be no room for one step and its SQL.
 const FEWEST_ROWS: u16 = 2;
+/// The caption gives way to this many steps.
+const STEPS_BEFORE_CAPTION: u16 = 3;
 const SQL_LABEL: &str = "SQL ";
 const MOST_SQL_ROWS: usize = 4;
 /// Cells for what a step says, if its SQL follows.
@@ -24,7 +27,7 @@ const NARROWEST_SQL: usize = 30;
 
 pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, story: &Story<'_>) {
     let window = Window::of_lesson(story.since, story.guide.until, ui.app.steps_until(ui.now), area.width);
-    let mut title = title(ui, story);
+    let mut caption = caption(ui, story);
     let scale = ui.piece(window.scale(), Role::Dim);
     let lanes = Lanes::of_lesson(ui, story.guide, window);
     let rows = area.height.saturating_sub(2);
@@ -37,38 +40,42 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, story: &Story<'_>) 
         let wanted =
             u16::try_from(story.lines.len()).unwrap_or(u16::MAX).saturating_add(MOST_SQL_ROWS as u16 + 2);
         lane_rows = lanes.rows_within(rows.saturating_sub(wanted).max(lanes.least_rows()));
-        title.push(scale);
+        caption.push(scale);
     }
-    let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
+    let inner = paint::draw_padded_panel(ui, buf, area, &title(ui, story), Role::Border);
     if lane_rows > 0 {
         lanes.draw(ui, buf, Rect { height: lane_rows, ..inner });
         draw_legend(ui, buf, area);
     }
     let below = inner.height.saturating_sub(lane_rows);
     let sql_rows = sql_rows.min(below.saturating_sub(1));
-    let gap = u16::from(lane_rows > 0 && story.lines.len() + MOST_SQL_ROWS < usize::from(below));
+    let gap = u16::from(below - sql_rows > STEPS_BEFORE_CAPTION);
+    paint::draw_lines(buf, Rect { y: inner.y + lane_rows, height: gap, ..inner }, &[caption]);
     let steps = Rect { y: inner.y + lane_rows + gap, height: below - sql_rows - gap, ..inner };
     draw_steps(ui, buf, steps, story);
     draw_sql(ui, buf, Rect { y: steps.bottom(), height: sql_rows, ..inner }, &sql);
 }
 
 fn title(ui: Ui<'_>, story: &Story<'_>) -> Vec<Piece> {
-    let mut title = vec![ui.piece("What happened", Role::Title)];
-    if story.lines.is_empty() {
-        return title;
-    }
+    let Some(lesson) = story.guide.lesson else { return Vec::new() };
+    let number = format!(" · lesson {} of {}", lesson.number(), Lesson::ALL.len());
+    vec![ui.piece(lesson.question(), Role::Accent), ui.piece(number, Role::Dim)]
+}
+
+/// The keys of the steps.
+fn caption(ui: Ui<'_>, story: &Story<'_>) -> Vec<Piece> {
     let key = |action| ui.app.keys().key_text(action);
-    let dot = || ui.piece(" · ", Role::Dim);
-    let place = format!(" step {} of {}", story.selected + 1, story.lines.len());
-    title.extend([
-        dot(),
-        ui.piece(key(Action::Up) + &key(Action::Down), Role::Key),
-        ui.piece(place, Role::Dim),
-    ]);
+    let place = format!(" step {} of {}", (story.selected + 1).min(story.lines.len()), story.lines.len());
+    let mut caption =
+        vec![ui.piece(key(Action::Up) + &key(Action::Down), Role::Key), ui.piece(place, Role::Dim)];
     if !story.guide.script.is_empty() && !key(Action::Copy).is_empty() {
-        title.extend([dot(), ui.piece(key(Action::Copy), Role::Key), ui.piece(" copy SQL", Role::Dim)]);
+        caption.extend([
+            ui.piece(" · ", Role::Dim),
+            ui.piece(key(Action::Copy), Role::Key),
+            ui.piece(" copy SQL", Role::Dim),
+        ]);
     }
-    title
+    caption
 }
 
 /// Leaves out the workers' steps that matter least. If there are still too many, it scrolls to the selected one.
