@@ -52,6 +52,8 @@ impl Player {
             // The tour isn't read-only, because it shows the popup for terminating a session.
             read_only: steps.is_empty().then(|| NO_SERVER.to_owned()),
             faults: Vec::new(),
+            // In the tour, a new user would take the colour of production for an alarm.
+            bar: if steps.is_empty() { setup.bar } else { None },
             worker: WorkerSetup::Unavailable { how: NO_SERVER.to_owned() },
             ..setup
         })?;

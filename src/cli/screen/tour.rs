@@ -79,6 +79,7 @@ mod tests {
             for second in step.from.as_secs()..step.until.as_secs() {
                 player.jump(player.playback.begin() + Duration::from_secs(second));
                 let now = player.sync(&mut app);
+                assert_eq!(app.setup().bar, None);
                 assert_eq!(app.playing().unwrap().caption, Some(step.text));
                 assert_eq!(app.diagnosis(now).level, Level::Ok, "at {second} s: {:?}", app.diagnosis(now));
                 // Status line, tabs, verdict and figures. The list of events below tells of the incident.
