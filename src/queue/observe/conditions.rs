@@ -13,7 +13,7 @@ use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::sql::filter_params::FilterValues;
 use crate::text::error::has_cause;
-use crate::text::{clean, did_you_mean, quote_literal};
+use crate::text::{clean, did_you_mean};
 
 /// The hash by which lists name the jobs that have no type.
 const KEY_OF_NO_TYPE: &str = "d41d8cd98f00b204e9800998ecf8427e";
@@ -132,9 +132,8 @@ impl Queue {
                 )));
             };
             let value = conditions.values.bind(wanted.value.clone());
-            let name = quote_literal(&wanted.name);
             conditions.additions.in_job_table.push(format!("({})", column.is(&value)));
-            conditions.additions.elsewhere.push(format!("(to_jsonb(t) ->> {name} = {value})"));
+            conditions.additions.elsewhere.push(format!("({} = {value})", column.text_elsewhere()));
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use tokio_postgres::types::Type;
 
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
-use crate::text::quote_ident;
+use crate::text::{quote_ident, quote_literal};
 
 const COLUMNS: &str = "\
 select a.attname::text as name, exists (
@@ -32,6 +32,12 @@ impl Column {
     pub(super) fn is_in(&self, sql: &str) -> bool {
         let ends_name = |rest: &str| !rest.starts_with(|c: char| c.is_alphanumeric() || c == '_');
         sql.replace('"', "").split(&format!("t.{}", self.name)).skip(1).any(ends_name)
+    }
+
+    /// Its text in a row `t` that may lack it. A subquery can pass on the job table's row as JSON, in `pgwake_row`.
+    pub(super) fn text_elsewhere(&self) -> String {
+        let name = quote_literal(&self.name);
+        format!("coalesce(to_jsonb(t) -> 'pgwake_row' ->> {name}, to_jsonb(t) ->> {name})")
     }
 
     /// Whether the row `t` of the job table has the text `value` here.

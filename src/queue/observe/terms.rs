@@ -191,7 +191,7 @@ impl Writer<'_> {
             let test = self.equals(&format!("t.{}", quote_ident(name)), &value);
             self.ways.in_job_table.push(test);
         }
-        let test = self.equals(&format!("to_jsonb(t) ->> {}", quote_literal(name)), &value);
+        let test = self.equals(&column.text_elsewhere(), &value);
         self.ways.elsewhere.push(test);
         true
     }
@@ -210,7 +210,7 @@ impl Writer<'_> {
             if column.is_in_job_table {
                 self.ways.in_job_table.push(test(&format!("t.{}", quote_ident(name)), &whole));
             }
-            self.ways.elsewhere.push(test(&format!("to_jsonb(t) ->> {}", quote_literal(name)), &whole));
+            self.ways.elsewhere.push(test(&column.text_elsewhere(), &whole));
         }
         let key = name.strip_prefix("payload.").unwrap_or(name);
         let is_key = key.chars().all(|c| c.is_alphanumeric() || "_-".contains(c));

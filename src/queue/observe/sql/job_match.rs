@@ -78,8 +78,10 @@ impl LibraryBuilder<'_> {
         let (kind, holder) = (self.kind(), &self.l.lease.holder);
         let (only, id, error) = (self.kind_alone(), self.id(), self.error());
         let added = self.finite(self.l.job.created_at.as_ref());
-        let columns =
-            if self.is_in_job_table(source) { &additions.in_job_table } else { &additions.elsewhere };
+        // A subquery may pass on only some columns of the job table.
+        let has_all_columns =
+            self.is_in_job_table(source) && !self.from(source).trim_start().starts_with('(');
+        let columns = if has_all_columns { &additions.in_job_table } else { &additions.elsewhere };
         let has_text = format!("strpos(lower(concat_ws(' ', {kind}, ({error})::text)), lower({TEXT})) > 0");
         let mut tests = vec![
             Test::on(
@@ -92,9 +94,6 @@ impl LibraryBuilder<'_> {
             Test::on(&[Fact::Type, Fact::Error], format!("{TEXT} is null or {id} = {TEXT} or {has_text}")),
         ];
         tests.extend(columns.iter().map(|sql| Test::on(&[], sql.clone())));
-        // A subquery may pass on only some columns of the job table.
-        let has_all_columns =
-            self.is_in_job_table(source) && !self.from(source).trim_start().starts_with('(');
         for term in &additions.terms {
             let sql = if has_all_columns { &term.in_job_table } else { &term.elsewhere };
             tests.push(Test::on(term.facts, sql.clone()));
