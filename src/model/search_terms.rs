@@ -94,14 +94,15 @@ impl SearchTerms {
 
     /// The id, if the search may ask for nothing else.
     pub(crate) fn only_id(&self) -> Option<&str> {
-        match self.terms.as_slice() {
-            _ if !self.states.is_empty() => None,
-            [Term::Word(id)] => Some(id),
+        let id = match self.terms.as_slice() {
+            _ if !self.states.is_empty() => return None,
+            [Term::Word(id)] => id,
             [Term::Label(name), Term::Word(id)] | [Term::Field { name, value: id, .. }] if name == "id" => {
-                Some(id)
+                id
             }
-            _ => None,
-        }
+            _ => return None,
+        };
+        Some(after_number_sign(id).unwrap_or(id))
     }
 }
 
@@ -192,12 +193,16 @@ pub(crate) fn unquoted(text: &str) -> &str {
     ['"', '\''].into_iter().find_map(|quote| text.strip_prefix(quote)?.strip_suffix(quote)).unwrap_or(text)
 }
 
-/// `#4711` is a number, and `@example.com` the end of an address.
+/// `@example.com` is the end of an address.
 fn plain_value(typed: &str) -> String {
-    match typed.strip_prefix('#') {
-        Some(number) if number.parse::<u64>().is_ok() => number.to_owned(),
+    match typed {
         _ if typed.starts_with('@') => format!("*{typed}*"),
         _ if typed.ends_with('@') => format!("{typed}*"),
         _ => unquoted(typed).to_owned(),
     }
+}
+
+/// The number of `#4711`. A job may have it with that sign or without.
+pub(crate) fn after_number_sign(value: &str) -> Option<&str> {
+    value.strip_prefix('#').filter(|number| number.parse::<u64>().is_ok())
 }

@@ -1,5 +1,6 @@
 //! Patterns that find a field and its value in the text of a payload: JSON, serialized PHP, YAML, and Java's maps.
 
+use crate::model::search_terms::after_number_sign;
 use crate::queue::sql::filter_params::FilterValues;
 
 /// A double quote, however often it was escaped.
@@ -33,6 +34,14 @@ impl<'a> Value<'a> {
 
     /// A number may have more zeros, and a UUID or an address another case. `*` stands for any text.
     pub(super) fn by_type(text: &'a str) -> Self {
+        if let Some(number) = after_number_sign(text) {
+            let (value, sign) = (Self::by_type(number), spellings("#"));
+            return Self {
+                quoted: format!("{sign}?{}", value.quoted),
+                bare: format!("{sign}?{}", value.bare),
+                ..value
+            };
+        }
         let mut value = Self::exactly(text);
         let (whole, fraction) = text.split_once('.').unwrap_or((text, "0"));
         let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());

@@ -5,7 +5,7 @@ use super::field_pattern::{Sought, Value};
 use super::filter_columns::Column;
 use super::records::Fact;
 use super::sql::TermTest;
-use crate::model::search_terms::{Bound, SearchTerms, Term, is_one_of};
+use crate::model::search_terms::{Bound, SearchTerms, Term, after_number_sign, is_one_of};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::profile::squash;
@@ -242,6 +242,7 @@ impl Writer<'_> {
     }
 
     fn contains(&mut self, sql: &str, part: &str) {
+        let part = after_number_sign(part).unwrap_or(part);
         let pattern = part.replace('\\', r"\\").replace('%', r"\%").replace('_', r"\_").replace('*', "%");
         let pattern = self.values.bind(format!("%{pattern}%"));
         self.ways.anywhere.push(format!("lower(({sql})::text) collate \"C\" like lower({pattern})"));
