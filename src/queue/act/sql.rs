@@ -348,7 +348,11 @@ impl LibraryBuilder<'_> {
         let select = |state: JobState| {
             let in_state = Test::all(&self.matches_in(state, case == ActionCase::Release));
             self.select_each(state, "\nunion all\n", |source| {
-                let others = Test::all(&self.matches_in_any_state(source, additions));
+                let others = Test::all(&self.matches_in_any_state(
+                    source,
+                    &format!("'{}'", state.word()),
+                    additions,
+                ));
                 let also = format!("{also}\n       and {in_state}\n       and {others}");
                 let order = match &source.order {
                     Some(order) => format!(" order by {order}"),

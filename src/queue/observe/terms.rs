@@ -4,8 +4,8 @@ use super::conditions::Conditions;
 use super::field_pattern::{Sought, Value};
 use super::filter_columns::Column;
 use super::records::Fact;
-use super::sql::TermTest;
-use crate::model::search_terms::{Bound, SearchTerms, Term, after_number_sign, is_one_of};
+use super::sql::{RunsTest, TermTest};
+use crate::model::search_terms::{Bound, SearchTerms, Term, after_number_sign, is_number, is_one_of};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::profile::squash;
@@ -20,6 +20,7 @@ struct Ways {
     anywhere: Vec<String>,
     in_job_table: Vec<String>,
     elsewhere: Vec<String>,
+    runs: Option<RunsTest>,
 }
 
 struct Writer<'a> {
@@ -96,14 +97,15 @@ impl Queue {
                     }
                 }
             };
-            let Ways { anywhere, in_job_table, elsewhere } = writer.ways;
+            let Ways { anywhere, in_job_table, elsewhere, runs } = writer.ways;
             let any =
                 |own: Vec<String>| [vec!["false".to_owned()], own, anywhere.clone()].concat().join(" or ");
             // Most jobs meet a label, so it's tested last.
             let at = if matches!(term, Term::Label(_)) { to.additions.terms.len() } else { 0 };
-            to.additions
-                .terms
-                .insert(at, TermTest { facts, in_job_table: any(in_job_table), elsewhere: any(elsewhere) });
+            to.additions.terms.insert(
+                at,
+                TermTest { facts, in_job_table: any(in_job_table), elsewhere: any(elsewhere), runs },
+            );
             to.read_as.push(clean(&reading));
         }
         if is_denied && !terms.is_empty() {
@@ -174,12 +176,37 @@ impl Writer<'_> {
                 self.ways.anywhere.push(test);
                 Some((&[Fact::Worker], "worker is"))
             }
+            "queue" => {
+                self.in_queue(value);
+                Some((&[], "queue is"))
+            }
+            "attempts" | "attempt" | "tries" if self.queue.inner.library.job.attempts.is_some() => {
+                let bound = Bound::parse(value)
+                    .or(is_number(value).then_some(Bound { sign: "=", number: value }))?;
+                let comparison = format!("{} {}", bound.sign, bound.number);
+                self.ways.runs = Some(RunsTest { counting: self.queue.counting(), comparison });
+                Some((&[], "number of attempts is"))
+            }
             "payload" | "args" if self.reads_payload => {
                 self.in_payload(&Sought::anywhere(&Value::by_type(value)));
                 Some((&[Fact::Payload], "payload has"))
             }
             _ => None,
         }
+    }
+
+    /// A name that `--queue` takes, or that of a library's own queue.
+    fn in_queue(&mut self, name: &str) {
+        let queue = self.queue;
+        let mut own_names = queue.name().split(':').chain([queue.name(), queue.profile().usual_name()]);
+        if own_names.any(|own| own.eq_ignore_ascii_case(name)) {
+            return self.ways.anywhere.push("true".to_owned());
+        }
+        // Some libraries, such as pg-boss, call a type a queue.
+        let is_type = queue.inner.library.job.queue.is_none() && queue.profile().library_name().is_some();
+        let sql = if is_type { queue.builder().kind() } else { queue.builder().queue() };
+        let test = self.equals(&sql, &Value::by_type(name));
+        self.ways.anywhere.push(test);
     }
 
     /// Returns whether the table has this column.

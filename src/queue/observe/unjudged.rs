@@ -10,7 +10,7 @@ use crate::postgres::{Error, Session, column};
 use crate::queue::profile::RowSource;
 use crate::queue::sql::filter_params::FilterValues;
 use crate::queue::{Queue, used_params};
-use crate::text::counted;
+use crate::text::{counted, quote_literal};
 
 /// Of each state, in one statement.
 const MOST_COUNTED: u64 = 10_000;
@@ -168,7 +168,7 @@ impl Queue {
     ) -> String {
         let builder = self.builder();
         let mut tests = builder.state_tests(state, &conditions.additions);
-        tests.extend(builder.other_tests(source, &conditions.additions));
+        tests.extend(builder.other_tests(source, &quote_literal(state.word()), &conditions.additions));
         let mut sql = String::new();
         for test in &tests {
             let mut ways = Vec::new();

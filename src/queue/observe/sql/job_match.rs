@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::JobState;
+use crate::model::{Counting, JobState};
 use crate::queue::observe::records::Fact;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::LibraryBuilder;
@@ -30,6 +30,16 @@ pub(in crate::queue) struct TermTest {
     pub facts: &'static [Fact],
     pub in_job_table: String,
     pub elsewhere: String,
+    /// One more way to meet the word.
+    pub runs: Option<RunsTest>,
+}
+
+/// A condition on the attempts as lists show them. That's not always the number in the row.
+#[derive(Clone, Debug)]
+pub(in crate::queue) struct RunsTest {
+    pub counting: Counting,
+    /// Such as `>= 3`.
+    pub comparison: String,
 }
 
 /// One condition of a filter, and the facts that it goes by.
@@ -69,10 +79,11 @@ impl LibraryBuilder<'_> {
         all
     }
 
-    /// The conditions that are the same in each state. The payload comes last.
+    /// The conditions that are the same in each state. The payload comes last. `state` is SQL for the state's word.
     pub(in crate::queue) fn matches_in_any_state(
         &self,
         source: &RowSource,
+        state: &str,
         additions: &Additions,
     ) -> Vec<Test> {
         let (kind, holder) = (self.kind(), &self.l.lease.holder);
@@ -96,10 +107,31 @@ impl LibraryBuilder<'_> {
         tests.extend(columns.iter().map(|sql| Test::on(&[], sql.clone())));
         for term in &additions.terms {
             let sql = if has_all_columns { &term.in_job_table } else { &term.elsewhere };
-            tests.push(Test::on(term.facts, sql.clone()));
+            let or_runs = term
+                .runs
+                .as_ref()
+                .map(|runs| format!(" or {} {}", self.runs(runs.counting, state), runs.comparison));
+            tests.push(Test::on(term.facts, format!("{sql}{}", or_runs.unwrap_or_default())));
         }
         tests.extend(additions.payload.clone().map(|sql| Test::on(&[Fact::Payload], sql)));
         tests
+    }
+
+    /// The runs that have started, as [`Counting`] works them out for a list.
+    fn runs(&self, counting: Counting, state: &str) -> String {
+        let stored = Self::whole(self.l.job.attempts.as_ref());
+        let lacks_one = match counting {
+            Counting::Claims => return stored,
+            Counting::Ends => format!("{state} = 'running'"),
+            Counting::Failures => format!("{state} in ('running', 'done')"),
+            Counting::Retries => {
+                format!(
+                    "{state} in ('running', 'done', 'failed') or {stored} > 0 or ({}) is not null",
+                    self.error()
+                )
+            }
+        };
+        format!("{stored} + case when {lacks_one} then 1 else 0 end")
     }
 
     /// The other conditions. With `by_lease`, a job's age counts from the end of its lease.

@@ -20,7 +20,7 @@ pub(crate) use ends::Record;
 pub(in crate::queue) use ends::{HASH, HistorySource, NUMBER};
 pub(crate) use failing_jobs::LISTED_JOBS;
 pub(super) use groups::{GroupsOf, GroupsSql};
-pub(in crate::queue) use job_match::{Additions, TermTest, Test};
+pub(in crate::queue) use job_match::{Additions, RunsTest, TermTest, Test};
 pub(in crate::queue) use other_states::OtherStatesSource;
 pub(in crate::queue) use pages::{EXTENT, places_param};
 pub(in crate::queue) use past::MOST_SUMS;

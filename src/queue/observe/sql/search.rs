@@ -95,7 +95,7 @@ impl LibraryBuilder<'_> {
         let matches = format!(
             "{}\n       and {}",
             Test::all(&self.state_tests(state, additions)),
-            Test::all(&self.other_tests(source, additions))
+            Test::all(&self.other_tests(source, &self.of_state(state).word, additions))
         );
         // COALESCE keeps the order of the conditions, so that the payload comes last.
         let rows = format!("{}{also} and coalesce({matches}, false)", self.rows(source));
@@ -131,16 +131,17 @@ impl LibraryBuilder<'_> {
                 )
             }
         };
+        let word = by_state(&|state| self.of_state(state).word, "null::text");
         let everywhere = RowSource { condition: "true".to_owned(), ..RowSource::default() };
         let rows = format!(
             "{} t where {slice} and coalesce({}\n       and {}\n       and {}, false)",
             self.p.relation(),
             self.is(&everywhere),
-            Test::all(&self.other_tests(&everywhere, additions)),
+            Test::all(&self.other_tests(&everywhere, &word, additions)),
             by_state(&is_wanted, &in_no_state),
         );
         let of = OfState {
-            word: by_state(&|state| self.of_state(state).word, "null::text"),
+            word,
             due: by_state(&|state| self.of_state(state).due, "null::timestamptz"),
             ended: by_state(&|state| self.of_state(state).ended, "null::timestamptz"),
         };
@@ -156,7 +157,12 @@ impl LibraryBuilder<'_> {
     }
 
     /// A cause only rules out the jobs without an error. The caller compares the others.
-    pub(in crate::queue) fn other_tests(&self, source: &RowSource, additions: &Additions) -> Vec<Test> {
+    pub(in crate::queue) fn other_tests(
+        &self,
+        source: &RowSource,
+        state: &str,
+        additions: &Additions,
+    ) -> Vec<Test> {
         let error = format!("({})::text", self.error());
         let mut tests = vec![
             Test::on(
@@ -165,7 +171,7 @@ impl LibraryBuilder<'_> {
             ),
             Test::on(&[Fact::Error], format!("coalesce({CAUSE}, '') = '' or {error} is not null")),
         ];
-        tests.extend(self.matches_in_any_state(source, additions));
+        tests.extend(self.matches_in_any_state(source, state, additions));
         tests
     }
 
