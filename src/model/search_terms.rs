@@ -61,6 +61,11 @@ impl SearchTerms {
                 None => all.add_word(plain_value(word)),
             }
         }
+        for term in std::mem::take(&mut all.terms) {
+            if !all.terms.contains(&term) {
+                all.terms.push(term);
+            }
+        }
         all
     }
 

@@ -11,6 +11,8 @@ use crate::model::{JobQuery, JobState, Moment};
 use crate::text::clean;
 
 pub(crate) const MAX_SEARCH_CHARS: usize = 200;
+/// The server plans a large condition for each word, so many words take seconds even on an empty table.
+const MOST_TERMS: usize = 32;
 /// As in `between yesterday 3 pm UTC and today 4 am UTC`.
 const MOST_WORDS_OF_A_TIME: usize = 10;
 const AROUND: TimeDelta = TimeDelta::minutes(15);
@@ -23,6 +25,10 @@ pub(crate) enum BadSearch {
     Empty,
     #[error("a search has at most {MAX_SEARCH_CHARS} characters; leave some words out")]
     TooLong,
+    #[error(
+        "a search has at most {MOST_TERMS} different words; leave some out, or put an error's text in quotes"
+    )]
+    TooManyWords,
     #[error("this has two times; give one range, as in 3:00-3:15, or put text in quotes")]
     TwoTimes,
     #[error("give the zone as UTC or as an offset, as in 03:00 +01")]
@@ -72,6 +78,9 @@ pub(crate) fn parse_search(text: &str, now: DateTime<Utc>) -> Result<JobQuery, B
     let [since, before] = Moment::range(range[0], range[1], now);
     if since.zip(before).is_some_and(|(since, before)| before < since) {
         return Err(BadTime::Reversed.into());
+    }
+    if SearchTerms::parse(&others.join(" ")).terms.len() > MOST_TERMS {
+        return Err(BadSearch::TooManyWords);
     }
     let query = if others.is_empty() { JobQuery::default() } else { JobQuery::search(&others.join(" ")) };
     Ok(match is_added {
@@ -242,6 +251,14 @@ mod tests {
         }
         assert_eq!(parse_search(&"x".repeat(201), now()), Err(BadSearch::TooLong));
         assert_eq!(parse_search("3:15-3:00", now()), Err(BadTime::Reversed.into()));
+    }
+
+    #[test]
+    fn many_words_are_refused_unless_they_repeat() {
+        let letters: String = ('a'..='z').chain('A'..='Z').flat_map(|letter| [letter, ' ']).collect();
+        assert_eq!(parse_search(&letters, now()), Err(BadSearch::TooManyWords));
+        let repeated = parse_search(&"a b ".repeat(50), now()).unwrap();
+        assert_eq!(SearchTerms::parse(&repeated.text.unwrap()).terms.len(), 2);
     }
 
     #[test]
