@@ -21,6 +21,7 @@ pub(crate) struct Listed {
     pub sums: Option<Sums>,
     pub read_as: Vec<String>,
     pub unknown_fields: Vec<String>,
+    pub hint: Option<String>,
     pub goes_by_time: bool,
     /// One for each job, if they were asked for.
     pub payloads: Vec<Option<String>>,

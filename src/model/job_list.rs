@@ -102,6 +102,9 @@ pub struct SearchProgress {
     /// If nothing matches, a sentence for each field that payloads don't seem to have.
     #[serde(skip)]
     pub unknown_fields: Vec<String>,
+    /// If nothing matches and no field is unknown: a search that would find jobs, or a rule that the text has broken.
+    #[serde(skip)]
+    pub hint: Option<String>,
 }
 
 impl SearchProgress {

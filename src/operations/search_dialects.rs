@@ -1,9 +1,8 @@
-//! What people bring to a search from SQL, mail programs and log viewers. Some of it is translated, and the rest gets advice.
+//! What people bring to a search from SQL, mail programs and log viewers. What has no translation gets a hint.
 
 use crate::model::search_terms::{
-    Bound, SearchTerms, is_filler, is_name, is_number, is_one_of, split_field, split_words, unquoted,
+    Bound, SearchTerms, is_filler, is_name, is_number, is_one_of, split_field, split_words,
 };
-use crate::text::clean;
 
 /// The same search in our own words.
 pub(super) fn translate(text: &str) -> String {
@@ -104,49 +103,6 @@ fn is_age(text: &str) -> bool {
     text.strip_suffix(['s', 'm', 'h', 'd', 'w']).is_some_and(|number| number.parse::<u32>().is_ok())
 }
 
-/// For a search that has found nothing, if it asks for something that no search can do.
-pub(super) fn advice(text: &str) -> Option<String> {
-    let words: Vec<&str> =
-        split_words(text).into_iter().map(|word| word.trim_matches(['(', ')', ','])).collect();
-    for (at, word) in words.iter().enumerate().filter(|(_, word)| unquoted(word) == **word) {
-        let before = &words[..at];
-        let next = words.get(at + 1).copied().unwrap_or_default();
-        let is_compared = is_one_of(word, "between over under above below than")
-            && next.starts_with(|c: char| c.is_ascii_digit());
-        let is_negated =
-            word.strip_prefix(['-', '!']).is_some_and(|rest| rest.starts_with(char::is_alphabetic));
-        if is_one_of(word, "or |") && at > 0 {
-            return Some(instead("search for one of them at a time", before));
-        }
-        if is_one_of(word, "in") && at > 0 && text.contains('(') {
-            return Some(instead(
-                "search for one of them at a time",
-                &[&before[..at - 1], &[next]].concat(),
-            ));
-        }
-        if is_one_of(word, "not without except") || is_negated || word.contains("!=") {
-            let kept = if word.starts_with("!=") { &before[..at.saturating_sub(1)] } else { before };
-            return Some(instead("a search can't leave jobs out, so name those that you want", kept));
-        }
-        let is_bound = split_field(word)
-            .is_some_and(|(name, value)| !name.contains('.') && Bound::parse(value).is_some());
-        if is_compared || (word.contains(['<', '>']) && !is_bound) {
-            return Some(
-                "compare a field without its path to a number, as in amount>90, \
-                 and write a time as last 2 hours or since 3:00"
-                    .to_owned(),
-            );
-        }
-    }
-    None
-}
-
-fn instead(why: &str, words: &[&str]) -> String {
-    let words: Vec<&str> = words.iter().copied().filter(|word| !is_filler(word)).collect();
-    let text = if words.is_empty() { "failed waiting running".to_owned() } else { words.join(" ") };
-    format!("{why}; try: {}", clean(&text))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -165,17 +121,5 @@ mod tests {
         ] {
             assert_eq!(translate(typed), ours);
         }
-    }
-
-    #[test]
-    fn what_no_search_can_do_gets_a_text_that_works() {
-        for (typed, better) in [
-            ("failed AND (timeout OR declined)", "failed timeout"),
-            ("order_id IN (1, 2)", "1"),
-            ("failed -declined", "failed"),
-        ] {
-            assert_eq!(advice(typed).unwrap().split_once("try: ").unwrap().1, better);
-        }
-        assert_eq!(advice("\"a > b\" -5 in mail"), None);
     }
 }

@@ -1,14 +1,11 @@
-//! Reads what a person types after `/` or `--find`, and says what to try if that finds nothing.
+//! Reads what a person types after `/` or `--find`.
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use super::search_dialects::{advice, translate};
+use super::search_dialects::translate;
 use super::times::{BadTime, parse_range_at};
-use crate::model::search_terms::{
-    SearchTerms, Term, is_filler, is_one_of, looks_like_value, split_field, split_words, unquoted,
-};
-use crate::model::{JobQuery, JobState, Moment};
-use crate::text::clean;
+use crate::model::search_terms::{SearchTerms, is_filler, is_one_of, split_field, split_words, unquoted};
+use crate::model::{JobQuery, Moment};
 
 pub(crate) const MAX_SEARCH_CHARS: usize = 200;
 /// The server plans a large condition for each word, so many words take seconds even on an empty table.
@@ -148,72 +145,10 @@ fn parse_span(text: &str, now: DateTime<Utc>) -> Result<Range, BadTime> {
     whole
 }
 
-/// A time in a form that isn't read, such as `monday` or `12/30/2026`.
-fn looks_like_time(word: &str) -> bool {
-    const WORDS: &str = "monday tuesday wednesday thursday friday saturday sunday tonight tomorrow week month ago recent older \
-                         jan feb mar apr may jun jul aug sep oct nov dec";
-    is_one_of(word, WORDS) || word.replace(|c: char| c.is_ascii_digit(), "") == "//"
-}
-
-/// What to type instead of a search that has found nothing.
-pub(crate) fn search_hints(query: &JobQuery, unknown_fields: &[String]) -> Vec<String> {
-    let text = query.text.as_deref().unwrap_or_default();
-    let SearchTerms { states, terms, .. } = SearchTerms::parse(text);
-    let says_long = text.split(' ').any(|word| is_one_of(word, "stuck expired slow hung long longer"));
-    if (states.is_empty() && says_long)
-        || (states == [JobState::Running] && (says_long || query.goes_by_time() || text.contains('>')))
-    {
-        return vec!["to see how long jobs have run, try: running".to_owned()];
-    }
-    if let Some(advice) = advice(text) {
-        return [&[advice], unknown_fields].concat();
-    }
-    if !unknown_fields.is_empty() {
-        return unknown_fields.to_vec();
-    }
-    let mut hints = Vec::new();
-    match terms.as_slice() {
-        [] => {}
-        _ if text.split(' ').any(looks_like_time) => {
-            hints.push("write a time as 3:00-3:15, yesterday, 2026-03-01 or last 7 days".to_owned());
-        }
-        [Term::Field { name, .. }] if is_one_of(name, "state status is") => {
-            hints.push(
-                "the states are ready, scheduled, blocked, running, failed, cancelled and done".to_owned(),
-            );
-        }
-        [Term::Word(value) | Term::Field { value, .. }]
-            if value.contains(['*', '<', '>']) || query.goes_by_time() => {}
-        [Term::Word(value) | Term::Field { value, .. }] => {
-            let quote = if value.contains(' ') { "\"" } else { "" };
-            hints.push(format!("for a part of any value, try: {quote}*{}*{quote}", clean(value)));
-        }
-        [.., Term::Word(value)] if looks_like_value(value) => {
-            hints.push(format!("every word must match; try only: {}", clean(value)));
-        }
-        [Term::Word(first) | Term::Field { value: first, .. }, Term::Word(second)] => {
-            hints.push(clean(&format!(
-                "every word must match, so write * for a letter that may have an accent; try one word, or: \"*{first} {second}*\""
-            )));
-        }
-        _ => {
-            hints.push("every word must match; try fewer, or put a value with spaces in quotes".to_owned())
-        }
-    }
-    if !states.is_empty() && !terms.is_empty() {
-        hints.push("try it without the state, or put that word in quotes to find it as text".to_owned());
-    }
-    if query.goes_by_time() {
-        hints.push(
-            "try it without the time, or put \"added\" before it for jobs that haven't ended".to_owned(),
-        );
-    }
-    hints
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::search_terms::Term;
 
     fn now() -> DateTime<Utc> {
         "2026-03-10T12:00:00Z".parse().unwrap()
@@ -274,7 +209,6 @@ mod tests {
             assert_eq!(split_words(&text).concat().replace(' ', ""), text.replace(' ', ""), "seed {seed}");
             if let Ok(query) = parse_search(&text, now()) {
                 assert_ne!(query, JobQuery::default(), "seed {seed}: {text} would match all jobs");
-                assert!(search_hints(&query, &[]).len() <= 3, "seed {seed}");
             }
             let inner = text.replace('"', "x");
             let quoted = parse_search(&format!("\"{inner}\""), now()).unwrap().text.unwrap();

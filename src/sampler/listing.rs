@@ -37,7 +37,11 @@ impl Listing {
                 counts_unjudged: false,
                 ..SearchLimits::whole_table(BRIEF)
             },
-            false => SearchLimits { has_sums: query.goes_by_time(), ..SearchLimits::whole_table(LISTED) },
+            false => SearchLimits {
+                has_sums: query.goes_by_time(),
+                gives_hints: query.text.is_some() || query.goes_by_time(),
+                ..SearchLimits::whole_table(LISTED)
+            },
         };
         Ok(Self {
             taken_at: server_figures::clock(session).await?.now,

@@ -113,6 +113,73 @@ async fn an_empty_list_says_what_to_type() {
 }
 
 #[tokio::test]
+async fn a_suggested_search_finds_jobs() {
+    let db = tasks().await;
+    let find = |text: &str| without_database(&db, &["--find", text, "--ids", "-d", db.conninfo()]);
+    for (text, has_hint) in [
+        ("two.example", true),
+        ("three.example", false),
+        ("order=4711", true),
+        ("order=9999", false),
+        ("colour=4711", true),
+        ("nothing 4711", true),
+        ("nothing 9999", false),
+        ("done refused", true),
+        ("done nothing", false),
+        ("nothing else", false),
+        ("nothing or refused", false),
+        ("refused or nothing", true),
+        ("stuck", true),
+    ] {
+        let ran = find(text);
+        let better = ran.err.lines().find_map(|line| line.split_once("try: ")).map(|(_, better)| better);
+        assert_eq!((ids(&ran).as_str(), better.is_some()), ("", has_hint), "{text}: {ran:?}");
+        assert!(better.is_none_or(|better| !ids(&find(better)).is_empty()), "{text}: {ran:?}");
+    }
+    assert!(!find("nothing yesterday").err.contains("without the time"));
+    assert!(find("refused yesterday").err.contains("without the time"));
+}
+
+#[tokio::test]
+async fn a_search_knows_the_words_of_lists_whatever_the_columns_are_called() {
+    let db = database().await;
+    let client = db.connect().await;
+    client.batch_execute(include_str!("../libraries/fixtures/river.sql")).await.unwrap();
+    let tag = r##"update river_job set args = '{"queue": "paper", "attempts": 77, "ticket": "#123"}' where id = 1"##;
+    client.batch_execute(tag).await.unwrap();
+    let list = |options: &[&str]| {
+        program::run(&[&["job", "-d", db.conninfo(), "--ids"], options].concat(), &[], "")
+    };
+    for (text, same_jobs) in [
+        ("queue:slow", ["--queue", "slow"]),
+        ("queue:river", ["--queue", "river"]),
+        ("attempts=2", ["--column", "attempt=2"]),
+        ("queue:paper", ["--column", "id=1"]),
+        ("attempts>50", ["--column", "id=1"]),
+        ("ticket=#123", ["--column", "id=1"]),
+        ("#123", ["--column", "id=1"]),
+    ] {
+        let wanted = ids(&list(&same_jobs));
+        assert!(!wanted.is_empty() && ids(&list(&["--find", text])) == wanted, "{text}");
+    }
+}
+
+#[tokio::test]
+async fn quartz_is_filtered_by_any_column_of_its_triggers() {
+    let db = database().await;
+    let client = db.connect().await;
+    client.batch_execute(include_str!("../libraries/fixtures/quartz.sql")).await.unwrap();
+    let list = |options: &[&str]| {
+        ids(&program::run(&[&["job", "-d", db.conninfo(), "--ids"], options].concat(), &[], ""))
+    };
+    client.batch_execute("alter table qrtz_triggers add priority int default 7").await.unwrap();
+    assert_eq!(list(&["--column", "priority=7"]), list(&[]));
+    assert_eq!(list(&["--find", "priority=7"]), list(&[]));
+    assert!(!list(&["--column", "priority=7", "--state", "running"]).is_empty());
+    assert_eq!(list(&["--column", "priority=8"]), "");
+}
+
+#[tokio::test]
 async fn guessed_options_list_jobs() {
     let db = tasks().await;
     for (options, wanted) in [

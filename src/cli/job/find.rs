@@ -41,7 +41,12 @@ pub(super) async fn suggest(
     let text = words.join(" ");
     let others = JobMatch { search: None, columns: Vec::new(), ..only.clone() };
     let wider = narrowed(others, &parse_search(&text, now).ok()?, now);
-    let limits = SearchLimits { counts_unjudged: false, only_expired, ..SearchLimits::whole_table(1) };
+    let limits = SearchLimits {
+        counts_unjudged: false,
+        only_expired,
+        gives_hints: true,
+        ..SearchLimits::whole_table(1)
+    };
     let mut search = queue.search(session, &wider, limits).await.ok()?;
     while !search.is_over() && search.jobs().is_empty() {
         search.step(session).await;

@@ -10,7 +10,7 @@ use super::same_ids::ensure_unambiguous;
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, open_queues, print, print_warnings};
 use crate::export::job_list::{self, Listed};
 use crate::model::{JobMatch, JobRow, JobState, Moment, SearchProgress};
-use crate::operations::{TimeRange, parse_moment, parse_search, search_hints};
+use crate::operations::{TimeRange, parse_moment, parse_search};
 use crate::postgres::Session;
 use crate::queue::{Fact, Queue, Reach, SearchLimits, server_now};
 use crate::text::{count, counted};
@@ -118,12 +118,14 @@ pub(super) async fn run(
     }
     let mut advice = Vec::new();
     if all.iter().all(|listed| listed.jobs.is_empty()) && unread.is_empty() {
-        if let Some(query) = &query {
+        if query.is_some() {
             for listed in &all {
                 advice
                     .extend(listed.unknown_fields.iter().map(|doubt| format!("{}: {doubt}", listed.queue)));
+                if let Some(hint) = listed.hint.as_ref().filter(|hint| !advice.contains(*hint)) {
+                    advice.push(hint.clone());
+                }
             }
-            advice = search_hints(query, &advice);
         } else {
             for queue in &queues {
                 advice.extend(
@@ -219,7 +221,12 @@ async fn search(
 ) -> Result<Listed, crate::postgres::Error> {
     let limit = args.limit.unwrap_or(if args.ids { MOST } else { USUAL_LIMIT }) as usize;
     let has_sums = only.goes_by_time_ended() && !args.ids;
-    let limits = SearchLimits { has_sums, only_expired: args.expired, ..SearchLimits::whole_table(limit) };
+    let limits = SearchLimits {
+        has_sums,
+        only_expired: args.expired,
+        gives_hints: args.find.is_some(),
+        ..SearchLimits::whole_table(limit)
+    };
     let mut search = queue.search(session, only, limits).await?;
     search.finish(session).await;
     let (found, progress) = (search.jobs(), search.progress());
@@ -232,6 +239,7 @@ async fn search(
     Ok(Listed {
         read_as,
         unknown_fields: progress.unknown_fields,
+        hint: progress.hint,
         goes_by_time: only.goes_by_time_added() || only.goes_by_time_ended(),
         payloads: Vec::new(),
         queue: queue.name().to_owned(),

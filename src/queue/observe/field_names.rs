@@ -5,12 +5,18 @@ use std::collections::BTreeSet;
 use tokio_postgres::types::Type;
 
 use super::records::Fact;
+use super::search_hints::{Hint, as_one_word};
 use crate::postgres::{Error, Session, text_column};
 use crate::queue::Queue;
 use crate::queue::profile::squash;
-use crate::text::{clean, most_similar};
+use crate::text::most_similar;
 
 const NAMED: usize = 8;
+
+pub(super) struct Doubt {
+    pub fact: String,
+    pub hints: Vec<Hint>,
+}
 
 impl Queue {
     /// `None` if payloads have the field. With `id`, the sample has the rows with the highest ids.
@@ -20,7 +26,7 @@ impl Queue {
         path: &str,
         value: &str,
         id: Option<&str>,
-    ) -> Result<Option<String>, Error> {
+    ) -> Result<Option<Doubt>, Error> {
         let field = path.rsplit('.').next().unwrap_or(path);
         let mut texts = Vec::new();
         if self.lack_of(Fact::Payload).is_none() {
@@ -34,18 +40,32 @@ impl Queue {
         if names.contains(path) {
             return Ok(None);
         }
+        let value = as_one_word(value);
         let Some(unknown) = path.split('.').find(|name| !names.contains(name) && *name != "payload") else {
-            return Ok(Some(clean(&format!("to look at any depth, try: {field}={value}"))));
+            let hints = vec![Hint::words("to look at any depth,", format!("{field}={value}"))];
+            return Ok(Some(Doubt { fact: format!("no job has that value at the path {path}"), hints }));
         };
         let columns = self.columns_to_choose_by(session).await?;
         let known = names.iter().copied().chain(columns.iter().map(|column| column.name.as_str()));
-        let advice = match meant(unknown, &known.collect::<Vec<_>>()) {
-            Some(name) => format!("did you mean {name}?"),
+        let mut fact = format!("no payload in a sample has the field {unknown}");
+        let mut hints = vec![Hint::words("for the value in any field,", &value)];
+        match meant(unknown, &known.collect::<Vec<_>>()) {
+            Some(name) => {
+                let parts: Vec<&str> =
+                    path.split('.').map(|part| if part == unknown { name } else { part }).collect();
+                hints.insert(
+                    0,
+                    Hint::words(
+                        format!("did you mean {name}? Then"),
+                        format!("{}={value}", parts.join(".")),
+                    ),
+                );
+            }
             None if texts.is_empty() => return Ok(None),
-            None if names.is_empty() || names.len() > NAMED => format!("try the value alone: {value}"),
-            None => format!("try the value alone, or one of: {}", Vec::from_iter(names).join(", ")),
-        };
-        Ok(Some(clean(&format!("no payload in a sample has the field {unknown}; {advice}"))))
+            None if names.is_empty() || names.len() > NAMED => {}
+            None => fact += &format!(", only {}", Vec::from_iter(names).join(", ")),
+        }
+        Ok(Some(Doubt { fact, hints }))
     }
 }
 

@@ -39,6 +39,7 @@ mod records;
 mod scans;
 mod schedules;
 mod search;
+mod search_hints;
 mod slices;
 mod slow_claims;
 mod sql;

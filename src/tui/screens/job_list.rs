@@ -6,7 +6,6 @@ use ratatui::layout::Rect;
 use crate::config::keys::Action;
 use crate::diagnosis::views::sums;
 use crate::model::{Holder, JobList, JobRow, JobState, SearchProgress};
-use crate::operations::search_hints;
 use crate::text::{age, ago, clean, counted, fit, width, wrap};
 use crate::tui::paint::{self, Piece, shorten_middle};
 use crate::tui::state::JobsView;
@@ -97,8 +96,8 @@ fn notes(ui: Ui<'_>, view: &JobsView, list: &JobList, width: usize) -> Vec<Vec<P
         lines.push(vec![ui.piece(line, Role::Dim)]);
     }
     if !progress.is_running && list.jobs.value().is_some_and(Vec::is_empty) {
-        let hints = search_hints(&list.query, &progress.unknown_fields);
-        for line in hints.iter().flat_map(|hint| wrap(hint, width)) {
+        for line in progress.unknown_fields.iter().chain(&progress.hint).flat_map(|hint| wrap(hint, width))
+        {
             lines.push(vec![ui.piece(line, Role::Accent)]);
         }
     }

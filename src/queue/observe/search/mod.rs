@@ -6,6 +6,8 @@
 //!    Where they go back in time, they stop when they have found enough.
 //! 4. After more than one slice, the first statement runs again, for the jobs that were retried meanwhile.
 
+mod advice;
+
 use std::time::{Duration, Instant};
 
 use tokio_postgres::types::Type;
@@ -44,11 +46,20 @@ pub(crate) struct SearchLimits {
     pub only_expired: bool,
     /// Whether to count the jobs that the filter can't judge.
     pub counts_unjudged: bool,
+    /// Whether to try other searches if this one finds nothing.
+    pub gives_hints: bool,
 }
 
 impl SearchLimits {
     pub(crate) fn whole_table(jobs: usize) -> Self {
-        Self { jobs, rows: u64::MAX, has_sums: false, only_expired: false, counts_unjudged: true }
+        Self {
+            jobs,
+            rows: u64::MAX,
+            has_sums: false,
+            only_expired: false,
+            counts_unjudged: true,
+            gives_hints: false,
+        }
     }
 }
 
@@ -79,6 +90,7 @@ pub(crate) struct Search {
     unjudged: Unjudged,
     error: Option<Error>,
     unknown_fields: Vec<String>,
+    hint: Option<String>,
     took: Duration,
 }
 
@@ -164,6 +176,7 @@ impl Queue {
             unjudged: Unjudged::default(),
             error,
             unknown_fields: Vec::new(),
+            hint: None,
             took: began.elapsed(),
         })
     }
@@ -197,6 +210,7 @@ impl Search {
             has_column: self.conditions.has_column,
             read_as: self.conditions.read_as.clone(),
             unknown_fields: self.unknown_fields.clone(),
+            hint: self.hint.clone(),
             unrecorded: self.unrecorded(!has_read_all),
             lacks_done_jobs: self.conditions.wants(JobState::Done)
                 && (!self.queue.has_state(JobState::Done) || self.queue.inner.library.deletes_done),
@@ -245,8 +259,24 @@ impl Search {
         }
     }
 
-    /// Runs about one statement.
+    /// Runs about one statement. After the last, it looks for hints if nothing was found.
     pub(crate) async fn step(&mut self, session: &Session) {
+        self.read_on(session).await;
+        if self.limits.gives_hints && self.is_over() && self.found.is_empty() && self.error.is_none() {
+            Box::pin(self.find_hints(session)).await;
+        }
+    }
+
+    async fn find_hints(&mut self, session: &Session) {
+        let (began, Conditions { only, fields, .. }) = (Instant::now(), &self.conditions);
+        self.unknown_fields = self.queue.doubt_fields(session, only, fields, self.slicer.id()).await;
+        if self.unknown_fields.is_empty() {
+            self.hint = self.queue.hint_for(session, only).await;
+        }
+        self.took += began.elapsed();
+    }
+
+    async fn read_on(&mut self, session: &Session) {
         let began = Instant::now();
         let next = match self.stage {
             Stage::States => self.read_states(session).await,
@@ -256,9 +286,6 @@ impl Search {
             Stage::StatesAgain => self.read_states_again(session).await,
             Stage::Over => Ok(Stage::Over),
         };
-        if matches!(next, Ok(Stage::Over)) && self.found.is_empty() {
-            Box::pin(self.doubt_fields(session)).await;
-        }
         self.took += began.elapsed();
         match next {
             Ok(stage) => (self.stage, self.failed_tries) = (stage, 0),
@@ -268,17 +295,6 @@ impl Search {
             }
             Err(e) => self.give_up(e),
         }
-    }
-
-    async fn doubt_fields(&mut self, session: &Session) {
-        let mut doubts = Vec::new();
-        for (name, value) in &self.conditions.fields {
-            // The list is right without this advice.
-            doubts.extend(
-                self.queue.doubt_field(session, name, value, self.slicer.id()).await.unwrap_or_default(),
-            );
-        }
-        self.unknown_fields = doubts;
     }
 
     /// Rows in no state are in the slices, too.
