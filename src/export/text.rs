@@ -6,11 +6,12 @@ use std::fmt::Write;
 use chrono::{DateTime, Utc};
 
 use super::log::reconnect_text;
+use super::types::table;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::figures::{Row, Source, TABLE};
 use crate::diagnosis::{ShownFacts, Since, Verdict, Verdicts, Watch, is_server_wide};
-use crate::model::{Reading, RowLocks, Sample, Server, WorkerRow};
-use crate::text::{age, ago, count, counted, fit, fit_middle, pad_left, percent, rate, width};
+use crate::model::{Lease, Reading, RowLocks, Sample, Server, WorkerRow};
+use crate::text::{age, ago, count, counted, fit, percent, rate};
 
 pub(super) const DATE_AND_TIME: &str = "%Y-%m-%d %H:%M:%S UTC";
 
@@ -194,8 +195,6 @@ fn list_findings(out: &mut String, verdicts: &Verdicts, verdict: &Diagnosis, is_
 
 /// A table of leases, expired ones first.
 pub fn leases(samples: &[Sample]) -> String {
-    // Other commands take the whole name.
-    let queue_cells = samples.iter().map(|s| width(&s.queue)).fold(10, usize::max);
     let mut out = String::new();
     for s in samples {
         let Some(leases) = s.shown_leases().value() else {
@@ -210,48 +209,42 @@ pub fn leases(samples: &[Sample]) -> String {
             let _ = writeln!(out, "{}: no leases{seen}", s.queue);
             continue;
         }
-        let _ = writeln!(
-            out,
-            "{}  {} {} {} {} expiry",
-            fit("queue", queue_cells),
-            pad_left("id", 12),
-            fit("type", 16),
-            fit("holder", 28),
-            fit("attempt", 10)
-        );
-        for l in leases {
-            let expiry = match l.expires {
-                None if s.row_locks.is_some() => match l.known_run_s(s.taken_at) {
-                    Some(seconds) => format!("at its commit, open for {}", age(seconds.max(0.0))),
-                    None => "at its commit".to_owned(),
-                },
-                None if s.ways.lacks_lease_ends => "-".to_owned(),
-                None => "never".to_owned(),
-                Some(e) => {
-                    let left = (e - s.taken_at).as_seconds_f64();
-                    if left <= 0.0 {
-                        format!("EXPIRED {}", ago(-left))
-                    } else {
-                        format!("in {}", age(left))
-                    }
-                }
-            };
-            let attempt = l.runs_text().replace('—', "-");
-            let _ = writeln!(
-                out,
-                "{}  {} {} {} {} {expiry}",
-                fit(&s.queue, queue_cells),
-                pad_left(&l.id, 12),
-                fit(&l.job_type, 16),
-                fit_middle(&l.holder, 28),
-                fit(&attempt, 10)
-            );
-        }
+        let mut rows = vec![
+            ["queue", "id", "type", "holder", "attempt", "held", "expiry"].map(str::to_owned).to_vec(),
+        ];
+        rows.extend(leases.iter().map(|lease| lease_row(lease, s)));
+        out += &table(&rows, "");
         if let Some(assumption) = &s.ways.lease_assumption {
             let _ = writeln!(out, "{}: {assumption}", s.queue);
         }
     }
     out
+}
+
+/// Other commands take the whole queue, id and holder, so nothing is cut.
+fn lease_row(lease: &Lease, s: &Sample) -> Vec<String> {
+    let held = match lease.known_run_s(s.taken_at) {
+        Some(seconds) if lease.is_start_known() => age(seconds.max(0.0)),
+        Some(seconds) if seconds >= 1.0 => format!(">={}", age(seconds)),
+        _ => "-".to_owned(),
+    };
+    let expiry = match lease.expires.map(|end| (end - s.taken_at).as_seconds_f64()) {
+        None if s.row_locks.is_some() => "at its commit".to_owned(),
+        None if s.ways.lacks_lease_ends => "-".to_owned(),
+        None => "never".to_owned(),
+        Some(left) if left <= 0.0 => format!("EXPIRED {}", ago(-left)),
+        Some(left) => format!("in {}", age(left)),
+    };
+    let attempt = lease.runs_text().replace('—', "-");
+    vec![
+        s.queue.clone(),
+        lease.id.clone(),
+        lease.job_type.clone(),
+        lease.holder.clone(),
+        attempt,
+        held,
+        expiry,
+    ]
 }
 
 #[cfg(test)]
