@@ -533,7 +533,7 @@ fn help_and_version_succeed_and_h_means_host() {
         assert_eq!((ran.code, ran.err.as_str()), (0, ""), "{args:?}");
         assert!(!ran.out.contains('\u{1b}'));
     }
-    assert!(run(&["--help"], &[], "").out.contains("-h, --host"));
+    assert!(run(&["help", "all"], &[], "").out.contains("-h, --host"));
 }
 
 #[tokio::test]

@@ -108,7 +108,7 @@ async fn environment_variables_stay() {
         let env = std::fs::read_to_string(&file).unwrap();
         lines.extend(variables(&env).map(|name| format!("a command for {queue} gets {name}")));
     }
-    let help = run(&["--help"], &[], "").out;
+    let help = run(&["help", "all"], &[], "").out;
     lines.extend(variables(&help).map(|name| format!("pgwake reads {name}")));
     List::open("environment").check(&lines);
 }

@@ -1,4 +1,5 @@
-//! The layout of the help: examples first. The short help only names the options, so that it fits one screen.
+//! The layout of the help: examples first. `-?` only names commands and options, so that it fits one screen.
+//! The program's `--help` describes the commands, and `pgwake help all` its options, too.
 
 use clap::Command;
 
@@ -8,10 +9,13 @@ use crate::text::wrap;
 /// The short help is for a terminal of this width.
 const COLUMNS: usize = 80;
 
+const DASHBOARD: &str = "Without a command, pgwake opens the dashboard. There, r releases stuck jobs,\nand w drains a queue. It connects as psql does, with -h, -p, -U and -d.";
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Length {
     Short,
     Long,
+    All,
 }
 
 struct Group {
@@ -56,7 +60,14 @@ pub(super) fn laid_out(program: Command, length: Length) -> Command {
             }
             template += &option_names(&program, "pgwake --help, and pgwake help COMMAND for a command");
         }
-        Length::Long => template += &format!("{}\n{{all-args}}{{after-help}}", command_lists(&program)),
+        Length::Long => {
+            template += &format!("\n{DASHBOARD}\n\n{}\n", command_lists(&program));
+            template +=
+                &option_names(&program, "pgwake help COMMAND, and pgwake help all for every option");
+        }
+        Length::All => {
+            template += &format!("\n{DASHBOARD}\n\n{}\n{{all-args}}{{after-help}}", command_lists(&program))
+        }
     }
     program.mut_subcommands(|command| command.hide(true)).help_template(template)
 }
@@ -71,7 +82,7 @@ fn lay_out_command(command: Command, length: Length) -> Command {
             );
             template += &option_names(&command, "the same command with --help");
         }
-        Length::Long => template += "{all-args}{after-help}",
+        Length::Long | Length::All => template += "{all-args}{after-help}",
     }
     command.mut_subcommands(|below| lay_out_command(below, length)).help_template(template)
 }
@@ -131,7 +142,7 @@ fn command_lists(program: &Command) -> String {
             let about = command.get_about().cloned().unwrap_or_default();
             list = list.subcommand(Command::new(format!("{:width$}", command.get_name())).about(about));
         }
-        text += &format!("\n{heading}:\n{}", list.render_help());
+        text += &format!("{heading}:\n{}", list.render_help());
     }
     text
 }
@@ -168,6 +179,27 @@ mod tests {
                 assert!(flag == "--help" || rows <= 23, "{help}");
             }
         }
+    }
+
+    #[test]
+    fn the_help_is_short_and_a_longer_one_has_every_option() {
+        let help = read("pgwake --help").unwrap_err().to_string();
+        let rows: usize = help.lines().map(|line| line.chars().count().div_ceil(COLUMNS).max(1)).sum();
+        assert!(rows <= 50 && help.contains("job release --expired") && help.contains("Drain"), "{help}");
+        let all = read("pgwake help all").unwrap_err().to_string();
+        for option in
+            Cli::command().get_arguments().filter(|arg| !arg.is_hide_set()).filter_map(clap::Arg::get_long)
+        {
+            assert!(
+                all.lines().any(|line| line.starts_with("  ") && line.contains(&format!(" --{option}"))),
+                "{option}"
+            );
+        }
+        let of_job = read("pgwake job --help").unwrap_err().to_string();
+        assert!(
+            of_job.contains("Examples:\n  pgwake job --find") && of_job.contains("Options:\n      --find"),
+            "{of_job}"
+        );
     }
 
     #[test]

@@ -57,8 +57,6 @@ impl Cli {
 }
 
 const ENVIRONMENT: &str = "\
-Without a command, pgwake opens the dashboard.
-
 Environment variables:
   PGHOST, PGUSER …  where to connect, as for psql
   PGWAKE_CONFIG     configuration file, unless --config is given
@@ -114,11 +112,11 @@ pub struct Connect {
 #[derive(Debug, Subcommand)]
 #[allow(clippy::large_enum_variant, reason = "a process has one")]
 pub enum Command {
-    /// Start a throwaway PostgreSQL with producers and workers, and watch it. Press F to inject faults.
+    /// Watch a throwaway PostgreSQL with workers. Press F to break it.
     Demo(demo::DemoArgs),
-    /// Watch how a stuck queue is found and fixed, in half a minute. Needs no server.
+    /// Watch how a stuck queue is found and fixed. Needs no server.
     Tour(event_loop::Appearance),
-    /// Run a worker that claims jobs and handles them.
+    /// Run a worker, or drain a queue, with a command of yours.
     #[command(after_help = work::ENVIRONMENT)]
     Work(Box<work::WorkArgs>),
     /// Add one job, or many from standard input.
@@ -129,27 +127,31 @@ pub enum Command {
     Config(config::ConfigArgs),
     /// Print the state of each queue, and what is wrong.
     Status(status::StatusArgs),
-    /// Find a job and explain why it doesn't run; or release, retry and run jobs.
+    /// Find jobs, say why one doesn't run, and release or retry them.
     #[command(alias = "why")]
     Job(job::JobArgs),
     /// Each command of `pgwake job` under its old name.
     #[command(flatten)]
     OnJobs(job::JobCommand),
-    /// Print one line for a monitoring system. Exit code 0 is OK, 1 WARNING, 2 CRITICAL, 3 UNKNOWN.
+    /// Print one line for a monitoring system.
+    #[command(after_help = "Exit code 0 is OK, 1 WARNING, 2 CRITICAL and 3 UNKNOWN.")]
     Check(check::CheckArgs),
-    /// Check the connection, role, pooler, schema, indexes, wake-ups and settings, and suggest SQL that fixes them.
+    /// Check the server and its queues, and suggest SQL to fix them.
+    #[command(
+        after_help = "It checks the connection, role, pooler, schema, indexes, wake-ups and settings."
+    )]
     Doctor(doctor::DoctorArgs),
     /// Serve metrics for Prometheus over HTTP.
     Metrics(metrics::MetricsArgs),
-    /// Inject faults and check that no job gets lost. Uses a throwaway server.
+    /// Break a throwaway server, and check that no job gets lost.
     Drill(drill::DrillArgs),
-    /// Play a recording on the dashboard, with pause, speed and jumps.
+    /// Play a recording on the dashboard.
     Replay(replay::ReplayArgs),
     /// Print what to do about an alert, as Markdown.
     Runbook(runbook::RunbookArgs),
     /// Draw SVG pictures from a recording.
     Screenshot(screenshot::ScreenshotArgs),
-    /// List, show and check queue profiles, or suggest one for a table.
+    /// List, show and check profiles, or suggest one for a table.
     Profile(profile::ProfileArgs),
     /// Print a script that completes commands and options in a shell.
     Completions(completions::CompletionsArgs),

@@ -50,6 +50,13 @@ impl Cli {
             args.pop();
             args.push("-?".into());
         }
+        if args.get(1..) == Some(&["help".into(), "all".into()]) {
+            args.truncate(1);
+            args.push("--help".into());
+            return Self::from_arg_matches(
+                &laid_out(Self::command(), Length::All).try_get_matches_from(args)?,
+            );
+        }
         // `help` alone, or with options, may be a database.
         if args.get(1).is_some_and(|arg| arg == "help") && args.get(2).is_some_and(is_word) {
             args.remove(1);

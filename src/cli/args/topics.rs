@@ -29,9 +29,11 @@ const fn topic(
 #[rustfmt::skip]
 pub(super) const TOPICS: &[Topic] = &[
     topic("pgwake", &[
-        Example("postgres://me@db-1/shop", "Open the dashboard for a database"),
-        Example("status shop", "Print whether work gets done, and if not, why"),
-        Example("tour", "See how it works, without a server"),
+        Example("postgres://me@db-1/shop", "Open the dashboard"),
+        Example("status shop", "Say whether work gets done"),
+        Example("job release --expired -d shop", "Release expired leases"),
+        Example("work shop --queue outbox -- ./send", "Drain a queue with a command"),
+        Example("tour", "See how it works"),
     ], &[]),
     topic("status", &[
         Example("status shop", "Say whether work gets done"),
@@ -39,8 +41,8 @@ pub(super) const TOPICS: &[Topic] = &[
         Example("status --json --watch shop", "Print one line of JSON every second"),
     ], &[]),
     topic("job", &[
-        Example("job 4711 -d shop", "Say why this job doesn't run"),
         Example("job --find order=4711 -d shop", "Find jobs by a value, state or time"),
+        Example("job 4711 -d shop", "Say why this job doesn't run"),
         Example("job failures -d shop", "Group the failed jobs by cause"),
     ], &[]),
     topic("leases", &[Example("job leases -d shop", "List who runs which job")], &[]),

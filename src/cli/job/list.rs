@@ -22,11 +22,11 @@ const MOST: u32 = 100_000;
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Options of lists")]
 pub(super) struct ListArgs {
-    /// List the jobs that the options below choose: first the open ones, then the finished ones from the newest. Each of them implies this.
+    /// List the jobs that --find and the options below choose: first the open ones, then the finished ones from the newest. Each of them implies this.
     #[arg(long, conflicts_with = "types")]
     pub(super) list: bool,
     /// Find jobs, as / does in the dashboard: 4711, order=4711, or "failed mail yesterday". Up to 200 characters.
-    #[arg(long, value_name = "TEXT", value_parser = check_search)]
+    #[arg(long, value_name = "TEXT", value_parser = check_search, help_heading = None, display_order = 0)]
     find: Option<String>,
     /// Only jobs that ended since then. With a --state of jobs that haven't ended: those added since then.
     #[arg(long, value_name = "WHEN", value_parser = parse_moment, conflicts_with_all = ["added_since", "ended_since"])]
