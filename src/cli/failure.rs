@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::io::IsTerminal;
 
-use crate::postgres::{Conninfo, UntrustedOwner};
+use crate::postgres::{Conninfo, UntrustedOwner, sqlstate};
 use crate::queue::QueueError;
 use crate::sampler::Setup;
 
@@ -20,6 +20,8 @@ pub struct Failure {
     pub(super) may_guess: bool,
     /// Whether the database can't be reached or has no queue.
     pub(super) is_wrong_place: bool,
+    /// Whether the server has said that it has no database of this name.
+    pub(super) is_no_such_database: bool,
     /// Whether the server wants a password, or another one.
     pub(super) wants_password: bool,
     /// Whether the server is full or starting up.
@@ -54,6 +56,7 @@ impl Failure {
             no_queue_in: None,
             may_guess: false,
             is_wrong_place: false,
+            is_no_such_database: false,
             wants_password: false,
             is_server_busy: false,
             notes: Vec::new(),
@@ -65,7 +68,10 @@ impl Failure {
         let no_queue_in = matches!(error, QueueError::NoQueue(_)).then(|| Box::new(conninfo.clone()));
         let wants_password = matches!(&error, QueueError::Pg(error) if error.is_about_the_password());
         let is_server_busy = matches!(&error, QueueError::Pg(error) if error.is_server_busy());
+        let is_no_such_database =
+            matches!(&error, QueueError::Pg(error) if error.sqlstate() == Some(sqlstate::INVALID_CATALOG));
         Self {
+            is_no_such_database,
             may_guess: no_queue_in.is_some(),
             no_queue_in,
             wants_password,

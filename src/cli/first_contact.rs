@@ -184,9 +184,16 @@ async fn describe_wrong_name(connect: &Connect, session: &Session, found: &Candi
     }
     let more = if names.len() > NAMED { ", and more" } else { "" };
     let (listed, near) = (names[..names.len().min(NAMED)].join(", "), did_you_mean(wanted, names.clone()));
-    Some(Failure::failed(clean(&format!(
+    let mut failure = Failure::failed(clean(&format!(
         "found no job queue {wanted}; this database has {listed}{more}{near}"
-    ))))
+    )));
+    if near.is_empty() {
+        let name = quote_shell(&clean(wanted));
+        failure.notes.push(format!(
+            "for a type, which some libraries call a queue, use `--type {name}` with `pgwake job`"
+        ));
+    }
+    Some(failure)
 }
 
 async fn other_databases(session: &Session) -> Result<Vec<String>, Error> {

@@ -9,6 +9,7 @@ mod enqueue;
 mod failure;
 mod first_contact;
 mod fleet;
+mod guesses;
 mod handler;
 mod job;
 mod logging;
@@ -51,7 +52,10 @@ pub fn main() -> ExitCode {
         None => Ok(cli),
     });
     let outcome = match read {
-        Ok(cli) if cli.command.is_none() => trust::run_and_ask(cli).map_err(plain_words::suggest_command),
+        Ok(cli) if cli.command.is_none() => {
+            let has_word = cli.conninfo.as_ref().is_some_and(|text| !text.contains(['=', ':', '@']));
+            trust::run_and_ask(cli).map_err(|failure| plain_words::suggest_command(failure, has_word))
+        }
         Ok(cli) => trust::run_and_ask(cli),
         Err(e) if matches!(e.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayVersion) => {
             let _ = e.print();

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::io::IsTerminal;
 use std::time::Duration;
 
-use super::args::meant_command;
+use super::args::{MAIN_COMMANDS, meant_command};
 use super::{Cli, Failure, Options, run_to_end};
 use crate::postgres::{Purpose, Session, Setting, Source};
 
@@ -45,10 +45,13 @@ fn is_database(cli: &Cli) -> bool {
 }
 
 /// Adds the command that may have been meant, if the word led to no database.
-pub(super) fn suggest_command(mut failure: Failure) -> Failure {
+pub(super) fn suggest_command(mut failure: Failure, has_word: bool) -> Failure {
     let is_no_database = failure.is_wrong_place && failure.no_queue_in.is_none() && !failure.wants_password;
     if is_no_database || failure.code == 2 {
-        failure.notes.extend(meant_command(&Vec::<OsString>::from_iter(std::env::args_os())));
+        let meant = meant_command(&Vec::<OsString>::from_iter(std::env::args_os()));
+        failure
+            .notes
+            .extend(meant.or((has_word && failure.is_no_such_database).then(|| MAIN_COMMANDS.to_owned())));
     }
     failure
 }

@@ -1,6 +1,7 @@
 //! Command-line arguments. As in psql, `-h` is the host, so help is `--help` or `-?`.
 
 mod help;
+mod pipe;
 mod read;
 mod topics;
 
@@ -15,8 +16,8 @@ use super::watch::{check, metrics, status};
 use super::{config, dashboard, demo, doctor, enqueue, fleet, job, migrate, profile, work};
 
 pub(super) use help::with_usable_options;
-pub(super) use read::meant_command;
 pub use read::one_line;
+pub(super) use read::{MAIN_COMMANDS, meant_command};
 
 /// A terminal dashboard for job queues kept in PostgreSQL tables.
 #[derive(Debug, Parser)]

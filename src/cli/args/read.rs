@@ -6,8 +6,9 @@ use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::parser::ValueSource;
 use clap::{Arg, ArgMatches, Command, CommandFactory, FromArgMatches};
 
-use super::Cli;
 use super::help::{Length, laid_out};
+use super::{Cli, pipe};
+use crate::cli::guesses;
 use crate::text::{holds_secret, most_similar, without_secrets};
 
 /// Arguments in which a password is fine: connection strings, the payload and key of a job, and the worker's command.
@@ -36,8 +37,12 @@ const MISPLACED: &str =
 
 const TOO_MANY: &str = "one argument too many, or a mistyped command; commands with arguments of their own take the database with -d";
 
-const ONLY_LISTS_FIND: &str =
-    "only a list has --find; an action reads the output of pgwake job --find TEXT --ids with \"-\"";
+const ONLY_LISTS_FIND: &str = "only a list has --find and --since: pgwake job --find TEXT";
+
+pub(in crate::cli) const MAIN_COMMANDS: &str = "a bare word is a database; the commands are status, job, doctor, work and others, as pgwake --help lists them";
+
+/// Advice that says all, so that the help isn't mentioned.
+const ADVICE: ErrorKind = ErrorKind::Format;
 
 impl Cli {
     /// Parses the command line. As usual with clap, `--help` and `--version` are returned as errors.
@@ -81,7 +86,8 @@ impl Cli {
             Err(error) => {
                 return match with_option_for_word(&args) {
                     Some(args) => Self::read(args),
-                    None => Err(suggesting(without_values(error), &args)),
+                    None => Err(about_option(&error, &args)
+                        .unwrap_or_else(|| suggesting(without_values(error), &args))),
                 };
             }
         };
@@ -97,15 +103,9 @@ impl Cli {
     /// Whether the command is `check`, in a command line that may have mistakes.
     pub(in crate::cli) fn is_check(args: &[OsString]) -> bool {
         let program = Self::command();
-        let takes_value = |word: &OsString| {
-            let is_it = |arg: &Arg| {
-                arg.get_long().is_some_and(|long| *word == *format!("--{long}"))
-                    || arg.get_short().is_some_and(|short| *word == *format!("-{short}"))
-            };
-            program.get_arguments().any(|arg| arg.get_action().takes_values() && is_it(arg))
+        let is_command = |pair: &&[OsString]| {
+            !takes_value(&program, &pair[0]) && program.find_subcommand(&pair[1]).is_some()
         };
-        let is_command =
-            |pair: &&[OsString]| !takes_value(&pair[0]) && program.find_subcommand(&pair[1]).is_some();
         args.windows(2).find(is_command).is_some_and(|pair| pair[1] == "check")
     }
 }
@@ -131,20 +131,41 @@ fn is_word(arg: &OsString) -> bool {
     !arg.to_string_lossy().starts_with('-')
 }
 
-/// `did you mean pgwake status?`, if the command line starts with a word that resembles a command.
+fn takes_value(command: &Command, word: &OsString) -> bool {
+    let is_it = |arg: &Arg| {
+        arg.get_long().is_some_and(|long| *word == *format!("--{long}"))
+            || arg.get_short().is_some_and(|short| *word == *format!("-{short}"))
+    };
+    command.get_arguments().any(|arg| arg.get_action().takes_values() && is_it(arg))
+}
+
+/// What to type, if the first word that's no command is one of other tools, or resembles one: `did you mean pgwake status?`
 pub(in crate::cli) fn meant_command(args: &[OsString]) -> Option<String> {
     let program = Cli::command();
     let (mut command, mut path) = (&program, "pgwake".to_owned());
-    for word in args.iter().skip(1) {
-        let Some(below) = command.find_subcommand(word) else {
-            let own_words = ["help", "version"].into_iter().filter(|_| command.get_name() == "pgwake");
-            let names = command.get_subcommands().map(Command::get_name).chain(own_words);
-            let word = word.to_str().filter(|word| !word.starts_with('-'))?;
-            let meant = most_similar(word, names).filter(|name| *name != word)?;
-            return Some(format!("did you mean {path} {meant}?"));
-        };
-        command = below;
-        path += &format!(" {}", below.get_name());
+    for (at, word) in args.iter().enumerate().skip(1) {
+        if !is_word(word) || takes_value(&program, &args[at - 1]) || args[at - 1] == "--password" {
+            continue;
+        }
+        if let Some(below) = command.find_subcommand(word) {
+            command = below;
+            path += &format!(" {}", below.get_name());
+            continue;
+        }
+        let word = word.to_str().filter(|_| command.has_subcommands())?;
+        let rest = args[at + 1..]
+            .iter()
+            .take_while(|arg| is_word(arg))
+            .map(|arg| arg.to_string_lossy().into_owned());
+        if matches!(command.get_name(), "pgwake" | "job")
+            && let Some(advice) = guesses::about_command(word, &Vec::from_iter(rest))
+        {
+            return Some(advice);
+        }
+        let own_words = ["help", "version"].into_iter().filter(|_| command.get_name() == "pgwake");
+        let names = command.get_subcommands().map(Command::get_name).chain(own_words);
+        let meant = most_similar(word, names).filter(|name| *name != word)?;
+        return Some(format!("did you mean {path} {meant}?"));
     }
     None
 }
@@ -152,9 +173,26 @@ pub(in crate::cli) fn meant_command(args: &[OsString]) -> Option<String> {
 fn suggesting(error: clap::Error, args: &[OsString]) -> clap::Error {
     let may_be_command = matches!(error.kind(), ErrorKind::UnknownArgument | ErrorKind::InvalidSubcommand);
     match meant_command(args).filter(|_| may_be_command) {
-        Some(question) => clap::Error::raw(error.kind(), format!("there is no such command; {question}")),
+        Some(advice) => clap::Error::raw(ADVICE, format!("there is no such command; {advice}")),
         None => error,
     }
+}
+
+/// What to type in place of an option that this command doesn't have.
+fn about_option(error: &clap::Error, args: &[OsString]) -> Option<clap::Error> {
+    let (ErrorKind::UnknownArgument, Some(ContextValue::String(option))) =
+        (error.kind(), error.get(ContextKind::InvalidArg))
+    else {
+        return None;
+    };
+    let advice = if option.strip_prefix("--").is_some_and(|name| pipe::OF_LISTS.contains(&name)) {
+        pipe::advice(args).unwrap_or_else(|| ONLY_LISTS_FIND.to_owned())
+    } else if meant_command(args).is_some() {
+        return None;
+    } else {
+        format!("there is no option {option} here; {}", guesses::about_option(option)?)
+    };
+    Some(clap::Error::raw(ADVICE, advice))
 }
 
 /// Finds a dashboard argument in front of a subcommand. clap accepts the argument, but the subcommand would ignore it
@@ -198,9 +236,6 @@ fn without_values(mut error: clap::Error) -> clap::Error {
     };
     let is_option = text(ContextKind::InvalidArg).starts_with('-');
     match error.kind() {
-        ErrorKind::UnknownArgument if text(ContextKind::InvalidArg) == "--find" => {
-            return clap::Error::raw(error.kind(), ONLY_LISTS_FIND);
-        }
         ErrorKind::UnknownArgument if is_option => {}
         ErrorKind::UnknownArgument | ErrorKind::InvalidSubcommand => {
             return clap::Error::raw(error.kind(), TOO_MANY);
@@ -227,5 +262,54 @@ pub fn one_line(error: &clap::Error) -> String {
         }
     }
     let text = parts.join("; ").replace(":; ", ": ");
-    if text.ends_with('?') { text } else { format!("{text}; see pgwake --help") }
+    if error.kind() == ADVICE || text.ends_with('?') { text } else { format!("{text}; see pgwake --help") }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn refusal(line: &str) -> String {
+        one_line(&Cli::read(format!("pgwake {line}").split(' ').map(OsString::from)).unwrap_err())
+    }
+
+    #[test]
+    fn a_wrong_guess_names_what_to_type() {
+        for (line, wanted) in [
+            ("search 4711", "pgwake job --find 4711"),
+            ("-d shop find failed mail", "pgwake job --find 'failed mail'"),
+            ("search postgres://me:secret@db-1/shop", "pgwake job --find TEXT"),
+            ("drain outbox", "pgwake work --queue outbox -- COMMAND"),
+            ("release --stuck", "pgwake job release --live --worker NAME"),
+            ("job cancel 7", "pgwake job give-up 7"),
+            ("show 7 --json", "pgwake job 7"),
+            ("job retry --failed", "--state failed"),
+            ("status --find 7", "pgwake job --find TEXT"),
+        ] {
+            assert!(refusal(line).ends_with(wanted), "{line}: {}", refusal(line));
+        }
+    }
+
+    #[test]
+    fn an_action_with_an_option_of_lists_gets_its_pipe() {
+        for (line, list, action) in [
+            (
+                "job retry --queue mail --find timeout --yes",
+                "--find timeout --state failed --queue mail",
+                "retry - --yes --queue mail",
+            ),
+            ("retry --since 1h --type mail", "--since 1h --state failed --type mail", "retry - --dry-run"),
+            (
+                "job give-up --find order=7 --since 1h --dry-run",
+                "--find 'waiting order=7' --added-since 1h",
+                "give-up - --dry-run",
+            ),
+            ("job give-up --find ready mail --dry-run", "--find 'ready mail'", "give-up - --dry-run"),
+            ("job release --find mail --dry-run", "--find mail --expired", "release - --dry-run"),
+        ] {
+            let pipe = format!(": pgwake job {list} --ids | pgwake job {action}");
+            assert!(refusal(line).ends_with(&pipe), "{line}: {}", refusal(line));
+        }
+        assert!(!refusal("job retry --find 7 -d postgres://me:secret@db-1/shop").contains("secret"));
+    }
 }

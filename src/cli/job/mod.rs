@@ -14,6 +14,7 @@ use chrono::{DateTime, Utc};
 use clap::{Args, Subcommand};
 use serde_json::json;
 
+use super::guesses::about_command;
 use super::options::hints;
 use super::watch::{Look, Waits};
 use super::{Connect, Failure, Options, Outcome, print, print_warnings};
@@ -195,7 +196,7 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
         let commands = commands.get_subcommands().map(clap::Command::get_name);
         let mut near = did_you_mean(wanted, types.map(|of_type| of_type.job_type.as_str()).chain(commands));
         if near.is_empty() && wanted.chars().all(char::is_alphabetic) {
-            near = format!("; {COMMANDS}");
+            near = format!("; {}", about_command(wanted, &[]).unwrap_or_else(|| COMMANDS.to_owned()));
         } else if near.is_empty() {
             near = "; --find also looks in payloads and errors".to_owned();
         }

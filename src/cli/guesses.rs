@@ -1,0 +1,81 @@
+//! What to type in place of a command or option that other tools have, and pgwake doesn't.
+
+use crate::text::{clean, holds_secret, quote_shell};
+
+struct Guess {
+    words: &'static str,
+    /// What the person wants, after "to".
+    aim: &'static str,
+    /// `{}` stands for the words that followed the guess.
+    command: &'static str,
+    /// If there were none.
+    placeholder: &'static str,
+}
+
+const fn guess(
+    words: &'static str,
+    aim: &'static str,
+    command: &'static str,
+    placeholder: &'static str,
+) -> Guess {
+    Guess { words, aim, command, placeholder }
+}
+
+const RELEASE: &str =
+    "pgwake job release --expired, or for one worker's jobs: pgwake job release --live --worker NAME";
+
+#[rustfmt::skip]
+const COMMANDS: &[Guess] = &[
+    guess("search find grep lookup query", "find jobs", "pgwake job --find {}", "TEXT"),
+    guess("show get inspect describe explain", "see a job", "pgwake job {}", "ID"),
+    guess("list ls jobs", "list jobs", "pgwake job --list", ""),
+    guess("failed errors dead", "see why jobs have failed", "pgwake job failures", ""),
+    guess("running active holders", "see who runs which job", "pgwake job leases", ""),
+    guess("stuck unstick unlock free reset rescue", "release stuck jobs", RELEASE, ""),
+    guess("requeue rerun redrive", "retry a job", "pgwake job retry {}", "ID"),
+    guess("cancel delete discard remove rm purge", "give up a job", "pgwake job give-up {}", "ID"),
+    guess("undo", "undo a give-up", "pgwake job undo {}", "FILE"),
+    guess("drain run worker consume process", "drain a queue, press w in the dashboard, or run",
+          "pgwake work --queue {} -- COMMAND", "NAME"),
+    guess("add push send publish", "add a job", "pgwake enqueue {}", "TYPE"),
+    guess("queues stats health info summary workers", "see the queues", "pgwake status", ""),
+    guess("dashboard top watch monitor tui ui open connect", "open the dashboard", "pgwake {}", "DATABASE"),
+    guess("sessions locks blockers kill terminate", "see and end blocking sessions, press 5 and K in the dashboard", "pgwake DATABASE", ""),
+    guess("events log logs history", "see what has happened, press 7 in the dashboard", "pgwake DATABASE", ""),
+    guess("init install setup", "create pgwake's own queue", "pgwake migrate", ""),
+];
+
+#[rustfmt::skip]
+const OPTIONS: &[Guess] = &[
+    guess("--stuck --stale --dead --orphaned --abandoned --hung", "release stuck jobs", RELEASE, ""),
+    guess("--failed --errors", "choose failed jobs", "--state failed", ""),
+    guess("--running --active", "choose running jobs", "--state running", ""),
+    guess("--ready --pending --waiting", "choose jobs that are due", "--state ready", ""),
+    guess("--status", "choose jobs by their state", "--state STATE", ""),
+    guess("--id --job --job-id", "name a job, give its id without an option", "pgwake job 4711", ""),
+    guess("--force -f -y", "act without a question", "--yes", ""),
+    guess("--db --database --url --dsn --database-url", "name the database", "-d NAME, or -d postgres://…", ""),
+    guess("--drain", "drain a queue, press w in the dashboard, or run", "pgwake work --until-empty -- COMMAND", ""),
+];
+
+/// `to find jobs: pgwake job --find 4711`. `rest` are the words after the guessed command.
+pub(super) fn about_command(word: &str, rest: &[String]) -> Option<String> {
+    let rest = rest.join(" ");
+    let found = find(COMMANDS, word)?;
+    let is_shown = !rest.is_empty() && !holds_secret(&rest);
+    Some(found.advice(&if is_shown { quote_shell(&clean(&rest)) } else { found.placeholder.to_owned() }))
+}
+
+pub(super) fn about_option(option: &str) -> Option<String> {
+    find(OPTIONS, option).map(|found| found.advice(""))
+}
+
+fn find(all: &'static [Guess], word: &str) -> Option<&'static Guess> {
+    all.iter().find(|guess| guess.words.split(' ').any(|known| known == word))
+}
+
+impl Guess {
+    fn advice(&self, argument: &str) -> String {
+        format!("to {}: {}", self.aim, self.command.replace("{}", argument))
+    }
+}
