@@ -56,7 +56,7 @@ const GOOD: Case = Case {
 /// A case that psql refuses, so pgwake must refuse it too.
 const REFUSED: Case = Case { psql: false, pgwake: false, ..GOOD };
 
-/// A case that psql accepts and pgwake refuses. See "Server certificates" in docs/connecting.md.
+/// A case that psql accepts and pgwake refuses. See "Server certificates" in docs/reference/connecting.md.
 const STRICTER: Case = Case { pgwake: false, ..GOOD };
 
 const MIDDLE: Case = Case { shown: "server middle", signer: "middle", ..GOOD };

@@ -12,7 +12,7 @@ use pgwake::queue::profile::{ActionSql, Compared, Library, Profile, all_builtin}
 pub fn keys(keys: &Keymap) -> String {
     let mut out = String::from(
         "# Keys\n\n\
-         The last column is the name to use under `[keys]` in the [configuration file](../configuration.md).\n\n\
+         The last column is the name to use under `[keys]` in the [configuration file](configuration.md).\n\n\
          | key | what it does | name |\n|---|---|---|\n",
     );
     let (replay, others): (Vec<_>, Vec<_>) = keys.iter().partition(|b| b.scope == Scope::Replay);
@@ -27,7 +27,7 @@ pub fn keys(keys: &Keymap) -> String {
 pub fn metrics() -> String {
     let mut out = String::from(
         "# Metrics\n\n\
-         The metrics that `pgwake metrics` exports to Prometheus. [Monitoring](../monitoring.md#prometheus) says how to set it up.\n\n\
+         The metrics that `pgwake metrics` exports to Prometheus. [Monitoring](../verdict.md#page-through-prometheus) says how to set it up.\n\n\
          When a value isn't known, its metric is missing. It's never exported as 0.\n\n\
          | metric | kind | labels | meaning |\n|---|---|---|---|\n",
     );
@@ -73,7 +73,7 @@ pub fn libraries() -> String {
         "# Queue libraries\n\n\
          pgwake finds the tables of {} queue libraries by itself, in any schema. It also reads awa, but not the storage \
          that awa uses by default. It changes jobs the way the library does, and \
-         never adds or runs any. For a table that isn't listed here, see [your own table](../profiles.md).\n\n\
+         never adds or runs any. For a table that isn't listed here, see [your own table](../your-own-table.md).\n\n\
          | library | `--profile` | tested with | release | retry | give up | run now | search | schedules | claim success | times of ended jobs | errors | workers |\n\
          |---|---|---|---|---|---|---|---|---|---|---|---|---|\n\
          {table}\n\
@@ -81,7 +81,7 @@ pub fn libraries() -> String {
          * **Actions**: \"yes\" means that a test runs the action on the real library, and compares the rows with those of the \
          library's own operation, if it has one. \"From its source\" means that it was only compared with the library's code. \
          After a \"no\", pgwake says why if you try.\n\
-         * **Search**: whether [`--find order=4711`](../screens-and-keys.md#find-a-job) reads the library's default payloads.\n\
+         * **Search**: whether [`--find order=4711`](../find-a-job.md) reads the library's default payloads.\n\
          * **Schedules**: whether pgwake reads the library's recurring jobs.\n\
          * **Claim success** is [an estimate](claims-and-reconnects.md#claim-success) that needs `pg_stat_statements`. \
          \"with one queue\" means that several queues also need `pg_stat_statements.track = all`.\n\

@@ -138,7 +138,7 @@ async fn a_suspect_runs_with_no_other_job_and_a_first_expiry_slows_nothing_down(
     assert!(groups.iter().any(|types| types.len() > 1 && types.contains(&"once".to_owned())), "{groups:?}");
 }
 
-/// The recipe in docs/workers-and-producers.md.
+/// The recipe in docs/reference/worker.md.
 #[tokio::test]
 async fn a_worker_in_sql_saves_its_batch_by_giving_back_the_jobs_beside_a_third_attempt() {
     let db = migrated().await;

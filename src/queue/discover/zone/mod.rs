@@ -1,4 +1,4 @@
-//! The zone of times that are stored without one. `docs/time-zones.md` describes it for users.
+//! The zone of times that are stored without one. `docs/reference/time-zones.md` describes it for users.
 //!
 //! `probe` reads a table's latest times, `evidence` says what they show, and `watch` chooses a zone when the queue is
 //! opened. The functions here look again.
