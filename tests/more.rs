@@ -45,6 +45,7 @@ mod connection;
 mod dashboard;
 mod demo;
 mod hostile;
+mod manual;
 mod outages;
 mod profiles;
 mod promises;
