@@ -6,7 +6,7 @@ struct Guess {
     words: &'static str,
     /// What the person wants, after "to".
     aim: &'static str,
-    /// `{}` stands for the words that followed the guess.
+    /// `{}` stands for the words that followed the guess, and `{options}` for all that did.
     command: &'static str,
     /// If there were none.
     placeholder: &'static str,
@@ -28,7 +28,7 @@ const RELEASE: &str =
 const COMMANDS: &[Guess] = &[
     guess("search find grep lookup query", "find jobs", "pgwake job --find {}", "TEXT"),
     guess("show get inspect describe explain", "see a job", "pgwake job {}", "ID"),
-    guess("list ls jobs", "list jobs", "pgwake job --list", ""),
+    guess("list ls jobs", "list jobs", "pgwake job --list{options}", ""),
     guess("failed errors dead", "see why jobs have failed", "pgwake job failures", ""),
     guess("running active holders", "see who runs which job", "pgwake job leases", ""),
     guess("stuck unstick unlock free reset rescue", "release stuck jobs", RELEASE, ""),
@@ -38,7 +38,8 @@ const COMMANDS: &[Guess] = &[
     guess("drain run worker consume process", "drain a queue, press w in the dashboard, or run",
           "pgwake work --queue {} -- COMMAND", "NAME"),
     guess("add push send publish", "add a job", "pgwake enqueue {}", "TYPE"),
-    guess("queues stats health info summary workers", "see the queues", "pgwake status", ""),
+    guess("workers", "see the workers, press 4 in the dashboard. For who runs which job", "pgwake job leases", ""),
+    guess("queues stats health info summary", "see the queues", "pgwake status", ""),
     guess("dashboard top watch monitor tui ui open connect", "open the dashboard", "pgwake {}", "DATABASE"),
     guess("sessions locks blockers kill terminate", "see and end blocking sessions, press 5 and K in the dashboard", "pgwake DATABASE", ""),
     guess("events log logs history", "see what has happened, press 7 in the dashboard", "pgwake DATABASE", ""),
@@ -58,16 +59,32 @@ const OPTIONS: &[Guess] = &[
     guess("--drain", "drain a queue, press w in the dashboard, or run", "pgwake work --until-empty -- COMMAND", ""),
 ];
 
-/// `to find jobs: pgwake job --find 4711`. `rest` are the words after the guessed command.
+/// `to find jobs: pgwake job --find 4711`. `rest` are the arguments after the guessed command.
 pub(super) fn about_command(word: &str, rest: &[String]) -> Option<String> {
-    let rest = rest.join(" ");
     let found = find(COMMANDS, word)?;
-    let is_shown = !rest.is_empty() && !holds_secret(&rest);
-    Some(found.advice(&if is_shown { quote_shell(&clean(&rest)) } else { found.placeholder.to_owned() }))
+    let is_secret = |arg: &String| holds_secret(arg) || arg.starts_with("--password");
+    let rest = if rest.iter().any(is_secret) { &[] } else { rest };
+    let words: Vec<&str> =
+        rest.iter().map(String::as_str).take_while(|arg| !arg.starts_with('-')).collect();
+    let argument =
+        if words.is_empty() { found.placeholder.to_owned() } else { quote_shell(&clean(&words.join(" "))) };
+    let mut options = String::new();
+    if !words.is_empty() {
+        options += &format!(" --find {argument}");
+    }
+    for arg in &rest[words.len()..] {
+        let of_list =
+            find(OPTIONS, arg).map(|guess| guess.command).filter(|ours| ours.starts_with("--state "));
+        options += &format!(
+            " {}",
+            of_list.map_or_else(|| quote_shell(&clean(arg)), |ours| ours.replace(" STATE", ""))
+        );
+    }
+    Some(found.advice(&argument, &options))
 }
 
 pub(super) fn about_option(option: &str) -> Option<String> {
-    find(OPTIONS, option).map(|found| found.advice(""))
+    find(OPTIONS, option).map(|found| found.advice("", ""))
 }
 
 fn find(all: &'static [Guess], word: &str) -> Option<&'static Guess> {
@@ -75,7 +92,11 @@ fn find(all: &'static [Guess], word: &str) -> Option<&'static Guess> {
 }
 
 impl Guess {
-    fn advice(&self, argument: &str) -> String {
-        format!("to {}: {}", self.aim, self.command.replace("{}", argument))
+    fn advice(&self, argument: &str, options: &str) -> String {
+        let command = match self.command.strip_suffix("{options}") {
+            Some(start) => format!("{start}{options}"),
+            None => self.command.replace("{}", argument),
+        };
+        format!("to {}: {command}", self.aim)
     }
 }

@@ -79,6 +79,7 @@ impl JobAction {
         };
         let is = state.map_or("in a state that the profile doesn't know", JobState::word);
         let first = match (self, state) {
+            (Self::Retry, Some(JobState::Running)) => ", so release it if its worker is gone",
             (Self::RunNow, Some(JobState::Blocked)) => ": it waits for something other than time",
             _ => "",
         };

@@ -22,13 +22,16 @@ impl Operator {
     ) -> Result<Preview, QueueError> {
         let (session, queue) = self.open_queue(name).await?;
         let Some(table) = queue.pauses_table() else {
-            let why = match queue.profile().schema.as_str() {
-                "pgwake" => "can't do that here: the schema is too old for pauses; run pgwake migrate",
-                _ => {
-                    "can't do that here: only queues in the schema pgwake can be paused, and those of some libraries"
+            let why = match (queue.profile().schema.as_str(), queue.profile().library_name()) {
+                ("pgwake", _) => "the schema is too old for pauses; run pgwake migrate".to_owned(),
+                (_, Some(library)) => format!(
+                    "pgwake can't pause {library}; use the library's own pause, or stop its workers"
+                ),
+                (_, None) => {
+                    "this table has no pause that its workers would obey; stop them instead".to_owned()
                 }
             };
-            return Err(Error::NotApplicable(why.to_owned()).into());
+            return Err(Error::NotApplicable(format!("can't do that here: {why}")).into());
         };
         if let Some(why) = queue.pause_refusal(on) {
             return Err(Error::NotApplicable(why).into());

@@ -153,10 +153,7 @@ pub(in crate::cli) fn meant_command(args: &[OsString]) -> Option<String> {
             continue;
         }
         let word = word.to_str().filter(|_| command.has_subcommands())?;
-        let rest = args[at + 1..]
-            .iter()
-            .take_while(|arg| is_word(arg))
-            .map(|arg| arg.to_string_lossy().into_owned());
+        let rest = args[at + 1..].iter().map(|arg| arg.to_string_lossy().into_owned());
         if matches!(command.get_name(), "pgwake" | "job")
             && let Some(advice) = guesses::about_command(word, &Vec::from_iter(rest))
         {
@@ -185,10 +182,11 @@ fn about_option(error: &clap::Error, args: &[OsString]) -> Option<clap::Error> {
     else {
         return None;
     };
+    if meant_command(args).is_some() {
+        return None;
+    }
     let advice = if option.strip_prefix("--").is_some_and(|name| pipe::OF_LISTS.contains(&name)) {
         pipe::advice(args).unwrap_or_else(|| ONLY_LISTS_FIND.to_owned())
-    } else if meant_command(args).is_some() {
-        return None;
     } else {
         format!("there is no option {option} here; {}", guesses::about_option(option)?)
     };
@@ -281,6 +279,9 @@ mod tests {
             ("search postgres://me:secret@db-1/shop", "pgwake job --find TEXT"),
             ("drain outbox", "pgwake work --queue outbox -- COMMAND"),
             ("release --stuck", "pgwake job release --live --worker NAME"),
+            ("jobs --failed --since 1h", "pgwake job --list --state failed --since 1h"),
+            ("list mail --status done", "pgwake job --list --find mail --state done"),
+            ("list --password secret", "pgwake job --list"),
             ("job cancel 7", "pgwake job give-up 7"),
             ("show 7 --json", "pgwake job 7"),
             ("job retry --failed", "--state failed"),

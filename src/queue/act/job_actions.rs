@@ -161,7 +161,8 @@ impl Queue {
             return Some(why);
         }
         let why = self.case(case).refusal()?;
-        Some(format!("cannot {}: {why}", case.action().word()))
+        let which = if case == ActionCase::GiveUpRunning { " a running job" } else { "" };
+        Some(format!("cannot {}{which}: {why}", case.action().word()))
     }
 
     /// A statement that deletes jobs, for a table whose application does that, and that can't mark one as given up.
