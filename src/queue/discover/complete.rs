@@ -8,8 +8,7 @@ use super::zone::{AssumedZone, Choice, WatchedColumn, ZoneWatch, zone_setting};
 use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Purpose, Session};
 use crate::queue::profile::{
-    Clock, Doubt, JOB_ID, Kind, Layout, LayoutSql, Library, NO_TIME, Profile, Role, Shape, UnknownTimes,
-    identity,
+    Clock, Doubt, JOB_ID, Kind, Layout, LayoutSql, Library, Profile, Role, Shape, UnknownTimes, identity,
 };
 use crate::text::clean;
 
@@ -200,13 +199,13 @@ fn has_other_words(layout: &Layout, shape: &Shape) -> bool {
 }
 
 fn complete_sql(library: &mut Library, shape: Option<&Shape>) {
-    if library.job.run_at == NO_TIME {
+    if library.due_time().is_none() {
         library
             .unknown_times
             .due
             .get_or_insert(Trouble::NotApplicable("the profile has no job.run_at".to_owned()));
     }
-    if library.lease.until == NO_TIME {
+    if library.lease_end().is_none() {
         library.unknown_times.lease_end.get_or_insert_with(UnknownTimes::no_lease_end);
     }
     match (shape, &mut library.job) {

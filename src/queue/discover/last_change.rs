@@ -4,7 +4,7 @@ use tokio_postgres::types::Type;
 
 use crate::model::JobState;
 use crate::postgres::{Error, Purpose, Session};
-use crate::queue::profile::{Library, NO_TIME, Profile};
+use crate::queue::profile::{Library, Profile};
 use crate::queue::sql::{Types, fill};
 
 const MARKS_ENDS: &str = include_str!("last_change.sql");
@@ -19,8 +19,8 @@ pub(super) async fn use_last_change(
 ) -> Result<(), Error> {
     let job = library.job.clone();
     let Some(updated) = &job.updated_at else { return Ok(()) };
-    let earlier = job.created_at.iter().chain(&job.started_at).chain([&job.run_at]);
-    let earlier: Vec<&str> = earlier.map(String::as_str).filter(|time| *time != NO_TIME).collect();
+    let earlier = job.created_at.iter().chain(&job.started_at).chain(library.due_time());
+    let earlier: Vec<&str> = earlier.map(String::as_str).collect();
     if profile.layout.is_none()
         || earlier.is_empty()
         || matches!(session.purpose(), Purpose::Work | Purpose::Prune)
@@ -30,7 +30,7 @@ pub(super) async fn use_last_change(
     // An application may read its clock once for each column of a new row.
     let is_touched = format!("{updated} - interval '2 ms' > greatest({})", earlier.join(", "));
     // A heartbeat and the renewal of a lease change the row, too.
-    if job.started_at.is_none() && library.lease.until == NO_TIME {
+    if job.started_at.is_none() && library.lease_end().is_none() {
         let mut is_start = format!("({}) and {is_touched}", is_in(library, &[JobState::Running]));
         if let Some(heartbeat) = &job.heartbeat_at {
             is_start += &format!(" and {heartbeat} is null");

@@ -11,7 +11,6 @@ use crate::model::{
 };
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::profile::ActionCase;
-use crate::queue::profile::NO_TIME;
 use crate::queue::{Queue, shown_id};
 use crate::text::clean;
 use crate::text::error::headline;
@@ -49,16 +48,16 @@ impl Queue {
             has_job_heartbeats: library.job.heartbeat_at.is_some(),
             doubt: self.inner.completed.doubt.map(|doubt| doubt.reason().to_owned()),
             holds_by_lock: self.holds_by_lock(),
-            lacks_lease_ends: library.lease.until == NO_TIME,
+            lacks_lease_ends: self.lack_of(Fact::LeaseEnd).is_some(),
             lease_assumption: self.profile().lease_assumption(),
             zone_assumption: self.inner.completed.assumed_zone.unconfirmed_remark(),
             ready_assumption: self.inner.completed.ready_assumption.clone(),
             lacks_due_times: self.lacks_due_times(),
             may_disconnect: is_foreign && !library.keeps_connection,
             unrecorded: Unrecorded {
-                types: library.job.kind.is_none() && library.job.queue.is_none(),
+                types: self.lack_of(Fact::Type).is_some(),
                 attempts: library.job.attempts.is_none(),
-                errors: library.job.error.is_none(),
+                errors: self.lack_of(Fact::Error).is_some(),
                 times: library.job.started_at.is_none() || !library.states.contains_key(&JobState::Done),
                 failed_jobs: !library.states.contains_key(&JobState::Failed),
                 scheduled_jobs: !library.states.contains_key(&JobState::Scheduled),

@@ -107,14 +107,9 @@ impl Queue {
     }
 }
 
-/// Whether a profile's expression only stands in for a column.
-fn is_absent(sql: &str) -> bool {
-    sql == "null" || sql.starts_with("null::")
-}
-
 impl LibraryBuilder<'_> {
     fn has_place_for(&self, fact: Fact) -> bool {
-        let (job, lease) = (&self.l.job, &self.l.lease);
+        let job = &self.l.job;
         match fact {
             Fact::Jobs(state) => self.l.sources(state).iter().any(|source| source.condition != "false"),
             Fact::Failures => {
@@ -125,10 +120,10 @@ impl LibraryBuilder<'_> {
             Fact::Type => job.kind.is_some() || job.queue.is_some(),
             Fact::Error => job.error.is_some(),
             Fact::Payload => job.payload.is_some() || !self.l.arguments.is_empty(),
-            Fact::Worker => !is_absent(&lease.holder),
+            Fact::Worker => self.l.lease_holder().is_some(),
             Fact::Added => job.created_at.is_some(),
-            Fact::Due => !is_absent(&job.run_at),
-            Fact::LeaseEnd => !is_absent(&lease.until),
+            Fact::Due => self.l.due_time().is_some(),
+            Fact::LeaseEnd => self.l.lease_end().is_some(),
             Fact::Ended => self.dates_failures() || job.cancelled_at.is_some(),
         }
     }

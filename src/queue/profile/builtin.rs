@@ -52,7 +52,6 @@ fn parse_strictly(text: &str, name: &str) -> Result<Profile, ProfileError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::queue::profile::library::NO_TIME;
     use crate::queue::profile::{ActionCase, Library};
 
     #[test]
@@ -117,7 +116,7 @@ mod tests {
             }
             // Where nothing frees a dead worker's job for sure, the advice must be a release or its refusal.
             let waits_for = library.rescue.as_ref().and_then(|rescue| rescue.name.as_deref());
-            if library.lease.until == NO_TIME && waits_for.is_some_and(|name| !name.contains("release")) {
+            if library.lease_end().is_none() && waits_for.is_some_and(|name| !name.contains("release")) {
                 dead_ends.push(format!("{}: {waits_for:?}", profile.name));
             }
         }

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::JOB_ID;
+use super::absent::no_time;
 use super::creation::records_creation;
 use super::hold::Hold;
 use super::layout::{Clock, Layout, Role, STATES};
-use super::library::{JobSql, LeaseSql, Library, NO_TIME, RowSource, UnknownTimes};
+use super::library::{JobSql, LeaseSql, Library, RowSource, UnknownTimes};
 use super::shape::{Column, Kind, Shape};
 use crate::model::{JobState, Trouble};
 use crate::text::{clean, quote_ident, quote_literal};
@@ -440,7 +441,7 @@ impl<'a> LayoutSql<'a> {
             by_id,
             status: sql(Role::Status),
             kind: sql(Role::JobType),
-            run_at: self.due().unwrap_or_else(|_| NO_TIME.to_owned()),
+            run_at: self.due().unwrap_or_else(|_| no_time()),
             attempts: whole(Role::Attempts),
             max_attempts: whole(Role::MaxAttempts),
             expiries: whole(Role::Expiries),

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::absent::{is_absent, no_text, no_time};
 use super::claim::{ClaimKeys, ClaimPatterns};
 use super::sections::{
     ArgumentsSql, BlockedSql, HistorySql, JobLogSql, LookupSql, PollSql, RecurringSql, SessionsSql,
@@ -339,18 +340,8 @@ impl LeaseSql {
     }
 }
 
-/// Stands for a time that the table doesn't have.
-pub(in crate::queue) const NO_TIME: &str = "null::timestamptz";
 /// Stands for the library of a table that has none.
 const APPLICATION: &str = "the application";
-
-fn no_time() -> String {
-    NO_TIME.to_owned()
-}
-
-fn no_text() -> String {
-    "null::text".to_owned()
-}
 
 fn application() -> String {
     APPLICATION.to_owned()
@@ -467,7 +458,7 @@ impl Library {
     /// Converts a timestamp from the table to `timestamptz`.
     pub fn to_timestamptz(&self, time: &str) -> String {
         match &self.zone {
-            Some(zone) if time != NO_TIME => format!("(({time}) at time zone {})", quote_literal(zone)),
+            Some(zone) if !is_absent(time) => format!("(({time}) at time zone {})", quote_literal(zone)),
             _ => format!("({time})::timestamptz"),
         }
     }

@@ -8,6 +8,7 @@
 //! claim jobs. A profile that names columns and isn't plain is turned into SQL when its queue is opened, and
 //! pgwake's workers can use it if it says how a job is held and ended (`workable.rs`).
 
+mod absent;
 mod action;
 mod assumed;
 mod builtin;
@@ -41,6 +42,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::{Fencing, JobState};
 use crate::text::{clean, quote_literal, sql_name, time_text};
 
+pub(in crate::queue) use absent::no_time;
 pub(in crate::queue) use action::UndoSql;
 #[doc(hidden)]
 pub use action::{ActionCase, ActionSql, Compared, OutcomeRule, SkipRule};
@@ -59,9 +61,9 @@ pub use layout::Layout;
 pub(in crate::queue) use layout::{Clock, Doubt, Role, STATES, UNITS, toml_text};
 pub(in crate::queue) use layout_sql::{Basis, Clocks, LayoutSql, Rule, identity};
 pub(in crate::queue) use layout_work::WorkSql;
+pub(in crate::queue) use library::UnknownTimes;
 #[doc(hidden)]
 pub use library::{JobSql, LeaseSql, Library, PausesSql, RowSource};
-pub(in crate::queue) use library::{NO_TIME, UnknownTimes};
 pub(crate) use like::add_older_releases;
 pub use parse::ProfileError;
 pub(in crate::queue) use partner::{FoundPartner, Partner};
@@ -354,7 +356,7 @@ impl Profile {
 
     /// Says that the ends of leases are assumed, and how to set them. `None` if they're known, or if there are none.
     pub(crate) fn lease_assumption(&self) -> Option<String> {
-        let library = self.library.as_deref().filter(|library| library.lease.until != NO_TIME)?;
+        let library = self.library.as_deref().filter(|library| library.lease_end().is_some())?;
         let rescue = library.rescue.as_ref()?;
         Some(format!(
             "lease ends are assumed ({}, {}); if yours differ, set rescue_after in [limits.{}]",

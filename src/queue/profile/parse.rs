@@ -6,10 +6,11 @@ use std::path::Path;
 use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
 
+use super::absent::no_time;
 use super::vocabulary::HAVE_USUAL_WORDS;
 use super::{
-    AttemptsCount, BUILTIN, Columns, Layout, Library, NO_TIME, Profile, Role, STATES, States, Transition,
-    Written, builtin,
+    AttemptsCount, BUILTIN, Columns, Layout, Library, Profile, Role, STATES, States, Transition, Written,
+    builtin,
 };
 use crate::model::{Fencing, JobState};
 use crate::text::{channel_problem, clean, columns_of_row, did_you_mean};
@@ -320,7 +321,7 @@ impl Library {
         (self.schema, self.table) = (schema.unwrap_or_default(), table);
         self.fencing.get_or_insert(Fencing::May);
         if self.job.run_at.is_empty() {
-            NO_TIME.clone_into(&mut self.job.run_at);
+            self.job.run_at = no_time();
         }
         for state in [JobState::Scheduled, JobState::Running, JobState::Failed] {
             if self.sources(state).is_empty() {

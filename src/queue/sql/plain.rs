@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use super::Builder;
 use crate::model::JobState;
-use crate::queue::profile::{JOB_ID, JobSql, LeaseSql, Library, RowSource};
+use crate::queue::profile::{JOB_ID, JobSql, LeaseSql, Library, RowSource, no_time};
 use crate::text::{quote_ident, quote_literal};
 
 impl Builder<'_> {
@@ -58,7 +58,7 @@ impl Builder<'_> {
             states,
             lease: LeaseSql {
                 holder: column(&c.locked_by).unwrap_or_else(|| "null".to_owned()),
-                until: column(&c.locked_until).unwrap_or_else(|| "null::timestamptz".to_owned()),
+                until: column(&c.locked_until).unwrap_or_else(no_time),
                 token: p.token(),
                 order: Some(
                     column(&c.locked_until).map_or_else(|| id.clone(), |until| format!("{until}, {id}")),

@@ -8,7 +8,7 @@ use crate::model::{JobState, Trouble};
 use crate::postgres::raw_text;
 use crate::queue::observe::inspect::PAYLOAD;
 use crate::queue::plans::{MissingFigures, Part};
-use crate::queue::profile::{NO_TIME, PausesSql, RowSource};
+use crate::queue::profile::{PausesSql, RowSource, no_time};
 use crate::queue::sql::{ID, LibraryBuilder, NAME, Statements};
 
 /// Number of running jobs to read when searching for the earliest lease expiries without an index on expiry.
@@ -213,27 +213,23 @@ impl LibraryBuilder<'_> {
     }
 
     fn due_of_run(&self) -> String {
-        if self.l.unknown_times.due.is_some() {
-            NO_TIME.to_owned()
-        } else {
-            self.finite(Some(&self.l.job.run_at))
-        }
+        if self.l.unknown_times.due.is_some() { no_time() } else { self.finite(Some(&self.l.job.run_at)) }
     }
 
     /// For a running job without a start time, the latest of its other times.
     fn start_hint(&self) -> String {
         let job = &self.l.job;
         if matches!(self.l.unknown_times.due, Some(Trouble::Skipped(_))) {
-            return NO_TIME.to_owned();
+            return no_time();
         }
         let mut times: Vec<&String> = job.updated_at.iter().collect();
-        if job.run_at != NO_TIME
-            && job.run_at != self.l.lease.until
-            && Some(&job.run_at) != job.created_at.as_ref()
+        if let Some(due) = self.l.due_time()
+            && *due != self.l.lease.until
+            && Some(due) != job.created_at.as_ref()
         {
-            times.push(&job.run_at);
+            times.push(due);
         }
-        let mut applies = format!("({}) is null", self.run_start().map_or(NO_TIME, String::as_str));
+        let mut applies = format!("({}) is null", self.run_start().cloned().unwrap_or_else(no_time));
         if times.is_empty() {
             // The creation says nothing about a later attempt.
             applies += &format!(" and coalesce({}, 0) <= 1", Self::whole(job.attempts.as_ref()));

@@ -10,7 +10,7 @@ use crate::model::{JobState, TimeSpan};
 use crate::queue::observe::question::{Detail, Question, Rows, Wanted};
 use crate::queue::observe::sql::errors::SHORT;
 use crate::queue::observe::sql::pages::in_range;
-use crate::queue::profile::{NO_TIME, RowSource};
+use crate::queue::profile::RowSource;
 use crate::queue::sql::{LibraryBuilder, NAME, Types};
 
 /// Stands for a text that's sent as bytes from a SQL_ASCII database.
@@ -341,9 +341,7 @@ impl Branch<'_> {
     fn add_leases(&self, levels: &mut Levels) {
         let builder = self.builder;
         let of_running = |sql: &str, least: Detail| {
-            self.by_source(|it| {
-                (it.is(JobState::Running, least) && sql != NO_TIME).then(|| format!("({sql})"))
-            })
+            self.by_source(|it| it.is(JobState::Running, least).then(|| format!("({sql})")))
         };
         let add_first = |levels: &mut Levels, name: &'static str, time: &str| {
             levels.add_sum(name, &format!("min({time}) filter (where {})", LibraryBuilder::is_shown(time)));
@@ -351,7 +349,7 @@ impl Branch<'_> {
         };
         // A sweep only looks for the pages of the leases.
         let least = if self.question.scan.is_some() { Detail::Types } else { Detail::Count };
-        if let Some(until) = of_running(&builder.l.lease.until, least) {
+        if let Some(until) = builder.l.lease_end().and_then(|until| of_running(until, least)) {
             levels.add_value("until", &until);
             levels.add_sum("expired", &format!("count(*) filter (where r.until <= {})", builder.l.now()));
             add_first(levels, "first_expiry", "r.until");
