@@ -128,6 +128,7 @@ struct Inner {
     profile: Profile,
     /// The table described in SQL. For a plain profile, it's derived from the column names.
     library: Library,
+    description: sql::Description,
     records: observe::Records,
     sql: sql::Statements,
     last_count: observe::LastCount,
@@ -173,7 +174,8 @@ impl Queue {
     }
 
     fn builder(&self) -> sql::LibraryBuilder<'_> {
-        sql::LibraryBuilder::new(&self.inner.profile, &self.inner.library, &self.inner.types)
+        let Inner { profile, library, types, description, .. } = &*self.inner;
+        sql::LibraryBuilder::new(profile, library, types, description)
     }
 
     /// Whether both have the very same statements.

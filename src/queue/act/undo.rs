@@ -12,6 +12,7 @@ use super::undo_sql::{COLUMNS, Lookup, WAS_ROLLED_BACK};
 use crate::model::{JobAction, ShownJob};
 use crate::postgres::{Error, Fields, Param, Planned, Session, column};
 use crate::queue::profile::ActionCase;
+use crate::queue::sql::IdForm;
 use crate::queue::{Queue, used_params};
 use crate::text::{assigned_columns, clean, columns_of_row, quote_ident};
 
@@ -46,7 +47,7 @@ impl Queue {
 
     /// Then a job's id is the address of its row.
     pub(crate) fn has_no_key(&self) -> bool {
-        columns_of_row(&self.inner.library.job.id) == ["ctid"]
+        self.inner.description.id.form == IdForm::Address
     }
 
     fn writes_time(&self, case: ActionCase) -> bool {
@@ -135,8 +136,7 @@ impl Queue {
                 .any(|name| *name == column.name || *name == quote_ident(&column.name))
         };
         // A library's `by_id` knows its indexes. And an id may be worked out from a payload, which no file may hold.
-        let is_plain_key =
-            !job.id.contains('(') && !job.id.contains('>') || job.id.starts_with("concat_ws('/', ");
+        let is_plain_key = self.inner.description.id.form == IdForm::Key;
         let has_key_columns = self.profile().is_of_application() && is_plain_key;
         // A worker's result changes the first three, even if it writes the same state. A newer job may take the last.
         let results = [&job.attempts, &job.error, &job.finished_at, &job.key];

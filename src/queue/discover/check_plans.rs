@@ -104,7 +104,7 @@ impl Queue {
         let (Usage::EveryPass(params) | Usage::Sometimes(params)) = usage else { return Ok(None) };
         session.doubt(sql);
         let mut last = None;
-        for id in IDS.into_iter().filter(|id| self.could_be_id(id.trim_matches('\''))) {
+        for id in IDS.into_iter().filter(|id| self.inner.description.id.could_be(id.trim_matches('\''))) {
             let params: Vec<Example> =
                 params.iter().map(|&param| if param == ANY_ID { ("text", id) } else { param }).collect();
             match explain_with_places(session, sql, &params).await {

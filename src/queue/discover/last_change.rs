@@ -5,7 +5,7 @@ use tokio_postgres::types::Type;
 use crate::model::JobState;
 use crate::postgres::{Error, Purpose, Session};
 use crate::queue::profile::{Library, Profile};
-use crate::queue::sql::{Types, fill};
+use crate::queue::sql::{Types, column_name, fill};
 
 const MARKS_ENDS: &str = include_str!("last_change.sql");
 const MAX_ROWS: i64 = 10_000;
@@ -57,7 +57,7 @@ pub(super) async fn use_last_change(
         Err(_) => return Ok(()),
     };
     // No index has these ends, so in a large table only a numbered key finds the newest ones.
-    let id = job.id.trim_start_matches("t.").trim_matches('"');
+    let id = column_name(&job.id).unwrap_or(&job.id);
     let can_find_newest = row.get("is_small") || types.integers.iter().any(|name| name == id);
     if can_find_newest && row.get("marks_ends") {
         let has_ended = is_in(library, &[JobState::Done, JobState::Failed, JobState::Cancelled]);

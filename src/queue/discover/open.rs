@@ -19,7 +19,7 @@ use crate::postgres::{Error, Fields, Param, Purpose, Session, Used};
 use crate::queue::observe::{Records, look_up, place_states};
 use crate::queue::plans::{MissingFigures, find_missing};
 use crate::queue::profile::{COLUMNS, Column, Layout, Library, Profile, Shape};
-use crate::queue::sql::{LibraryBuilder, Statements, Types, plain_library};
+use crate::queue::sql::{Description, LibraryBuilder, Statements, Types, column_name, plain_library};
 use crate::queue::{BATCH, IdSequence, Inner, Queue};
 use crate::text::{channel_problem, clean, quote_ident};
 
@@ -204,7 +204,7 @@ async fn find_sequence(session: &Session, profile: &Profile, table: &Table) -> O
         select name, s.seqincrement = 1 and s.seqcache = 1 and has_sequence_privilege(name, 'select, usage') as counts_jobs
         from pg_get_serial_sequence($1, $2) name join pg_sequence s on s.seqrelid = name::regclass";
     let id = match &profile.library {
-        Some(library) => library.job.id.strip_prefix("t.").unwrap_or_default().trim_matches('"').to_owned(),
+        Some(library) => column_name(&library.job.id)?.to_owned(),
         None => profile.columns.id.clone(),
     };
     table.shape.column(&id)?;
@@ -360,7 +360,8 @@ impl Queue {
         if !has_pages {
             library.forget_indexes_on(&relation);
         }
-        let builder = LibraryBuilder::new(&profile, &library, &types);
+        let description = Description::of(&profile, &library, &types);
+        let builder = LibraryBuilder::new(&profile, &library, &types, &description);
         // Planning every statement is most of the cost of opening a queue.
         let checks_plans = match profile.library {
             Some(_) => !(batch.is_one_of_many && table.is_tiny),
@@ -381,6 +382,7 @@ impl Queue {
         let records = Records::of(&builder);
         let inner = Inner {
             last_count: Default::default(),
+            description,
             records,
             profile,
             library,

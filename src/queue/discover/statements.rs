@@ -48,13 +48,14 @@ impl Queue {
 
     fn rebuilt(&self, missing: MissingFigures, types: Types) -> Self {
         let old = &*self.inner;
-        let builder = LibraryBuilder::new(&old.profile, &old.library, &types);
+        let builder = LibraryBuilder::new(&old.profile, &old.library, &types, &old.description);
         Self::of(Inner {
             last_count: Default::default(),
             sql: Statements::build(&builder, &missing, &old.completed.work),
             missing,
             profile: old.profile.clone(),
             library: old.library.clone(),
+            description: old.description.clone(),
             records: old.records.clone(),
             pauses: old.pauses.clone(),
             types,

@@ -132,7 +132,7 @@ impl Queue {
         session: &Session,
     ) -> Result<Vec<(NotifyTrigger, bool)>, Error> {
         let p = self.profile();
-        let of_library = self.inner.library.job.payload.as_deref().and_then(|sql| sql.strip_prefix("t."));
+        let of_library = self.inner.description.payload_column.as_deref();
         let payload = p.columns.payload.as_deref().or(of_library).unwrap_or("");
         let params: [Param<'_>; 3] =
             [(&p.relation(), Type::TEXT), (&payload, Type::TEXT), (&TRIGGERS, Type::INT8)];

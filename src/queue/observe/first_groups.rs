@@ -40,7 +40,8 @@ impl Queue {
     pub async fn counts(&self, session: &Session, cap: i64) -> Result<CappedCounts, Error> {
         let cap = cap.unsigned_abs();
         let missing = &self.inner.missing;
-        let is_by_expiry = !self.is_placed(JobState::Running) && self.builder().has_leases_by_expiry();
+        let is_by_expiry =
+            !self.is_placed(JobState::Running) && self.inner.description.has_leases_by_expiry;
         let mut question = Question::default();
         for state in JobState::OPEN_OR_FAILED {
             let is_optional = matches!(state, JobState::Cancelled | JobState::Blocked);

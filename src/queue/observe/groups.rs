@@ -155,7 +155,7 @@ impl Queue {
     }
 
     pub(crate) fn has_costly_types(&self) -> bool {
-        self.builder().has_costly_types()
+        self.inner.description.job_type.is_costly
     }
 
     pub(super) fn groups_of(&self) -> GroupsOf<'_> {

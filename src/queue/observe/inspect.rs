@@ -76,7 +76,7 @@ impl Queue {
 
     /// Returns `wanted` if it's the id of a job. Otherwise treats it as a job type and returns the first such job's id.
     pub async fn find_id(&self, session: &Session, wanted: &str) -> Result<Option<String>, Error> {
-        let mut may_be_id = self.could_be_id(wanted);
+        let mut may_be_id = self.inner.description.id.could_be(wanted);
         if may_be_id {
             match self.job(session, wanted, false).await {
                 Ok(Some(_)) => return Ok(Some(wanted.to_owned())),

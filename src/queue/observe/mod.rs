@@ -19,7 +19,6 @@ mod first_jobs;
 mod groups;
 mod history;
 mod hits;
-mod id_forms;
 mod id_gaps;
 mod inspect;
 mod job_log;

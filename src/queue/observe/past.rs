@@ -100,7 +100,7 @@ impl Queue {
     }
 
     pub(crate) fn has_costly_ends(&self) -> bool {
-        self.builder().has_costly_ends()
+        self.inner.description.has_costly_ends
     }
 
     /// Sums up the jobs of a slice that had ended by `until`.

@@ -192,6 +192,6 @@ impl LibraryBuilder<'_> {
     }
 
     fn where_null(&self, sql: &str) -> Option<String> {
-        if Self::is_one_of(sql, &self.types.not_null) { None } else { Some(format!("({sql}) is null")) }
+        if self.description.is_never_null(sql) { None } else { Some(format!("({sql}) is null")) }
     }
 }

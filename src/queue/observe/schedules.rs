@@ -66,7 +66,7 @@ fn run_result(word: &str) -> Option<RunResult> {
 impl Queue {
     /// Whether [`JobRange::below_id`] finds further schedules.
     pub(crate) fn has_schedules_in_old_jobs(&self) -> bool {
-        self.inner.library.recurring.first().is_some_and(|it| !it.is_stored && it.select.contains("$2"))
+        self.inner.description.has_schedules_in_old_jobs
     }
 
     /// `None` if the library stores nothing about recurring jobs. The rows lack their offsets.

@@ -73,12 +73,11 @@ impl Queue {
             return Ok(slicer);
         }
         let library = &self.inner.library;
-        if self.builder().has_whole_ids() && self.has_index_on(session, &library.job.id).await? {
+        if self.inner.description.id.is_whole && self.has_index_on(session, &library.job.id).await? {
             return Ok(Slicer { order: Order::Ids(library.job.id.clone()), cast: "int8", ..slicer });
         }
-        for time in [&library.job.finished_at, &library.job.created_at].into_iter().flatten() {
-            let is_column = time.strip_prefix("t.").is_some_and(|name| !name.contains([' ', ':']));
-            if is_column && self.has_index_on(session, time).await? {
+        for time in &self.inner.description.sortable_times {
+            if self.has_index_on(session, time).await? {
                 let cast = if library.zone.is_some() { "timestamp" } else { "timestamptz" };
                 return Ok(Slicer { order: Order::Time(time.clone()), cast, ..slicer });
             }

@@ -62,7 +62,7 @@ impl LibraryBuilder<'_> {
         if let Some(started) = &job.started_at {
             wanted += &format!(" and ({started}) is null");
         }
-        let newest = match self.has_whole_ids() {
+        let newest = match self.description.id.is_whole {
             true => format!("order by {} desc", job.id),
             false if is_large => return None,
             false => format!("where {wanted} or {done} order by ({ended}) desc nulls last"),

@@ -1,6 +1,6 @@
 //! The pieces of SQL from which the statements on any library's table are built.
 
-use super::{NAME, Types, USUAL_PATH};
+use super::{Description, NAME, Origin, Types, USUAL_PATH};
 use crate::model::JobState;
 use crate::queue::profile::{Library, Profile, RowSource};
 use crate::text::{quote_ident, quote_literal};
@@ -10,13 +10,19 @@ pub(in crate::queue) struct LibraryBuilder<'a> {
     pub p: &'a Profile,
     pub l: &'a Library,
     pub types: &'a Types,
+    pub description: &'a Description,
     /// The states whose jobs are looked for only on some pages.
     pub(in crate::queue) placed: &'a [JobState],
 }
 
 impl<'a> LibraryBuilder<'a> {
-    pub(in crate::queue) fn new(p: &'a Profile, l: &'a Library, types: &'a Types) -> Self {
-        Self { p, l, types, placed: &[] }
+    pub(in crate::queue) fn new(
+        p: &'a Profile,
+        l: &'a Library,
+        types: &'a Types,
+        description: &'a Description,
+    ) -> Self {
+        Self { p, l, types, description, placed: &[] }
     }
 
     /// The queue to show, as a literal; `None`: all.
@@ -36,6 +42,11 @@ impl<'a> LibraryBuilder<'a> {
 
     pub(in crate::queue) fn from(&self, source: &RowSource) -> String {
         source.from.clone().unwrap_or_else(|| format!("{} t", self.p.relation()))
+    }
+
+    /// Whether the source's rows are those of the job table.
+    pub(in crate::queue) fn is_in_job_table(&self, source: &RowSource) -> bool {
+        self.description.origin(source) != Origin::Elsewhere
     }
 
     /// The condition for the source's rows, limited to the chosen queue.
@@ -78,17 +89,11 @@ impl<'a> LibraryBuilder<'a> {
 
     /// The select list of a subquery that stands for the table. Without a key, a job's id is a system column.
     pub(in crate::queue) fn row_columns(&self) -> &'static str {
-        if self.l.job.id.contains("t.ctid") { "t.*, t.ctid" } else { "t.*" }
+        if self.description.id.needs_ctid { "t.*, t.ctid" } else { "t.*" }
     }
 
     pub(in crate::queue) fn token(&self) -> String {
         format!("coalesce(({})::text, '')", self.l.lease.token)
-    }
-
-    /// Whether an expression is nothing but one of these columns of `t`.
-    pub(in crate::queue) fn is_one_of(sql: &str, columns: &[String]) -> bool {
-        let Some(name) = sql.trim_matches(['(', ')']).strip_prefix("t.") else { return false };
-        columns.iter().any(|column| column == name || quote_ident(column) == name)
     }
 
     pub(in crate::queue) fn whole(expression: Option<&String>) -> String {

@@ -2,6 +2,7 @@
 //!
 //! Each is written beside the code that runs it, with its parameters: in `observe/sql`, `act/sql.rs` or `work/sql`.
 
+mod description;
 mod due_rows;
 mod expressions;
 pub(super) mod filter_params;
@@ -12,6 +13,7 @@ mod template;
 use super::profile::{Clock, LayoutSql, Library, Profile, Role, RowSource, Shape, WorkSql, WorkWrites};
 use crate::model::JobState;
 use crate::text::quote_literal;
+pub(super) use description::{Description, IdForm, Origin, column_name};
 pub(super) use due_rows::{DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, nested};
 pub(super) use expressions::LibraryBuilder;
 pub(super) use statements::{ANY_ID, Example, GROUPS, Shown, Statements, Usage};

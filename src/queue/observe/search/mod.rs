@@ -144,7 +144,7 @@ impl Queue {
         }
         let mut found = Hits::default();
         found.sums = limits.has_sums.then(Sums::default);
-        if let Some(id) = conditions.bare_text().filter(|text| self.could_be_id(text)) {
+        if let Some(id) = conditions.bare_text().filter(|text| self.inner.description.id.could_be(text)) {
             match self.job(session, &id, false).await {
                 Ok(job) => found.named = job.map(|job| job.row),
                 Err(e) if matches!(e.trouble(), Trouble::Failed { .. }) && !e.is_about_a_row() => {

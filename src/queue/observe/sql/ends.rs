@@ -58,7 +58,7 @@ impl LibraryBuilder<'_> {
             ..Record::default()
         };
         let mut all = Vec::new();
-        for history in &self.l.history {
+        for (history, &tells_deaths) in self.l.history.iter().zip(&self.description.histories_tell_deaths) {
             let HistorySql { select, may_delete, has_retries, only_last_runs, .. } = history;
             all.push(HistorySource {
                 statement: self.ends(Some(select), &listed),
@@ -71,7 +71,7 @@ impl LibraryBuilder<'_> {
                     prunes_successes_first: history.prunes_successes_first,
                     is_whole: true,
                     has_retries: *has_retries,
-                    tells_deaths: !has_retries || select.contains("'retried'"),
+                    tells_deaths,
                     ..of_lists
                 },
             });
@@ -203,7 +203,7 @@ impl LibraryBuilder<'_> {
         if self.has_state_in_table(JobState::Done) && !self.dates_successes() {
             return None;
         }
-        let (id, relation) = (self.has_whole_ids().then_some(&self.l.job.id)?, self.p.relation());
+        let (id, relation) = (self.description.id.is_whole.then_some(&self.l.job.id)?, self.p.relation());
         Some(format!(
             "select id::int8, newest::int8, missing::int8 from (\n  \
                select id, first_value(id) over down as newest, id - lead(id) over down - 1 as missing\n  \
@@ -214,7 +214,7 @@ impl LibraryBuilder<'_> {
 
     /// With a long backlog the newest rows are all still waiting, so it also reads back from where the workers are.
     fn newest_by_key(&self, missing: &MissingFigures) -> Option<String> {
-        let (id, relation) = (self.has_whole_ids().then_some(&self.l.job.id)?, self.p.relation());
+        let (id, relation) = (self.description.id.is_whole.then_some(&self.l.job.id)?, self.p.relation());
         let newest = format!("from {relation} t order by {id} desc");
         Some(self.history_of_rows(&format!(
             "(\n     (select * {newest} limit $1)\n     union all\n     \

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use crate::model::{Counting, JobState};
 use crate::queue::observe::records::Fact;
 use crate::queue::profile::RowSource;
-use crate::queue::sql::LibraryBuilder;
 use crate::queue::sql::filter_params::{
     ADDED_BEFORE, ADDED_SINCE, ENDED_BEFORE, ENDED_SINCE, HAS_FAILED, IS_UNCLAIMABLE, JOB_TYPE,
     OLDER_THAN_S, STATE, TEXT, WORKERS,
 };
+use crate::queue::sql::{LibraryBuilder, Origin};
 
 /// Conditions that a statement has only on request. Not every role may read the payload.
 #[derive(Clone, Debug, Default)]
@@ -60,13 +60,6 @@ impl Test {
 }
 
 impl LibraryBuilder<'_> {
-    /// Whether `t` is the job table itself, perhaps joined with others.
-    pub(in crate::queue) fn is_in_job_table(&self, source: &RowSource) -> bool {
-        let table = format!("{} t", self.p.relation());
-        let from = self.from(source);
-        from.split(&table).skip(1).any(|rest| !rest.starts_with(|c: char| c.is_alphanumeric() || c == '_'))
-    }
-
     /// For each other table with jobs, a statement that lists its columns if it has a row.
     pub(in crate::queue) fn columns_elsewhere(&self) -> BTreeSet<String> {
         let mut all = BTreeSet::new();
@@ -89,9 +82,7 @@ impl LibraryBuilder<'_> {
         let (kind, holder) = (self.kind(), &self.l.lease.holder);
         let (only, id, error) = (self.kind_alone(), self.id(), self.error());
         let added = self.finite(self.l.job.created_at.as_ref());
-        // A subquery may pass on only some columns of the job table.
-        let has_all_columns =
-            self.is_in_job_table(source) && !self.from(source).trim_start().starts_with('(');
+        let has_all_columns = self.description.origin(source) == Origin::JobTable;
         let columns = if has_all_columns { &additions.in_job_table } else { &additions.elsewhere };
         let has_text = format!("strpos(lower(concat_ws(' ', {kind}, ({error})::text)), lower({TEXT})) > 0");
         let mut tests = vec![

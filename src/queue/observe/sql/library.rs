@@ -115,14 +115,10 @@ impl LibraryBuilder<'_> {
         })
     }
 
-    pub(in crate::queue) fn has_leases_by_expiry(&self) -> bool {
-        self.l.lease.order.as_ref().is_some_and(|order| order.starts_with(&self.l.lease.until))
-    }
-
     /// Finds expired leases, for the plan. Without an index on expiry, only the first running jobs are checked.
     fn expired(&self) -> String {
         let is_expired = self.is_expired();
-        if self.has_leases_by_expiry() {
+        if self.description.has_leases_by_expiry {
             return format!("select {}", self.count_if(JobState::Running, &format!(" and {is_expired}")));
         }
         self.select_each(JobState::Running, " union all ", |source| {
@@ -280,12 +276,6 @@ impl LibraryBuilder<'_> {
         )
     }
 
-    /// Whether the id is a plain column, so that its index can find the newest jobs.
-    pub(super) fn has_id_column(&self) -> bool {
-        self.p.library.is_none()
-            || self.l.job.id.strip_prefix("t.").is_some_and(|column| !column.contains(' '))
-    }
-
     /// Finds the id of the first job of type $1 (with or without the queue prefix). Waiting jobs come first.
     fn first_of_type(&self, missing: &MissingFigures) -> String {
         let only = self.kind_alone();
@@ -370,7 +360,8 @@ format!("(select {id} as pgwake_id, {due} as pgwake_due from {rows} and $1 in ({
     fn all_columns(&self, payload: bool) -> String {
         let j = &self.l.job;
         let shown = self.shown_payload();
-        let stored = self.payload_bytes().or(j.payload.as_deref()).or(shown.as_deref());
+        let stored =
+            self.description.payload_bytes.as_deref().or(j.payload.as_deref()).or(shown.as_deref());
         let payload = match stored.zip(shown.as_ref()) {
             Some((stored, shown)) if payload => format!(
                 "pg_column_size({stored})::int8 as p1, octet_length(({shown})::text)::int8 as p2, {} as p3",

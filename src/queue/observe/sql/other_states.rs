@@ -33,8 +33,11 @@ impl LibraryBuilder<'_> {
             is_whole,
         };
         let relation = self.p.relation();
-        let order =
-            if self.has_id_column() { format!(" order by {} desc", self.l.job.id) } else { String::new() };
+        let order = if self.description.id.is_column {
+            format!(" order by {} desc", self.l.job.id)
+        } else {
+            String::new()
+        };
         let newest = format!("(select * from {relation} t{order} limit $1)");
         if known.is_empty() { Vec::new() } else { vec![count(relation, true), count(newest, false)] }
     }

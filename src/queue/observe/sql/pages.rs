@@ -46,17 +46,11 @@ impl LibraryBuilder<'_> {
         if self.l.zone.is_some() { sql.replace(&now, &format!("(select {now})")) } else { sql.to_owned() }
     }
 
-    /// Whether the id is a column of whole numbers.
-    pub(in crate::queue) fn has_whole_ids(&self) -> bool {
-        let column = self.l.job.id.strip_prefix("t.").map(|column| column.trim_matches('"'));
-        self.types.integers.iter().any(|name| Some(name.as_str()) == column)
-    }
-
     /// The pages of the $1 newest rows by key. Where finished jobs are deleted, workers are at the oldest ones, so
     /// those count, too. `None` unless the key is a number.
     pub(in crate::queue) fn pages_by_key(&self) -> Option<String> {
         let id = &self.l.job.id;
-        if !self.has_whole_ids() {
+        if !self.description.id.is_whole {
             return None;
         }
         let relation = self.p.relation();

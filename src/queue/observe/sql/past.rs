@@ -75,12 +75,6 @@ impl LibraryBuilder<'_> {
         )
     }
 
-    /// Whether a finished job's type or times have to be worked out, or looked up in another table.
-    pub(in crate::queue) fn has_costly_ends(&self) -> bool {
-        let mut times = self.l.job.finished_at.iter().chain(&self.l.job.started_at);
-        self.has_costly_types() || times.any(|sql| sql.contains("select"))
-    }
-
     /// Without its end, a success counts from its start, or else from its due time.
     fn success_time(&self) -> String {
         let job = &self.l.job;

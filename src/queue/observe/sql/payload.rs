@@ -21,17 +21,9 @@ enum Place<'a> {
 }
 
 impl LibraryBuilder<'_> {
-    /// The payload's column, if that has bytes. A profile's own `convert_from` would fail on a binary value.
-    pub(super) fn payload_bytes(&self) -> Option<&str> {
-        let payload = self.l.job.payload.as_deref()?;
-        let converted = payload.strip_prefix("convert_from(").and_then(|it| it.strip_suffix(", 'UTF8')"));
-        let column = converted.unwrap_or(payload);
-        Self::is_one_of(column, &self.types.bytes).then_some(column)
-    }
-
     fn argument_places(&self) -> Vec<Place<'_>> {
         let mut all = Vec::new();
-        match self.payload_bytes() {
+        match self.description.payload_bytes.as_deref() {
             Some(bytes) => all.push(Place::Bytes(bytes)),
             None => all.extend(self.l.job.payload.as_deref().map(Place::Text)),
         }
@@ -98,7 +90,9 @@ impl LibraryBuilder<'_> {
         if self.l.job.payload.is_none() && !self.l.arguments.is_empty() {
             return Some(format!("nullif(concat_ws(chr(10), {}), '')", self.searched_texts().join(", ")));
         }
-        let Some(bytes) = self.payload_bytes() else { return self.l.job.payload.clone() };
+        let Some(bytes) = self.description.payload_bytes.as_deref() else {
+            return self.l.job.payload.clone();
+        };
         Some(format!("coalesce({}, {bytes}::text)", decoded(bytes)))
     }
 }

@@ -269,7 +269,7 @@ impl Branch<'_> {
             levels.add_key(name, &of_row.unwrap_or_default());
             format!("g.{name}")
         };
-        let columns = builder.type_columns();
+        let columns = &builder.description.job_type.lookup_columns;
         let mut keys = Vec::new();
         for (at, column) in columns.iter().enumerate() {
             keys.push(format!("{} as {column}", add_key(&format!("key{at}"), format!("t.{column}"))));
@@ -312,7 +312,7 @@ impl Branch<'_> {
         // Such a due time may take a lookup, so only the first job has to give it.
         let is_by_id = |it: Member<'_>| {
             let is_ordered_by_id = it.source.order.as_ref().is_some_and(|order| order.ends_with(id));
-            waits(it) && is_ordered_by_id && it.source.from.is_none() && builder.has_whole_ids()
+            waits(it) && is_ordered_by_id && it.source.from.is_none() && builder.description.id.is_whole
         };
         let mut firsts = Vec::new();
         if let Some(due) =
@@ -399,7 +399,7 @@ impl Branch<'_> {
     /// The sizes of payloads and errors. Neither is unpacked for that.
     fn add_bytes(&self, levels: &mut Levels, has_errors: bool) {
         let mut sums = Vec::new();
-        let columns = self.builder.payload_columns();
+        let columns = &self.builder.description.job_type.payload_columns;
         if self.question.weighs_payloads && !columns.is_empty() {
             let sizes: Vec<String> =
                 columns.iter().map(|column| format!("coalesce(pg_column_size(t.{column}), 0)")).collect();

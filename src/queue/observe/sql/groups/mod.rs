@@ -12,7 +12,6 @@ use crate::queue::observe::question::{Detail, LeaseLimits, Question, Rows, Wante
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::PausesSql;
 use crate::queue::sql::{ID, LibraryBuilder, NAME, fill};
-use crate::text::columns_of_row;
 
 const STATEMENT: &str = include_str!("statement.sql");
 const LEASES: &str = include_str!("leases.sql");
@@ -142,46 +141,6 @@ impl LibraryBuilder<'_> {
             branches.push(branch(in_job_table, String::new()));
         }
         branches
-    }
-
-    /// Whether a type has to be worked out for each row, which may mean reading a huge payload.
-    pub(in crate::queue) fn has_costly_types(&self) -> bool {
-        let mut parts = self.l.job.queue.iter().chain(&self.l.job.kind);
-        parts.any(|sql| sql.contains('(')) && self.type_columns().is_empty()
-    }
-
-    /// The columns that costly types are read from.
-    fn payload_columns(&self) -> Vec<&str> {
-        let mut columns = Vec::new();
-        for sql in self.l.job.queue.iter().chain(&self.l.job.kind) {
-            if sql.contains('(') && self.has_costly_types() {
-                columns.extend(columns_of_row(sql));
-            }
-        }
-        columns
-    }
-
-    /// The numbers by which types are looked up in other tables. Grouping by them saves a lookup for each row.
-    fn type_columns(&self) -> Vec<&str> {
-        let job = &self.l.job;
-        let mut columns = Vec::new();
-        let mut has_lookup = false;
-        for sql in job.queue.iter().chain(&job.kind) {
-            has_lookup |= sql.starts_with("(select ");
-            for word in sql.split(|c: char| !c.is_alphanumeric() && !"_.\"*".contains(c)) {
-                if word != "t" && !word.starts_with("t.") {
-                    continue;
-                }
-                let column = word.trim_start_matches("t.");
-                if word == job.id || !self.types.integers.iter().any(|name| name == column) {
-                    return Vec::new();
-                }
-                if !columns.contains(&column) {
-                    columns.push(column);
-                }
-            }
-        }
-        if has_lookup { columns } else { Vec::new() }
     }
 }
 
