@@ -45,7 +45,10 @@ async fn r_and_enter_release_an_expired_lease_and_write_the_audit_log() {
     });
     screen.press("r");
     screen.wait("the popup with the worker", |t| {
-        t.contains("Release job 1") && t.contains("gone, lease expired") && t.contains("Enter confirm")
+        t.contains("Release job 1")
+            && t.contains("Its lease expired")
+            && t.contains("If gone still runs the job")
+            && t.contains("Enter confirm")
     });
     screen.press("\r");
     wait_until("job 1 is ready again", DEADLINE, async || (state(&db, 1).await == "ready").then_some(()))
