@@ -50,6 +50,7 @@ fn the_screens_show_a_recording() {
             let ran = run(&["screenshot", &path(commit, "recording.jsonl"), "--screen", screen], &[], "");
             assert!(ran.code == 0 && ran.err.is_empty(), "{commit}: {}", ran.err);
             assert!(ran.out.contains(shown), "{commit}: screen {screen} doesn't show {shown}");
+            assert!(!ran.out.contains(">choose<"), "{commit}: the list of queues hides screen {screen}");
         }
     }
 }

@@ -109,6 +109,10 @@ impl Picture {
         playback.go(&mut app, at);
         let now = playback.now();
         update(&mut app, Msg::Resize(self.size.0, self.size.1), now);
+        // With many queues, a dashboard opens with their list, which would take the screen's number as text.
+        if app.dialog().is_some() {
+            update(&mut app, Msg::Key(Key::Esc), now);
+        }
         for c in self.keys.chars() {
             let key = if c == '\n' { Key::Enter } else { Key::Char(c) };
             // A recording has no server, but it may have the list that the key asks for.
