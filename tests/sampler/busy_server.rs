@@ -55,17 +55,16 @@ async fn a_slow_read_of_the_ends_rests_while_jobs_are_late() {
     let (db, client) = with_jobs(30).await;
     run(&client, "update pgwake.jobs set run_at = now() - interval '1 h'").await;
     let mut sampler = watch_view(&db, &client, "(select pg_sleep(0.07)) is not null").await;
-    // The first read plans its statements, and the second could be slow by chance.
+    // A rest takes two timed reads in a row. A read that plans its statements isn't timed, and plans may be made anew.
     let mut reads = Vec::new();
-    wait_until("three reads of the ends, and five seconds", DEADLINE, async || {
+    wait_until("five seconds without a read of the ends", DEADLINE, async || {
         let sample = next(&mut sampler).await;
         reads.extend(sample.activity.attempts.at());
         reads.dedup();
-        (reads.len() >= 3 && (sample.taken_at - reads[2]).num_seconds() >= 5).then_some(())
+        assert!(reads.len() <= 9, "no rest after any of {reads:?}");
+        (reads.len() >= 3 && (sample.taken_at - *reads.last()?).num_seconds() >= 5).then_some(())
     })
     .await;
-    // A read gets a hundredth of the time. A slow machine may have come as far as the fourth.
-    assert!(reads.get(3).is_none_or(|fourth| (*fourth - reads[2]).num_seconds() >= 5), "{reads:?}");
 }
 
 #[tokio::test]
