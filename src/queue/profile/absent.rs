@@ -1,7 +1,5 @@
 //! What a profile lacks. Its public fields are texts, so a typed null stands in for a column that isn't there.
 
-use super::library::Library;
-
 pub(in crate::queue) fn no_time() -> String {
     "null::timestamptz".to_owned()
 }
@@ -18,22 +16,8 @@ pub(super) fn is_absent(sql: &str) -> bool {
     }
 }
 
-fn given(sql: &String) -> Option<&String> {
+pub(super) fn given(sql: &String) -> Option<&String> {
     if is_absent(sql) { None } else { Some(sql) }
-}
-
-impl Library {
-    pub(in crate::queue) fn due_time(&self) -> Option<&String> {
-        given(&self.job.run_at)
-    }
-
-    pub(in crate::queue) fn lease_end(&self) -> Option<&String> {
-        given(&self.lease.until)
-    }
-
-    pub(in crate::queue) fn lease_holder(&self) -> Option<&String> {
-        given(&self.lease.holder)
-    }
 }
 
 #[cfg(test)]

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Deserializer, Serialize};
 
-use super::absent::{is_absent, no_text, no_time};
+use super::absent::{given, is_absent, no_text, no_time};
 use super::claim::{ClaimKeys, ClaimPatterns};
 use super::sections::{
     ArgumentsSql, BlockedSql, HistorySql, JobLogSql, LookupSql, PollSql, RecurringSql, SessionsSql,
@@ -392,6 +392,18 @@ impl Library {
 
     pub(in crate::queue) fn shows_other_states(&self) -> bool {
         self.other_states.unwrap_or(self.is_of_application() && self.job.status.is_some())
+    }
+
+    pub(in crate::queue) fn due_time(&self) -> Option<&String> {
+        given(&self.job.run_at)
+    }
+
+    pub(in crate::queue) fn lease_end(&self) -> Option<&String> {
+        given(&self.lease.until)
+    }
+
+    pub(in crate::queue) fn lease_holder(&self) -> Option<&String> {
+        given(&self.lease.holder)
     }
 
     /// Whether its times may lack a zone.
