@@ -4,12 +4,10 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::search_dialects::translate;
 use super::times::{BadTime, parse_range_at};
-use crate::model::search_terms::{SearchTerms, is_filler, is_one_of, split_field, split_words, unquoted};
+use crate::model::search_terms::{is_filler, is_one_of, split_field, split_words, unquoted};
 use crate::model::{JobQuery, Moment};
 
 pub(crate) const MAX_SEARCH_CHARS: usize = 200;
-/// The server plans a large condition for each word, so many words take seconds even on an empty table.
-const MOST_TERMS: usize = 32;
 /// As in `between yesterday 3 pm UTC and today 4 am UTC`.
 const MOST_WORDS_OF_A_TIME: usize = 10;
 const AROUND: TimeDelta = TimeDelta::minutes(15);
@@ -22,10 +20,6 @@ pub(crate) enum BadSearch {
     Empty,
     #[error("a search has at most {MAX_SEARCH_CHARS} characters; leave some words out")]
     TooLong,
-    #[error(
-        "a search has at most {MOST_TERMS} different words; leave some out, or put an error's text in quotes"
-    )]
-    TooManyWords,
     #[error("this has two times; give one range, as in 3:00-3:15, or put text in quotes")]
     TwoTimes,
     #[error("give the zone as UTC or as an offset, as in 03:00 +01")]
@@ -75,9 +69,6 @@ pub(crate) fn parse_search(text: &str, now: DateTime<Utc>) -> Result<JobQuery, B
     let [since, before] = Moment::range(range[0], range[1], now);
     if since.zip(before).is_some_and(|(since, before)| before < since) {
         return Err(BadTime::Reversed.into());
-    }
-    if SearchTerms::parse(&others.join(" ")).terms.len() > MOST_TERMS {
-        return Err(BadSearch::TooManyWords);
     }
     let query = if others.is_empty() { JobQuery::default() } else { JobQuery::search(&others.join(" ")) };
     Ok(match is_added {
@@ -148,7 +139,7 @@ fn parse_span(text: &str, now: DateTime<Utc>) -> Result<Range, BadTime> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::search_terms::Term;
+    use crate::model::search_terms::{SearchTerms, Term};
 
     fn now() -> DateTime<Utc> {
         "2026-03-10T12:00:00Z".parse().unwrap()
@@ -189,9 +180,9 @@ mod tests {
     }
 
     #[test]
-    fn many_words_are_refused_unless_they_repeat() {
+    fn many_words_are_taken_and_each_counts_once() {
         let letters: String = ('a'..='z').chain('A'..='Z').flat_map(|letter| [letter, ' ']).collect();
-        assert_eq!(parse_search(&letters, now()), Err(BadSearch::TooManyWords));
+        assert!(parse_search(&letters, now()).is_ok());
         let repeated = parse_search(&"a b ".repeat(50), now()).unwrap();
         assert_eq!(SearchTerms::parse(&repeated.text.unwrap()).terms.len(), 2);
     }
