@@ -246,6 +246,11 @@ pub(crate) fn text_column(row: &tokio_postgres::Row, name: &str) -> Result<Optio
     Ok(column::<Option<LossyText>>(row, name)?.map(|text| text.0))
 }
 
+/// Reads a text by its name, as [`Fields::clean_text`] does.
+pub(crate) fn clean_column(row: &Row, name: &str) -> Result<Option<String>, Error> {
+    Ok(text_column(row, name)?.as_deref().map(clean))
+}
+
 /// Reads an array of texts by its name, as [`Fields::texts`] does.
 pub(crate) fn texts_column(row: &tokio_postgres::Row, name: &str) -> Result<Vec<String>, Error> {
     let texts = column::<Option<Vec<Option<LossyText>>>>(row, name)?;

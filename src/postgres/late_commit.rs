@@ -5,7 +5,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures_util::FutureExt;
 use tokio_postgres::Row;
-use tokio_postgres::types::Type;
 
 use super::error::Error;
 use super::{DEADLINE, Param, Session};
@@ -19,7 +18,7 @@ const RESTORE_PATH: &str =
 /// A statement that a transaction may run, with the types of its parameters.
 pub(crate) struct Planned<'a> {
     pub sql: &'a str,
-    pub types: Vec<Type>,
+    pub types: Vec<&'a str>,
 }
 
 /// While it exists, the connection takes no guest. Dropping it rolls back what wasn't committed.
@@ -49,8 +48,7 @@ impl Session {
     pub(crate) async fn begin_for(&self, statements: &[Planned<'_>]) -> Result<Transaction<'_>, Error> {
         let mut guards = String::new();
         for Planned { sql, types } in statements {
-            let types: Vec<&str> = types.iter().map(Type::name).collect();
-            guards += &Box::pin(self.approve(sql, &types)).await?.to_sql();
+            guards += &Box::pin(self.approve(sql, types)).await?.to_sql();
         }
         let is_shared = Arc::strong_count(&self.client) > 1;
         let transaction =

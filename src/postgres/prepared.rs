@@ -96,6 +96,19 @@ impl TextRow {
     pub fn is_true(&self, i: usize) -> bool {
         self.cell(i) == Some("t")
     }
+
+    /// `None` for a null, and if the row has no such column.
+    pub(crate) fn text_in(&self, column: &str) -> Option<&str> {
+        self.0.get(self.0.columns().iter().position(|known| known.name() == column)?)
+    }
+
+    pub(crate) fn number_in<T: std::str::FromStr>(&self, column: &str) -> Option<T> {
+        self.text_in(column)?.parse().ok()
+    }
+
+    pub(crate) fn is_true_in(&self, column: &str) -> bool {
+        self.text_in(column) == Some("t")
+    }
 }
 
 #[derive(Debug, Default)]

@@ -13,6 +13,7 @@ mod plans;
 pub mod profile;
 mod schema;
 mod sql;
+mod statement;
 mod work;
 
 use std::sync::Arc;
@@ -73,23 +74,11 @@ pub(crate) use work::{
 };
 
 use crate::model::{JobAction, QueueFacts, WriteNeed};
-use crate::postgres::Param;
 use crate::text::clean;
 use profile::{Doubt, Library, Profile};
 
 /// Number of queues whose statements are sent at once. A statement's time limit includes the wait for those before it.
 pub(crate) const BATCH: usize = 64;
-
-/// Drops the trailing parameters that `sql` doesn't use, for example when there is no audit table.
-fn used_params<'a, 'b>(sql: &str, params: &'a [Param<'b>]) -> &'a [Param<'b>] {
-    let after_signs: Vec<&str> = sql.split('$').skip(1).collect();
-    let is_used = |n: &usize| {
-        let digits = n.to_string();
-        after_signs.iter().any(|text| text.starts_with(&digits))
-    };
-    let used = (1..=params.len()).rev().find(is_used).unwrap_or(0);
-    &params[..used]
-}
 
 /// Sorts numeric ids by value, and before all other ids. Those are sorted by length and then as text.
 pub fn compare_ids(a: &str, b: &str) -> std::cmp::Ordering {
@@ -362,6 +351,10 @@ impl Queue {
 
     /// [`Queue::statements`], and the variants and helpers that `pgwake profile check` doesn't show.
     pub fn all_statements(&self) -> Vec<(String, &str)> {
-        [self.inner.sql.named(), self.inner.sql.internal()].concat()
+        let mut all = self.statements();
+        for (name, statement) in self.inner.sql.internal() {
+            all.push((name, statement.text()));
+        }
+        all
     }
 }

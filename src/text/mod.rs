@@ -27,9 +27,7 @@ pub use ident::{
 };
 pub use secret::{holds_secret, without_secrets};
 pub use statement::without_literals;
-pub(crate) use statement::{
-    assigned_columns, bare_code, columns_of_row, parameters_of, replace_code, replace_first_parameter,
-};
+pub(crate) use statement::{assigned_columns, bare_code, columns_of_row, replace_code};
 pub(crate) use statement_pattern::{StatementPattern, StatementWords};
 pub(crate) use time::parse_long_time;
 pub use time::{keep_text, parse_keep, parse_time, time_text};

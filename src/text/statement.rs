@@ -1,6 +1,4 @@
-//! Splits SQL into tokens, to hide the data in statements of other sessions and to find parameters.
-
-use std::collections::BTreeSet;
+//! Splits SQL into tokens, to hide the data in statements of other sessions and to find the columns that our own SQL names.
 
 const HIDDEN: &str = "'…'";
 
@@ -16,11 +14,6 @@ pub fn without_literals(sql: &str) -> String {
         }
     }
     out
-}
-
-/// Replaces `$1` by an expression, but not inside a name, a literal or a comment.
-pub(crate) fn replace_first_parameter(sql: &str, expression: &str) -> String {
-    replace_code(sql, "$1", expression)
 }
 
 /// Replaces whole tokens by an expression, but not inside a name, a literal or a comment.
@@ -52,18 +45,6 @@ pub(crate) fn bare_code(sql: &str) -> String {
         out += if is_quoted || is_comment { " " } else { token };
     }
     out
-}
-
-/// The numbers of the parameters that our own SQL uses.
-pub(crate) fn parameters_of(sql: &str) -> BTreeSet<usize> {
-    let code = bare_code(sql);
-    let mut numbers = BTreeSet::new();
-    for word in code.split(|c| !is_name(c)) {
-        if let Some(Ok(number @ 1..)) = word.strip_prefix('$').map(str::parse::<u8>) {
-            numbers.insert(number.into());
-        }
-    }
-    numbers
 }
 
 /// The columns of the row `t` that an expression reads, as it spells them.

@@ -58,8 +58,7 @@ async fn the_schema_file_is_that_of_a_migrated_database() {
 async fn the_statement_files_of_pgwakes_queues_are_current() {
     for name in ["jobs", "outbox"] {
         let (_db, _session, queue) = with_queue(name).await;
-        let title =
-            format!("pgwake's statements on the queue {name}. src/queue/sql describes their parameters.");
+        let title = format!("pgwake's statements on the queue {name}.");
         keep_current(name, &title, &statements(&queue), str::to_owned);
     }
 }
@@ -69,7 +68,7 @@ async fn the_statement_file_of_a_library_is_current() {
     let db = database().await;
     run(&db.connect().await, include_str!("../libraries/fixtures/river.sql")).await;
     let queues = open_all(&session(&db).await, &[builtin("river").unwrap().unwrap()]).await.unwrap();
-    let title = "pgwake's statements on a table of River. src/queue/sql describes their parameters.";
+    let title = "pgwake's statements on a table of River.";
     keep_current("river", title, &statements(&queues[0]), str::to_owned);
 }
 

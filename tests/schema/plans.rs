@@ -25,10 +25,35 @@ fn statement(queue: &Queue, name: &str) -> String {
     all.iter().find(|(n, _)| *n == name).unwrap_or_else(|| panic!("no statement {name}")).1.to_owned()
 }
 
-/// The plan of one of the queue's statements, when the session runs it as a prepared statement.
-async fn kept(session: &Session, queue: &Queue, name: &str, args: &[Arg<'_>]) -> String {
+/// The type of each parameter, as the statement casts it.
+fn types_of(sql: &str) -> Vec<&str> {
+    let mut types = Vec::new();
+    while let Some((_, rest)) = sql.split_once(&format!("${}::", types.len() + 1)) {
+        types.push(rest.split(|c: char| !c.is_alphanumeric() && !"[]".contains(c)).next().unwrap());
+    }
+    types
+}
+
+/// The plan that a session keeps for one of the queue's statements. It's the same for all values.
+async fn kept(session: &Session, queue: &Queue, name: &str) -> String {
     let sql = statement(queue, name);
-    session.explain_prepared(&sql, args).await.unwrap_or_else(|e| panic!("{name}: {e}\n{sql}"))
+    let args: Vec<Arg<'_>> = types_of(&sql).into_iter().map(|of| Arg::Sql(of, "null")).collect();
+    session.explain_prepared(&sql, &args).await.unwrap_or_else(|e| panic!("{name}: {e}\n{sql}"))
+}
+
+/// The plan of a statement with a filter that leaves no job out. With `live`, the first flag is set.
+async fn unfiltered(client: &Client, queue: &Queue, name: &str, mut live: bool) -> String {
+    let sql = statement(queue, name);
+    let mut params: Vec<(&(dyn ToSql + Sync), Type)> = Vec::new();
+    for of in types_of(&sql) {
+        params.push(match of {
+            "int8" => (&1000_i64, Type::INT8),
+            "bool" if std::mem::take(&mut live) => (&true, Type::BOOL),
+            "bool" => (&false, Type::BOOL),
+            _ => (&None::<&str>, Type::TEXT),
+        });
+    }
+    plan(client, queue, name, &params).await
 }
 
 /// Inserts 100,000 jobs, spread over all states. With `stale`, the statistics still describe the empty table.
@@ -76,21 +101,13 @@ async fn check(table: &str, stale: bool) {
     fill(&client, table, stale).await;
     let what = |name: &str| format!("{name} on {table}, stale: {stale}");
 
-    let recent = 1e9;
-    for mark in [f64::NEG_INFINITY, recent] {
-        let which = [Arg::Texts(&[]), Arg::Texts(&[]), Arg::Int(0)];
-        let token = Arg::Text("00000000-0000-0000-0000-000000000000");
-        let mut claim = vec![Arg::Int(10), Arg::Text("w"), Arg::Float(120.0), Arg::Float(mark), token];
-        claim.extend(which);
-        let earliest = [&[Arg::Float(mark)], &which[..]].concat();
-        for (name, args) in [("claim", &claim), ("earliest", &earliest)] {
-            let text = kept(&session, &queue, name, args).await;
-            // A sort is fine here, because it covers only the first few waiting and expired jobs.
-            for index in ["place", "leased"] {
-                assert!(text.contains(&format!("using {table}_{index}")), "{name}\n{text}");
-            }
-            assert!(!text.contains("Seq Scan on"), "{name}\n{text}");
+    for name in ["claim", "earliest"] {
+        let text = kept(&session, &queue, name).await;
+        // A sort is fine here, because it covers only the first few waiting and expired jobs.
+        for index in ["place", "leased"] {
+            assert!(text.contains(&format!("using {table}_{index}")), "{name}\n{text}");
         }
+        assert!(!text.contains("Seq Scan on"), "{name}\n{text}");
     }
     let head = (&f64::NEG_INFINITY as &(dyn ToSql + Sync), Type::FLOAT8);
     for (name, params) in [("oldest_ready", vec![head.clone()]), ("next_scheduled", Vec::new())] {
@@ -100,51 +117,24 @@ async fn check(table: &str, stale: bool) {
     }
     // The sampler uses one plan for all marks, so the mark must be an index condition. Behind an old snapshot,
     // the index may have a million dead entries before the mark.
-    let (limit, mark) = (Arg::Int(1000), Arg::Float(recent));
-    let counts = [limit, mark, mark, limit, Arg::Ints(&[10_001; 7])];
-    for (name, args) in [
-        ("oldest_ready", &[mark][..]),
-        ("counts_from_marks", &counts),
-        ("leases", &[limit, mark]),
-        ("locked_rows", &[limit, mark]),
-    ] {
-        let text = kept(&session, &queue, name, args).await;
+    for name in ["oldest_ready", "counts_from_marks", "leases", "locked_rows"] {
+        let text = kept(&session, &queue, name).await;
         let marks: Vec<&str> = text.lines().filter(|line| line.contains("to_timestamp")).collect();
         let is_bound = marks.iter().all(|line| line.contains("Index Cond"));
         assert!(!marks.is_empty() && is_bound, "{}\n{text}", what(name));
     }
-    let text = plan(&client, &queue, "leases", &[(&1000_i64, Type::INT8), head.clone()]).await;
+    let text = plan(&client, &queue, "leases", &[head.clone(), (&1000_i64, Type::INT8)]).await;
     // With stale statistics the planner may sort the leased rows, but it never reads the other rows.
     assert!(text.contains(&format!(" {table}_leased")), "{text}");
     assert!(!text.contains("Seq Scan") && (stale || !text.contains("Sort")), "{}\n{text}", what("leases"));
-    let text = kept(&session, &queue, "counts", &counts).await;
+    let text = kept(&session, &queue, "counts").await;
     let by_index = text.contains(&format!("using {table}_")) || text.contains(&format!("on {table}_"));
     assert!(by_index && !text.contains(&format!("Seq Scan on {table}")), "{}\n{text}", what("counts"));
-    let which: &[(&(dyn ToSql + Sync), Type)] = &[
-        (&1000_i64, Type::INT8),
-        (&None::<&str>, Type::TEXT),
-        (&None::<&[String]>, Type::TEXT_ARRAY),
-        (&None::<&str>, Type::TEXT),
-        (&None::<f64>, Type::FLOAT8),
-        (&None::<&str>, Type::TEXT),
-        (&false, Type::BOOL),
-        (&None::<std::time::SystemTime>, Type::TIMESTAMPTZ),
-        (&None::<std::time::SystemTime>, Type::TIMESTAMPTZ),
-        (&None::<&str>, Type::TEXT),
-        (&None::<&str>, Type::TEXT),
-        (&None::<std::time::SystemTime>, Type::TIMESTAMPTZ),
-        (&None::<std::time::SystemTime>, Type::TIMESTAMPTZ),
-        (&None::<&str>, Type::TEXT),
-        (&false, Type::BOOL),
-        (&false, Type::BOOL),
-    ];
     for name in ["match_release", "match_retry", "match_give_up", "match_run_now"] {
-        let text = plan(&client, &queue, name, which).await;
+        let text = unfiltered(&client, &queue, name, false).await;
         assert!(!text.contains(&format!("Seq Scan on {table}")), "{}\n{text}", what(name));
     }
-    let mut listed = which.to_vec();
-    listed[6] = (&true, Type::BOOL);
-    let text = plan(&client, &queue, "jobs", &listed).await;
+    let text = unfiltered(&client, &queue, "jobs", true).await;
     assert!(!text.contains(&format!("Seq Scan on {table}")), "{}\n{text}", what("jobs"));
     // Manual actions find their rows by ctid.
     let change: &[(&(dyn ToSql + Sync), Type)] = &[
@@ -164,40 +154,21 @@ async fn check(table: &str, stale: bool) {
     }
 
     // Statements that match id and token use the primary key, whatever the batch size.
-    for n in [1, 10, 100] {
-        let ids: Vec<String> = (1..=n).map(|i| (i * 10 - 2).to_string()).collect();
-        let tokens: Vec<String> =
-            ids.iter().map(|_| "00000000-0000-0000-0000-000000000000".to_owned()).collect();
-        let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
-        let tokens: Vec<&str> = tokens.iter().map(String::as_str).collect();
-        let (delays, refunds) = (vec![1.0; n], vec![0; n]);
-        for (name, more) in [
-            ("done", vec![]),
-            ("done_at_once", vec![]),
-            ("remove", vec![]),
-            ("remove_at_once", vec![]),
-            ("still", vec![]),
-            ("still_alive", vec![]),
-            ("renew", vec![Arg::Float(120.0)]),
-            ("failed", vec![Arg::Texts(&tokens), Arg::Floats(&delays)]),
-            ("defer", vec![Arg::Texts(&tokens), Arg::Floats(&delays)]),
-            ("give_back", vec![Arg::Ints(&refunds)]),
-        ] {
-            let args: Vec<_> = [Arg::Texts(&ids), Arg::Texts(&tokens)].into_iter().chain(more).collect();
-            let text = kept(&session, &queue, name, &args).await;
-            assert!(text.contains(&format!("using {table}_pkey")), "{name} of {n}\n{text}");
-            assert!(!text.contains(&format!("Seq Scan on {table}")), "{name} of {n}\n{text}");
-            let others = [format!("{table}_due"), format!("{table}_leased"), format!("{table}_failed")];
-            assert!(!others.iter().any(|index| text.contains(index)), "{name} of {n}\n{text}");
-        }
+    for name in
+        "done done_at_once remove remove_at_once still still_alive renew failed defer give_back".split(' ')
+    {
+        let text = kept(&session, &queue, name).await;
+        assert!(text.contains(&format!("using {table}_pkey")), "{name}\n{text}");
+        assert!(!text.contains(&format!("Seq Scan on {table}")), "{name}\n{text}");
+        let others = [format!("{table}_due"), format!("{table}_leased"), format!("{table}_failed")];
+        assert!(!others.iter().any(|index| text.contains(index)), "{name}\n{text}");
     }
     // Pruning reads a page of rows by primary key, then deletes the old ones by ctid.
-    for (name, after) in [("prune", None), ("prune_after", Some(Arg::Text("5000")))] {
-        let args: Vec<_> = [Arg::Int(1000), Arg::Float(60.0)].into_iter().chain(after).collect();
-        let text = kept(&session, &queue, name, &args).await;
+    for name in ["prune", "prune_after"] {
+        let text = kept(&session, &queue, name).await;
         assert!(text.contains(&format!("using {table}_pkey on {table} t")), "{}\n{text}", what(name));
         assert!(text.contains("Limit ") && text.contains("Tid Scan"), "{}\n{text}", what(name));
-        assert_eq!(text.contains("Index Cond: (id >"), after.is_some(), "{}\n{text}", what(name));
+        assert_eq!(text.contains("Index Cond: (id >"), name == "prune_after", "{}\n{text}", what(name));
         let others = [format!("Seq Scan on {table}"), format!("{table}_due"), format!("{table}_failed")];
         assert!(!others.iter().any(|other| text.contains(other)), "{}\n{text}", what(name));
     }

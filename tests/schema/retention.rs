@@ -144,7 +144,7 @@ async fn pruning_skips_locked_rows_and_locks_only_rows_it_deletes() {
     other.batch_execute("rollback").await.unwrap();
     // Prune in a transaction that stays open, to check that only the deleted row is locked.
     let sql = queue.statements().iter().find(|(n, _)| *n == "prune").unwrap().1.to_owned();
-    let sql = sql.replace("$1", "1000").replace("$2", "3600");
+    let sql = sql.replace("$1::float8", "3600").replace("$2::int8", "1000");
     other.batch_execute(&format!("begin; {sql}")).await.unwrap();
     let free = "select count(*) from (select from pgwake.jobs for update skip locked) t";
     assert_eq!(number(&client, free).await, 6);

@@ -19,7 +19,7 @@ use pgwake::worker::Setup;
 const TEN_MBIT: f64 = 1.25e6;
 const FAST: f64 = 1e9;
 /// Text that matches only claims: no other statement has the worker name and the lease length as adjacent arguments.
-const CLAIM: &str = "'w', '120', ";
+const CLAIM: &str = "'120', 'w'";
 
 async fn link(bytes_per_second: f64) -> Link {
     let socket = server().socket_dir().join(format!(".s.PGSQL.{}", server().port()));

@@ -11,12 +11,12 @@ with due as materialized (
            coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
            t."locked_until" as lease_end
     from "pgwake"."jobs" t
-    where t."status" = 'ready' and t."run_at" <= now() and t."run_at" >= to_timestamp($4::float8)
-      and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
-        or t."id"::text <> all ($6::text[]) and coalesce(t."job_type"::text, '') <> all ($7::text[])
-        and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+    where t."status" = 'ready' and t."run_at" <= now() and t."run_at" >= to_timestamp($1::float8)
+      and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
+        or t."id"::text <> all ($2::text[]) and coalesce(t."job_type"::text, '') <> all ($3::text[])
+        and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
     order by t."run_at", t."id"
-    limit $1 for no key update skip locked
+    limit $5::int8 for no key update skip locked
   )
   select r.* from (
     select w.* from w
@@ -29,22 +29,22 @@ with due as materialized (
              coalesce((t."status" = 'running') and (t."attempts" >= least(2, t."max_attempts" - 1)), false) as suspect,
              t."locked_until" as lease_end
       from "pgwake"."jobs" t
-      where t."status" = 'running' and t."locked_until" <= now() and t."locked_until" >= to_timestamp($4::float8)
-        and ((select cardinality($6::text[]) + cardinality($7::text[]) + $8::int8 = 0)
-          or t."id"::text <> all ($6::text[]) and coalesce(t."job_type"::text, '') <> all ($7::text[])
-          and ($8::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
-        and t."locked_until" <= coalesce((select max(w.due) from w having count(*) >= $1), 'infinity')
+      where t."status" = 'running' and t."locked_until" <= now() and t."locked_until" >= to_timestamp($1::float8)
+        and ((select cardinality($2::text[]) + cardinality($3::text[]) + $4::int8 = 0)
+          or t."id"::text <> all ($2::text[]) and coalesce(t."job_type"::text, '') <> all ($3::text[])
+          and ($4::int8 = 0 or coalesce(pg_column_size(t."payload") <= 65536 and octet_length(t."payload"::text) <= 65536, true)))
+        and t."locked_until" <= coalesce((select max(w.due) from w having count(*) >= $5::int8), 'infinity')
       order by t."locked_until", t."id"
-      limit $1 for no key update skip locked
+      limit $5::int8 for no key update skip locked
     ) e
-  ) r order by r.due, r.id limit $1
+  ) r order by r.due, r.id limit $5::int8
 ), taken as (
   update "pgwake"."jobs" t
-  set "locked_until" = (select (now() + make_interval(secs => $3))),
+  set "locked_until" = (select (now() + make_interval(secs => $6::float8))),
       "status" = 'running'::text,
       "started_at" = now(),
-      "locked_by" = $2,
-      "lease_token" = (select $5::uuid),
+      "locked_by" = $7::text,
+      "lease_token" = (select $8::text::uuid),
       "attempts" = t."attempts" + 1
   from due d
   where t.ctid = d.at and t."id" = d.id and not d.exhausted and not d.suspect
@@ -67,15 +67,15 @@ with due as materialized (
   where t.ctid = d.at and t."id" = d.id and d.exhausted
   returning 1
 )
-select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end, k.key,
-       k.attempts, k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n, g.took,
-       not k.small or octet_length(k.payload) > 65536,
-       (select json_agg(d.id::text order by d.lease_end)::text from due d where d.suspect and not d.exhausted)
+select k.id, k.token, k.job_type, case when octet_length(k.payload) <= 65536 then k.payload end as payload, k.key,
+       k.attempts, k.max_attempts, g.until, k.expired, k.timed, k.due, k.idempotency_key, g.n as gave_up, g.took,
+       not k.small or octet_length(k.payload) > 65536 as is_payload_missing,
+       (select json_agg(d.id::text order by d.lease_end)::text from due d where d.suspect and not d.exhausted) as suspects
 from (
   select count(*)::text as n,
          (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
           from (select count(*) from taken) t) as took,
-         date_part('epoch', now() + make_interval(secs => $3))::text as until
+         date_part('epoch', now() + make_interval(secs => $6::float8))::text as until
   from gave_up
 ) g left join taken k on true
 where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c

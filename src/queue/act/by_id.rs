@@ -3,12 +3,13 @@
 use std::collections::{HashMap, HashSet};
 
 use tokio_postgres::Row;
-use tokio_postgres::types::Type;
 
 use crate::model::{JobFacts, JobState, ShownJob};
-use crate::postgres::{Error, Fields, Session, column};
+use crate::postgres::{Error, Session, column, text_column};
+use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::WANTED_IDS;
 use crate::queue::{Queue, shown_id};
-use crate::text::replace_first_parameter;
 
 /// Number of ids in one statement.
 const AT_ONCE: usize = 1_000;
@@ -65,12 +66,13 @@ impl Queue {
             true => Ok(None),
             false => read_shown_job(row, None).map(Some),
         };
+        let find = self.builder().for_each_id(LibraryBuilder::find_to_change);
         let ById { found: mut versions, mut malformed, mut shared } =
-            look_up(session, &self.inner.sql.find_to_change, ids, read_version).await?;
+            look_up(session, &find, ids, read_version).await?;
         shared.extend(versions.iter().filter(|(_, version)| version.is_none()).map(|(at, _)| *at));
         let mut found = HashMap::new();
         if !versions.is_empty() {
-            let details = look_up(session, &self.inner.sql.job, ids, |row| self.read_job(row)).await?;
+            let details = look_up(session, &self.each_job(), ids, |row| self.read_job(row)).await?;
             malformed.extend(details.malformed);
             for (at, facts) in details.found {
                 if let Some(shown) = versions.remove(&at).flatten() {
@@ -89,7 +91,7 @@ impl Queue {
         if self.inner.library.job.given_up.is_none() {
             return Ok(0);
         }
-        let sql = self.builder().find_given_up();
+        let sql = self.builder().for_each_id(LibraryBuilder::find_given_up);
         Ok(look_up(session, &sql, ids, |_| Ok(())).await?.found.len() as u64)
     }
 
@@ -99,22 +101,21 @@ impl Queue {
         session: &Session,
         ids: &[String],
     ) -> Result<HashSet<usize>, Error> {
-        Ok(look_up(session, &self.inner.sql.job, ids, |_| Ok(())).await?.found.into_keys().collect())
+        Ok(look_up(session, &self.each_job(), ids, |_| Ok(())).await?.found.into_keys().collect())
+    }
+
+    fn each_job(&self) -> Statement {
+        self.builder().for_each_id(|builder, id| builder.job_with_id(id, false))
     }
 }
 
-/// Runs `of_one`, a statement whose $1 is an id, for all `ids`.
+/// Runs a statement of [`LibraryBuilder::for_each_id`] for all `ids`.
 async fn look_up<T>(
     session: &Session,
-    of_one: &str,
+    for_each_id: &Statement,
     ids: &[String],
     read: impl Fn(&Row) -> Result<T, Error>,
 ) -> Result<ById<T>, Error> {
-    let sql = format!(
-        "select found.*, wanted.pgwake_n from unnest($1::text[]) with ordinality wanted(pgwake_id, pgwake_n)\n\
-         cross join lateral (\n{}\n) found",
-        replace_first_parameter(of_one, "wanted.pgwake_id")
-    );
     let mut all = ById { found: HashMap::new(), malformed: HashSet::new(), shared: HashSet::new() };
     let mut unreadable: HashSet<Form> = HashSet::new();
     let indexes: Vec<usize> = (0..ids.len()).collect();
@@ -127,10 +128,10 @@ async fn look_up<T>(
             continue;
         }
         let wanted: Vec<&str> = asked.iter().map(|at| ids[*at].as_str()).collect();
-        match session.query_patiently(&sql, &[(&wanted, Type::TEXT_ARRAY)]).await {
+        match for_each_id.rows_patiently(session, &[WANTED_IDS.is(&wanted)]).await {
             Ok(rows) => {
                 for row in rows {
-                    let number: i64 = row.field(row.len() - 1)?;
+                    let number: i64 = column(&row, "pgwake_n")?;
                     all.found.insert(asked[number as usize - 1], read(&row)?);
                 }
             }
@@ -150,6 +151,6 @@ async fn look_up<T>(
 }
 
 pub(super) fn read_shown_job(row: &Row, state: Option<JobState>) -> Result<ShownJob, Error> {
-    let id = row.text(0)?.as_deref().map(shown_id).unwrap_or_default();
-    Ok(ShownJob { id, place: row.field(1)?, version: row.field(2)?, state })
+    let id = text_column(row, "id")?.as_deref().map(shown_id).unwrap_or_default();
+    Ok(ShownJob { id, place: column(row, "place")?, version: column(row, "version")?, state })
 }

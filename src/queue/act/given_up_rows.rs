@@ -3,10 +3,12 @@
 use std::collections::HashSet;
 
 use tokio_postgres::Row;
-use tokio_postgres::types::{Json, Type};
+use tokio_postgres::types::Json;
 
 use super::saved::{Candidate, RowMark, SavedBatch};
 use crate::postgres::{Error, Transaction, column};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::SAVED_JOBS;
 
 /// The row of each job, as far as it's found.
 pub(super) struct Rows {
@@ -46,15 +48,16 @@ impl Rows {
 /// is one that it has kept open. Returns the number of the latter.
 pub(super) async fn mark_rows(
     transaction: &Transaction<'_>,
-    lookups: &[String],
+    lookups: &[Statement],
     batch: &mut SavedBatch,
 ) -> Result<u64, Error> {
     transaction.run_deferred_triggers().await?;
     let mut found = Rows::of(batch);
     let mut open = HashSet::new();
-    for sql in lookups {
+    for lookup in lookups {
         if !found.is_complete() {
-            let rows = transaction.query(sql, &[(&Json(&batch.jobs), Type::JSONB)]).await?;
+            let jobs = Json(&batch.jobs);
+            let rows = transaction.query(lookup.text(), &lookup.bind(&[SAVED_JOBS.is(&jobs)])?).await?;
             found.add(&rows, |row| row.is_given_up)?;
             for row in &rows {
                 let row = read_candidate(row)?;

@@ -4,13 +4,16 @@
 use std::collections::{BTreeMap, HashSet};
 
 use tokio_postgres::Row;
-use tokio_postgres::types::Type;
 
 use super::saved::Saver;
 use crate::model::{JobAction, JobState, ShownJob};
-use crate::postgres::{Error, Fields, Param, Session};
-use crate::queue::profile::{ActionCase, ActionSql, JOB_ID};
-use crate::queue::{Queue, used_params};
+use crate::postgres::{Error, Param, Session, column, texts_column};
+use crate::queue::Queue;
+use crate::queue::profile::{ActionCase, ActionSql};
+use crate::queue::statement::Named;
+use crate::queue::statement::parameters::{
+    HOW, LIVE, OPERATOR, PLACES, QUEUE_NAME, REASON, VERSIONS, WAKE, WANTED_IDS,
+};
 use crate::text::{clean, quote_literal};
 
 /// Number of jobs that one statement foresees.
@@ -126,14 +129,16 @@ pub(crate) struct FoundJobs {
     pub jobs: Vec<Found>,
 }
 
-/// Reads the arrays that start at column `at`: versions, indexes of skip rules and of outcome rules, and any jobs in the way.
-fn read_found(row: &Row, at: usize, action: &ActionSql) -> Result<Vec<Found>, Error> {
-    let skips: Vec<Option<i32>> = row.field(at + 1)?;
-    let outcomes: Vec<Option<i32>> = row.field(at + 2)?;
-    let others = if action.names_other_jobs() { row.texts(at + 3)? } else { Vec::new() };
+/// Reads the arrays of `sql/change/fates.sql`.
+fn read_found(row: &Row, action: &ActionSql) -> Result<Vec<Found>, Error> {
+    let skips: Vec<Option<i32>> = column(row, "skips")?;
+    let outcomes: Vec<Option<i32>> = column(row, "outcomes")?;
+    let others = if action.names_other_jobs() { texts_column(row, "in_the_way")? } else { Vec::new() };
     let index = |rule: Option<i32>| usize::try_from(rule?).ok();
     let mut found = Vec::new();
-    for (version, (skip, outcome)) in row.texts(at)?.into_iter().zip(skips.into_iter().zip(outcomes)) {
+    for (version, (skip, outcome)) in
+        texts_column(row, "versions")?.into_iter().zip(skips.into_iter().zip(outcomes))
+    {
         let outcome = index(outcome).and_then(|at| action.outcomes.get(at)).map(|rule| clean(&rule.says));
         let fate = match index(skip).and_then(|at| action.skip.get(at)) {
             Some(rule) => {
@@ -176,8 +181,7 @@ impl Queue {
         {
             return None;
         }
-        let jobs: Vec<String> =
-            ids.iter().map(|id| library.job.by_id.replace(JOB_ID, &quote_literal(id))).collect();
+        let jobs: Vec<String> = ids.iter().map(|id| library.by_id(&quote_literal(id))).collect();
         Some(clean(&format!("delete from {} t where {}", self.profile().relation(), jobs.join(" or "))))
     }
 
@@ -203,21 +207,15 @@ impl Queue {
     }
 
     pub(crate) fn case_sql(&self, case: ActionCase) -> &str {
-        &self.inner.sql.change[case as usize]
+        self.inner.sql.change[case as usize].text()
     }
 
     /// Counts the outcomes of retried jobs. Jobs that are done or deleted aren't counted.
     pub async fn outcomes(&self, session: &Session, jobs: &[ShownJob]) -> Result<Outcomes, Error> {
         let ids: Vec<&str> = jobs.iter().map(|job| job.id.as_str()).collect();
-        let sql = format!(
-            "select count(*) filter (where j.state in ('failed', 'cancelled') or j.state = 'scheduled' and j.due > now()),\n       \
-                    count(*) filter (where j.state in ('ready', 'running', 'blocked') or j.state = 'scheduled' and j.due <= now())\n\
-             from unnest($1::text[]) wanted(id)\ncross join lateral (\n{}\n) j(state)",
-            self.inner.sql.job.replace("$1", "wanted.id")
-        );
-        let row = session.query_one(&sql, &[(&ids, Type::TEXT_ARRAY)]).await?;
-        let number = |at| Ok::<_, Error>(u64::try_from(row.field::<i64>(at)?).unwrap_or(0));
-        Ok(Outcomes { failed: number(0)?, waiting: number(1)? })
+        let outcomes = self.builder().outcomes();
+        let row = outcomes.row(session, &[WANTED_IDS.is(&ids)]).await?;
+        Ok(Outcomes { failed: count(&row, "failed")?, waiting: count(&row, "waiting")? })
     }
 
     /// Finds out what the action would do to those of these jobs that are still as they were shown. Changes nothing.
@@ -235,9 +233,8 @@ impl Queue {
                 continue;
             }
             let (places, versions) = places_and_versions(jobs);
-            let params: [Param<'_>; 2] = [(&places, Type::TEXT_ARRAY), (&versions, Type::TEXT_ARRAY)];
-            let row = session.query_one(sql, &params).await?;
-            all.extend(read_found(&row, 0, self.case(case))?);
+            let row = sql.row(session, &[PLACES.is(&places), VERSIONS.is(&versions)]).await?;
+            all.extend(read_found(&row, self.case(case))?);
         }
         Ok(all)
     }
@@ -274,7 +271,7 @@ impl Queue {
         saver: Option<Saver<'_>>,
     ) -> Result<FoundJobs, Error> {
         let case = case_of(change.action, jobs);
-        let sql = self.case_sql(case);
+        let sql = &self.inner.sql.change[case as usize];
         if sql.is_empty() {
             return Ok(Default::default());
         }
@@ -284,23 +281,14 @@ impl Queue {
             (true, action) if action != JobAction::Release => "many",
             _ => "one",
         };
-        let name = self.name();
-        let params: [Param<'_>; 8] = [
-            (&places, Type::TEXT_ARRAY),
-            (&versions, Type::TEXT_ARRAY),
-            (&change.live, Type::BOOL),
-            (&change.wake, Type::BOOL),
-            (&how, Type::TEXT),
-            (&change.audit.operator, Type::TEXT),
-            (&change.audit.reason, Type::TEXT),
-            (&name, Type::TEXT),
-        ];
+        let mut values = self.values_of(&change, &how);
+        values.extend([PLACES.is(&places), VERSIONS.is(&versions)]);
         let row = match saver {
-            Some(saver) => self.give_up_saving(session, case, &params, saver).await?,
-            None => session.query_one(sql, used_params(sql, &params)).await?,
+            Some(saver) => self.give_up_saving(session, case, &values, saver).await?,
+            None => sql.row(session, &values).await?,
         };
         let changed = read_counts(&row)?;
-        let mut found = read_found(&row, 3, self.case(case))?;
+        let mut found = read_found(&row, self.case(case))?;
         let mut tried: Vec<&mut Found> =
             found.iter_mut().filter(|job| matches!(job.fate, Fate::Changed { .. })).collect();
         if changed.jobs == 0 {
@@ -315,12 +303,30 @@ impl Queue {
         }
         Ok(FoundJobs { changed, jobs: found })
     }
+
+    /// The values of a change, other than its jobs.
+    pub(super) fn values_of<'a>(&'a self, change: &'a Change<'_>, how: &'a &str) -> Vec<Named<Param<'a>>> {
+        vec![
+            LIVE.is(&change.live),
+            WAKE.is(&change.wake),
+            HOW.is(how),
+            OPERATOR.is(&change.audit.operator),
+            REASON.is(&change.audit.reason),
+            QUEUE_NAME.is(&self.profile().name),
+        ]
+    }
 }
 
-/// Reads the three counts with which the result of a change begins.
 pub(super) fn read_counts(row: &Row) -> Result<Changed, Error> {
-    let number = |at| Ok::<_, Error>(u64::try_from(row.field::<i64>(at)?).unwrap_or(0));
-    Ok(Changed { jobs: number(0)?, found: number(1)?, wakeups: number(2)? })
+    Ok(Changed {
+        jobs: count(row, "changed")?,
+        found: count(row, "found")?,
+        wakeups: count(row, "wakeups")?,
+    })
+}
+
+fn count(row: &Row, name: &str) -> Result<u64, Error> {
+    Ok(column::<i64>(row, name)?.unsigned_abs())
 }
 
 fn case_of(action: JobAction, jobs: &[ShownJob]) -> ActionCase {

@@ -4,11 +4,11 @@ use chrono::{DateTime, Utc};
 
 use super::by_id::read_shown_job;
 use crate::model::{JobAction, JobMatch, JobState, ShownJob};
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Session, clean_column, column, text_column};
+use crate::queue::Queue;
+use crate::queue::observe::FilterValues;
 use crate::queue::plans::Part;
 use crate::queue::profile::ActionCase;
-use crate::queue::sql::filter_params::FilterValues;
-use crate::queue::{Queue, used_params};
 
 #[derive(Clone, Debug)]
 pub(crate) struct Matched {
@@ -110,7 +110,7 @@ impl Queue {
     ) -> Result<Matches, Error> {
         let conditions = self.conditions(session, only).await?;
         let values = FilterValues { limit, ..conditions.values.clone() };
-        let params = values.params();
+        let values = values.named();
         let (builder, missing) = (self.builder(), &self.inner.missing);
         let mut found = Matches::default();
         for candidates in candidates {
@@ -121,13 +121,13 @@ impl Queue {
             if sql.is_empty() {
                 continue;
             }
-            for row in session.query_patiently(&sql, used_params(&sql, &params)).await? {
-                found.more |= row.field::<bool>(4)?;
-                let error = row.text(6)?.unwrap_or_default();
-                let job = read_shown_job(&row, JobState::from_word(row.field(5)?))?;
-                if row.field(3)? && conditions.accept(&job.id, job.state, &error) {
-                    let job_type = row.clean_text(7)?.unwrap_or_default();
-                    found.jobs.push(Matched { job, job_type, added: row.field(8)? });
+            for row in sql.rows_patiently(session, &values).await? {
+                found.more |= column::<bool>(&row, "is_last")?;
+                let error = text_column(&row, "error")?.unwrap_or_default();
+                let job = read_shown_job(&row, JobState::from_word(column(&row, "state")?))?;
+                if column(&row, "fits")? && conditions.accept(&job.id, job.state, &error) {
+                    let job_type = clean_column(&row, "kind")?.unwrap_or_default();
+                    found.jobs.push(Matched { job, job_type, added: column(&row, "added")? });
                 }
             }
         }

@@ -9,7 +9,6 @@ mod pause;
 mod saved;
 mod sql;
 mod undo;
-mod undo_sql;
 
 pub(crate) use by_id::ById;
 pub use job_actions::{Audit, Change, Changed, Outcomes};

@@ -1,9 +1,9 @@
 //! Pauses and resumes a type or a queue.
 
-use tokio_postgres::types::Type;
-
-use crate::postgres::{Error, Param, Session};
-use crate::queue::{Queue, used_params};
+use crate::postgres::{Error, Session};
+use crate::queue::Queue;
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{JOB_TYPE, OPERATOR};
 
 impl Queue {
     /// Pauses a type, or resumes it if `by` is `None`. An empty type means all types. Returns whether anything changed.
@@ -18,7 +18,7 @@ impl Queue {
         }
         let sql = self.pauses_sql()?;
         let sql = if by.is_some() { &sql.pause } else { &sql.resume };
-        let params: [Param<'_>; 2] = [(&job_type, Type::TEXT), (&by, Type::TEXT)];
-        Ok(!session.query(sql, used_params(sql, &params)).await?.is_empty())
+        let statement = Statement::numbered(&[JOB_TYPE, OPERATOR], sql);
+        Ok(!statement.rows(session, &[JOB_TYPE.is(&job_type), OPERATOR.is(&by)]).await?.is_empty())
     }
 }

@@ -8,13 +8,28 @@ use tokio_postgres::types::{Json, Type};
 use super::given_up_rows::{Rows, mark_rows};
 use super::job_actions::{Change, Fate, Found, FoundJobs, read_counts};
 use super::saved::{Candidate, Restorable, SavedBatch, SavedColumn, Saver, UndoColumns, UndoPlan};
-use super::undo_sql::{COLUMNS, Lookup, WAS_ROLLED_BACK};
+use super::sql::Lookup;
 use crate::model::{JobAction, ShownJob};
 use crate::postgres::{Error, Fields, Param, Planned, Session, column};
+use crate::queue::Queue;
 use crate::queue::profile::ActionCase;
 use crate::queue::sql::IdForm;
-use crate::queue::{Queue, used_params};
+use crate::queue::statement::Named;
+use crate::queue::statement::parameters::{SAVED_JOBS, VERSIONS};
 use crate::text::{assigned_columns, clean, columns_of_row, quote_ident};
+
+/// $1 the table.
+const COLUMNS: &str = "\
+select a.attname::text as name, format_type(a.atttypid, -1) as type_name, y.typcategory = 'D' as is_time,
+       y.typname in ('timestamp', 'timestamptz') and a.atttypmod <> 0 as is_fine_time
+from pg_attribute a join pg_type y on y.oid = a.atttypid
+where a.attrelid = to_regclass($1) and a.attnum > 0 and not a.attisdropped
+order by a.attnum limit 1600";
+
+/// Whether the transaction $1 was rolled back. The server refuses to look up one that it hasn't begun.
+const WAS_ROLLED_BACK: &str = "\
+select case when $1::text::xid8 < pg_snapshot_xmax(pg_current_snapshot()) then pg_xact_status($1::text::xid8) end
+       is not distinct from 'aborted'";
 
 /// One table, whatever address leads to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -122,10 +137,12 @@ impl Queue {
             return Ok(());
         }
         let plan = self.plan_undo(session, None).await?;
-        let mut types = ["text[]", "text[]", "bool", "bool", "text", "text", "text", "text"];
-        session.ensure_parses(&self.builder().give_up_saving(ActionCase::GiveUp, &plan), &types).await?;
-        types[0] = "jsonb";
-        session.ensure_parses(&self.builder().restore(&plan), &types).await
+        for statement in
+            [self.builder().give_up_saving(ActionCase::GiveUp, &plan), self.builder().restore(&plan)]
+        {
+            session.ensure_parses(statement.text(), &statement.type_names()).await?;
+        }
+        Ok(())
     }
 
     fn undo_columns(&self, all: &[SavedColumn], written: &[String]) -> UndoColumns {
@@ -159,18 +176,19 @@ impl Queue {
         &self,
         session: &Session,
         case: ActionCase,
-        params: &[Param<'_>],
+        values: &[Named<Param<'_>>],
         saver: Saver<'_>,
     ) -> Result<Row, Error> {
-        let sql = self.builder().give_up_saving(case, saver.plan);
-        let params = used_params(&sql, params);
+        let give_up = self.builder().give_up_saving(case, saver.plan);
+        let params = give_up.bind(values)?;
         let lookups =
             [Lookup::Place, Lookup::Key].map(|lookup| self.builder().candidates(saver.plan, lookup));
-        let mut planned =
-            vec![Planned { sql: &sql, types: params.iter().map(|(_, of)| of.clone()).collect() }];
-        planned.extend(lookups.iter().map(|sql| Planned { sql, types: vec![Type::JSONB] }));
+        let mut planned = Vec::new();
+        for statement in std::iter::once(&give_up).chain(&lookups) {
+            planned.push(Planned { sql: statement.text(), types: statement.type_names() });
+        }
         let transaction = session.begin_for(&planned).await?;
-        let row = transaction.query(&sql, params).await?.pop();
+        let row = transaction.query(give_up.text(), &params).await?.pop();
         let row = row.ok_or_else(|| Error::Value("the give-up returned no row".to_owned()))?;
         let Json::<SavedBatch>(mut batch) = column(&row, "saved")?;
         let is_only_a_date = |column: &SavedColumn| column.type_name == "date";
@@ -195,9 +213,9 @@ impl Queue {
     ) -> Result<Vec<Restorable<'a>>, Error> {
         let mut found = Rows::of(batch);
         for lookup in [Lookup::Place, Lookup::Key] {
-            let sql = self.builder().candidates(plan, lookup);
+            let candidates = self.builder().candidates(plan, lookup);
             if !found.is_complete() {
-                let rows = session.query_patiently(&sql, &[(&Json(&batch.jobs), Type::JSONB)]).await?;
+                let rows = candidates.rows_patiently(session, &[SAVED_JOBS.is(&Json(&batch.jobs))]).await?;
                 found.add(&rows, |row| batch.is_as_left(row))?;
             }
         }
@@ -231,25 +249,17 @@ impl Queue {
         plan: &UndoPlan,
         jobs: &[&Restorable<'_>],
     ) -> Result<FoundJobs, Error> {
-        let sql = self.builder().restore(plan);
         let mut saved = Vec::new();
         for Restorable { saved: job, row } in jobs {
             saved.push(
                 json!({ "place": row.place, "version": row.version, "is_due": job.is_due, "was": job.was }),
             );
         }
-        let name = self.name();
-        let params: [Param<'_>; 8] = [
-            (&Json(saved), Type::JSONB),
-            (&"", Type::TEXT),
-            (&change.live, Type::BOOL),
-            (&change.wake, Type::BOOL),
-            (&"many", Type::TEXT),
-            (&change.audit.operator, Type::TEXT),
-            (&change.audit.reason, Type::TEXT),
-            (&name, Type::TEXT),
-        ];
-        let row = session.query_one(&sql, used_params(&sql, &params)).await?;
+        let (saved, no_versions) = (Json(saved), Vec::<String>::new());
+        let mut values = self.values_of(&change, &"many");
+        values.extend([SAVED_JOBS.is(&saved), VERSIONS.is(&no_versions)]);
+        let restore = self.builder().restore(plan);
+        let row = restore.row(session, &values).await?;
         let mut found = FoundJobs { changed: read_counts(&row)?, jobs: Vec::new() };
         for number in column::<Vec<i64>>(&row, "numbers")? {
             let version = jobs[number as usize - 1].row.version.clone();

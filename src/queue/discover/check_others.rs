@@ -4,7 +4,9 @@ use crate::model::Trouble;
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::sql::Usage;
-use crate::text::{parameters_of, quote_literal};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{JOB_TYPE, LIMIT, OPERATOR, Parameter};
+use crate::text::quote_literal;
 
 /// A statement that doesn't work.
 #[derive(Debug)]
@@ -16,27 +18,21 @@ pub(crate) struct Rejected {
     pub is_mistake: bool,
 }
 
-/// Those of a claim that go into the application's columns, which may have several types.
-const CLAIM_TYPES: [&str; 5] = ["int8", "text", "float8", "unknown", "text"];
-
 impl Queue {
     /// Fails only if the session is lost, or a table is locked.
     pub(crate) async fn check_other_statements(&self, session: &Session) -> Result<Vec<Rejected>, Error> {
         let mut rejected: Vec<Rejected> = Vec::new();
-        for (name, sql) in self.other_statements() {
-            let known: &[&str] = match name.as_str() {
-                "pauses.pause" | "pauses.resume" | "undo_claim" => &["text", "text"],
-                _ if name.starts_with("claim") => &CLAIM_TYPES,
-                _ => &[],
+        for (name, statement) in self.other_statements() {
+            let Err(error) = session.ensure_parses(statement.text(), &statement.type_names()).await else {
+                continue;
             };
-            let Err(error) = session.ensure_parses(&sql, &types_of(&sql, known)).await else { continue };
             if error.is_session_lost() || error.trouble() == Trouble::Locked {
                 return Err(error);
             }
             let why = error.to_string();
             if rejected.iter().all(|other| other.why != why) {
                 let is_mistake = error.trouble() != Trouble::Missing || !self.may_lack_a_part();
-                rejected.push(Rejected { name, sql, why, is_mistake });
+                rejected.push(Rejected { name, sql: statement.text().to_owned(), why, is_mistake });
             }
         }
         Ok(rejected)
@@ -49,7 +45,7 @@ impl Queue {
     }
 
     /// Each with its name.
-    fn other_statements(&self) -> Vec<(String, String)> {
+    fn other_statements(&self) -> Vec<(String, Statement)> {
         let mut all = self.profile_statements();
         let statements = &self.inner.sql;
         let is_worked = self.work_refusal().is_none();
@@ -57,13 +53,13 @@ impl Queue {
             // Only some tables take new jobs from pgwake, or let it delete old ones.
             let is_optional = shown.name.starts_with("enqueue") || shown.name.starts_with("prune");
             if matches!(shown.usage, Usage::Work) && is_worked && !is_optional {
-                all.push((shown.name, shown.sql.to_owned()));
+                all.push((shown.name, shown.statement.clone()));
             }
         }
         for (name, sql) in statements.internal() {
             let is_for_workers = ["claim", "pick", "earliest"].iter().any(|start| name.starts_with(start));
             if name != "mark_scratch" && (is_worked || !is_for_workers) {
-                all.push((name, sql.to_owned()));
+                all.push((name, sql.clone()));
             }
         }
         for source in &statements.activity.held_back {
@@ -74,40 +70,38 @@ impl Queue {
     }
 
     /// Those that the profile has whole, under their keys.
-    fn profile_statements(&self) -> Vec<(String, String)> {
+    fn profile_statements(&self) -> Vec<(String, Statement)> {
         let library = &self.inner.library;
         let mut all = Vec::new();
-        all.extend(library.history.iter().map(|history| ("history", history.select.clone())));
-        all.extend(library.workers.iter().map(|workers| ("workers", workers.select.clone())));
-        all.extend(library.channels_sql.iter().map(|sql| ("channels_sql", sql.clone())));
+        let mut add = |key: &str, parameters: &[Parameter], sql: &str| {
+            if !sql.is_empty() {
+                // A comment may end the text.
+                all.push((key.to_owned(), Statement::numbered(parameters, &format!("{sql}\n"))));
+            }
+        };
+        for history in &library.history {
+            add("history", &[LIMIT], &history.select);
+        }
+        if let Some(workers) = &library.workers {
+            add("workers", &[LIMIT], &workers.select);
+        }
+        add("channels_sql", &[], library.channels_sql.as_deref().unwrap_or_default());
         for (key, lookup) in [
             ("leader", &library.leader),
             ("elsewhere", &library.elsewhere),
             ("last_give_up", &library.last_give_up),
         ] {
-            all.extend(lookup.iter().map(|lookup| (key, lookup.select.clone())));
+            add(key, &[], lookup.as_ref().map_or("", |lookup| &lookup.select));
         }
         if let Some(pauses) = &self.inner.pauses {
-            all.push(("pauses.list", self.select_pauses().unwrap_or_default()));
-            all.push(("pauses.pause", pauses.pause.clone()));
-            all.push(("pauses.resume", pauses.resume.clone()));
+            add("pauses.list", &[], &self.select_pauses().unwrap_or_default());
+            add("pauses.pause", &[JOB_TYPE, OPERATOR], &pauses.pause);
+            add("pauses.resume", &[JOB_TYPE, OPERATOR], &pauses.resume);
         } else if let Some(pauses) = &library.pauses
             && pauses.only_if.is_none()
         {
-            all.push(("pauses.table", format!("select {}::regclass", quote_literal(&pauses.table))));
+            add("pauses.table", &[], &format!("select {}::regclass", quote_literal(&pauses.table)));
         }
-        // A comment may end the text.
-        all.retain(|(_, sql)| !sql.is_empty());
-        all.into_iter().map(|(key, sql)| (key.to_owned(), sql + "\n")).collect()
+        all
     }
-}
-
-/// The server finds out the types that aren't `known`, except for a parameter that the statement doesn't use.
-fn types_of(sql: &str, known: &[&'static str]) -> Vec<&'static str> {
-    let used = parameters_of(sql);
-    let mut types = vec!["text"; used.last().copied().unwrap_or(0)];
-    for number in used {
-        types[number - 1] = known.get(number - 1).copied().unwrap_or("unknown");
-    }
-    types
 }

@@ -5,9 +5,10 @@ use serde_json::Value;
 use crate::model::Trouble;
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
-use crate::queue::observe::explain_with_places;
-use crate::queue::plans::{Affordable, PresentIndexes, flaw, relations, scans, sizes};
-use crate::queue::sql::{ANY_ID, Example, Shown, Usage};
+use crate::queue::plans::{AS_MONITOR, Affordable, PresentIndexes, flaw, relations, scans, sizes};
+use crate::queue::sql::{Shown, Usage};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::WANTED_ID;
 use crate::text::clean_block;
 
 /// Sample ids. Any type of id column accepts one of them.
@@ -59,9 +60,9 @@ impl Queue {
     /// Fails only if the session is lost, or a table is locked. A rejected statement is reported in [`CheckedStatement::trouble`].
     pub async fn check(&self, session: &Session) -> Result<Vec<CheckedStatement>, Error> {
         let mut out = Vec::new();
-        for Shown { name, sql, usage } in self.inner.sql.shown() {
+        for Shown { name, statement, usage } in self.inner.sql.shown() {
             let mut checked = CheckedStatement {
-                sql: clean_block(sql),
+                sql: clean_block(statement.text()),
                 pass: matches!(usage, Usage::EveryPass(_)),
                 flaw: None,
                 trouble: None,
@@ -69,7 +70,7 @@ impl Queue {
                 plan: Value::Null,
                 name,
             };
-            match self.explain(session, usage, sql).await {
+            match self.explain(session, usage, statement).await {
                 Ok(Some(plan)) => {
                     let plan = &plan[0]["Plan"];
                     let most = Affordable::every_second(&self.inner.library);
@@ -100,14 +101,18 @@ impl Queue {
         missing
     }
 
-    async fn explain(&self, session: &Session, usage: Usage, sql: &str) -> Result<Option<Value>, Error> {
-        let (Usage::EveryPass(params) | Usage::Sometimes(params)) = usage else { return Ok(None) };
-        session.doubt(sql);
+    async fn explain(
+        &self,
+        session: &Session,
+        usage: Usage,
+        statement: &Statement,
+    ) -> Result<Option<Value>, Error> {
+        let (Usage::EveryPass(examples) | Usage::Sometimes(examples)) = usage else { return Ok(None) };
+        session.doubt(statement.text());
         let mut last = None;
         for id in IDS.into_iter().filter(|id| self.inner.description.id.could_be(id.trim_matches('\''))) {
-            let params: Vec<Example> =
-                params.iter().map(|&param| if param == ANY_ID { ("text", id) } else { param }).collect();
-            match explain_with_places(session, sql, &params).await {
+            let examples = [examples, &[WANTED_ID.with(id)]].concat();
+            match statement.plan(session, AS_MONITOR, &examples).await {
                 Ok(plan) => return Ok(Some(plan)),
                 // The id column has a different type, so try the next sample.
                 Err(e) if e.is_about_a_row() => last = Some(e),

@@ -1,13 +1,12 @@
 //! Takes the start and the end of a job from `updated_at`, where the table has no column for them.
 
-use tokio_postgres::types::Type;
-
 use crate::model::JobState;
 use crate::postgres::{Error, Purpose, Session};
 use crate::queue::profile::{Library, Profile};
-use crate::queue::sql::{Types, column_name, fill};
+use crate::queue::sql::{Types, column_name};
+use crate::queue::statement::parameters::LIMIT;
+use crate::queue::statement::{Statement, fill};
 
-const MARKS_ENDS: &str = include_str!("last_change.sql");
 const MAX_ROWS: i64 = 10_000;
 
 /// Some applications never touch the column, so it counts only where it's later than the row's other times.
@@ -47,11 +46,9 @@ pub(super) async fn use_last_change(
         return Ok(());
     }
     let is_done = is_in(library, &[JobState::Done]);
-    let sql = fill(
-        MARKS_ENDS,
-        &[("is_done", &is_done), ("is_touched", &is_touched), ("relation", &profile.relation())],
-    );
-    let row = match session.query_one(&sql, &[(&MAX_ROWS, Type::INT8)]).await {
+    let sql =
+        fill!("last_change.sql", is_done = is_done, is_touched = is_touched, relation = profile.relation());
+    let row = match Statement::new(&sql).row(session, &[LIMIT.is(&MAX_ROWS)]).await {
         Ok(row) => row,
         Err(e) if e.is_session_lost() => return Err(e),
         Err(_) => return Ok(()),

@@ -1,7 +1,6 @@
 //! Reads which jobs can't start, keep coming back or are overdue. `Ok(None)` means that the queue has no such thing.
 
 use tokio_postgres::Row;
-use tokio_postgres::types::Type;
 
 use super::activity_plan::{ActivityPlan, Choice, ROWS};
 use super::records::Fact;
@@ -9,8 +8,9 @@ use crate::model::{
     Attempts, Blocked, HeldBack, Hindrance, JobAction, JobState, Mover, Obstacle, OnFailure, Overdue,
     Repeater, Repeats, Unclaimable, Unrecorded, Ways,
 };
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Session, clean_column, column, text_column};
 use crate::queue::profile::ActionCase;
+use crate::queue::statement::parameters::{LIMIT, MOST_RESULTS, WANTED_ID};
 use crate::queue::{Queue, shown_id};
 use crate::text::clean;
 use crate::text::error::headline;
@@ -79,19 +79,18 @@ impl Queue {
         plan: &ActivityPlan,
     ) -> Result<Option<HeldBack>, Error> {
         let Some(source) = chosen(&plan.held_back)? else { return Ok(None) };
-        let rows = self
-            .query(session, &source.of_queue, &[(&ROWS, Type::INT8), (&MAX_GROUPS, Type::INT8)])
-            .await?;
+        let rows =
+            self.query(session, &source.of_queue, &[LIMIT.is(&ROWS), MOST_RESULTS.is(&MAX_GROUPS)]).await?;
         let more = rows.len() as i64 >= MAX_GROUPS || self.may_miss(JobState::Ready);
         let mut held = HeldBack { more, ..HeldBack::default() };
         for row in &rows {
-            let (jobs, are_ready) = (whole(row, 0)?, row.field(1)?);
-            let waited_s = seconds(row, 2)?.unwrap_or(0.0);
-            held.more |= row.field::<bool>(5)?;
-            if let Some(why) = row.clean_text(4)? {
-                let example = row.text(3)?.as_deref().map(shown_id).unwrap_or_default();
+            let (jobs, are_ready) = (whole(row, "jobs")?, column(row, "is_ready")?);
+            let waited_s = seconds(row, "waited")?.unwrap_or(0.0);
+            held.more |= column::<bool>(row, "is_cut")?;
+            if let Some(why) = clean_column(row, "unclaimable")? {
+                let example = text_column(row, "example")?.as_deref().map(shown_id).unwrap_or_default();
                 held.unclaimable.push(Unclaimable { jobs, example, why });
-            } else if let Some(by) = obstacle(row, 6)? {
+            } else if let Some(by) = obstacle(row)? {
                 held.blocked.push(Blocked { jobs, are_ready, waited_s, by });
             } else if are_ready {
                 held.oldest_free_s = held.oldest_free_s.or(Some(waited_s));
@@ -104,13 +103,13 @@ impl Queue {
     pub(crate) async fn hindrance(&self, session: &Session, id: &str) -> Result<Option<Hindrance>, Error> {
         let choice = self.plan_held_back(session).await?;
         let Some(source) = chosen(&choice)? else { return Ok(None) };
-        let rows = session.query(&source.of_job, &[(&id, Type::TEXT)]).await?;
+        let rows = source.of_job.rows(session, &[WANTED_ID.is(&id)]).await?;
         let Some(row) = rows.first() else { return Ok(None) };
-        let mut by = obstacle(row, 1)?;
+        let mut by = obstacle(row)?;
         if by.is_none()
-            && let Some(what) = crate::postgres::text_column(row, "awaited")?
+            && let Some(what) = text_column(row, "awaited")?
         {
-            let job = crate::postgres::text_column(row, "first_in_line")?.as_deref().map(shown_id);
+            let job = text_column(row, "first_in_line")?.as_deref().map(shown_id);
             by = Some(Obstacle {
                 what: crate::text::clean(&what),
                 job,
@@ -119,7 +118,7 @@ impl Queue {
             });
         }
         let blocked = by.filter(|by| by.job.as_deref() != Some(id)).map(Hindrance::Blocked);
-        Ok(row.clean_text(0)?.map(Hindrance::Unclaimable).or(blocked))
+        Ok(clean_column(row, "unclaimable")?.map(Hindrance::Unclaimable).or(blocked))
     }
 
     pub(crate) async fn repeats(&self, session: &Session) -> Result<Option<Repeats>, Error> {
@@ -127,21 +126,23 @@ impl Queue {
         if sql.is_empty() {
             return Ok(None);
         }
-        let rows = self.query(session, sql, &[(&ROWS, Type::INT8), (&NAMED, Type::INT8)]).await?;
+        let rows = self.query(session, sql, &[LIMIT.is(&ROWS), MOST_RESULTS.is(&NAMED)]).await?;
         let repeater = |row: &Row| {
             Ok(Repeater {
-                id: row.text(0)?.as_deref().map(shown_id).unwrap_or_default(),
-                job_type: row.clean_text(1)?.unwrap_or_default(),
-                attempts: whole(row, 2)?,
-                lost_runs: whole(row, 3)?,
-                backs_off: crate::postgres::column(row, "backs_off")?,
-                age_s: crate::postgres::column::<Option<f64>>(row, "age_s")?
-                    .filter(|seconds| seconds.is_finite()),
-                previous_holder: row.clean_text(8)?,
-                error: row.text(4)?.as_deref().map(headline).filter(|error| !error.is_empty()),
+                id: text_column(row, "id")?.as_deref().map(shown_id).unwrap_or_default(),
+                job_type: clean_column(row, "kind")?.unwrap_or_default(),
+                attempts: whole(row, "attempts")?,
+                lost_runs: whole(row, "lost")?,
+                backs_off: column(row, "backs_off")?,
+                age_s: column::<Option<f64>>(row, "age_s")?.filter(|seconds| seconds.is_finite()),
+                previous_holder: clean_column(row, "previous_holder")?,
+                error: text_column(row, "error")?
+                    .as_deref()
+                    .map(headline)
+                    .filter(|error| !error.is_empty()),
             })
         };
-        let jobs = rows.first().map_or(Ok(0), |row| whole(row, 5))?;
+        let jobs = rows.first().map_or(Ok(0), |row| whole(row, "jobs"))?;
         Ok(Some(Repeats { jobs, worst: rows.iter().map(repeater).collect::<Result<_, Error>>()? }))
     }
 
@@ -151,12 +152,12 @@ impl Queue {
         plan: &ActivityPlan,
     ) -> Result<Option<Overdue>, Error> {
         let Some(sql) = chosen(&plan.overdue)? else { return Ok(None) };
-        let row = session.query_one(sql, &[(&ROWS, Type::INT8)]).await?;
-        let jobs = whole(&row, 0)?;
+        let row = sql.row(session, &[LIMIT.is(&ROWS)]).await?;
+        let jobs = whole(&row, "jobs")?;
         Ok(Some(Overdue {
             jobs,
             more: jobs >= ROWS.unsigned_abs(),
-            longest_s: seconds(&row, 1)?.unwrap_or(0.0),
+            longest_s: seconds(&row, "longest_s")?.unwrap_or(0.0),
         }))
     }
 
@@ -174,10 +175,10 @@ impl Queue {
         let Some(poll) = &self.inner.library.poll else { return Ok(None) };
         let sql = &self.inner.sql.activity.awaits_poll;
         if has_ready && !sql.is_empty() {
-            session.doubt(sql);
-            let rows = self.query(session, sql, &[(&ROWS, Type::INT8)]).await?;
+            session.doubt(sql.text());
+            let rows = self.query(session, sql, &[LIMIT.is(&ROWS)]).await?;
             if let Some(row) = rows.first()
-                && !row.field::<bool>(0)?
+                && !column::<bool>(row, "awaits_poll")?
             {
                 return Ok(None);
             }
@@ -191,7 +192,7 @@ impl Queue {
         if sql.is_empty() {
             return Ok(None);
         }
-        let jobs: i64 = session.query_one(sql, &[(&cap, Type::INT8)]).await?.field(0)?;
+        let jobs: i64 = column(&sql.row(session, &[LIMIT.is(&cap)]).await?, "jobs")?;
         Ok((jobs < cap).then(|| jobs as f64 / Attempts::RATE_SPAN_S))
     }
 }
@@ -201,24 +202,26 @@ pub(super) fn chosen<T>(choice: &Choice<T>) -> Result<Option<&T>, Error> {
 }
 
 /// A count. Null and negative numbers are 0.
-pub(in crate::queue) fn whole(row: &Row, at: usize) -> Result<u64, Error> {
-    Ok(row.field::<Option<i64>>(at)?.and_then(|n| u64::try_from(n).ok()).unwrap_or(0))
+pub(in crate::queue) fn whole(row: &Row, name: &str) -> Result<u64, Error> {
+    Ok(column::<Option<i64>>(row, name)?.and_then(|n| u64::try_from(n).ok()).unwrap_or(0))
 }
 
 /// Seconds, unless they come from an infinite time.
-pub(super) fn seconds(row: &Row, at: usize) -> Result<Option<f64>, Error> {
-    Ok(row.field::<Option<f64>>(at)?.filter(|s| s.is_finite()).map(|s| (s.max(0.0) * 1e3).round() / 1e3))
+pub(super) fn seconds(row: &Row, name: &str) -> Result<Option<f64>, Error> {
+    Ok(column::<Option<f64>>(row, name)?
+        .filter(|s| s.is_finite())
+        .map(|s| (s.max(0.0) * 1e3).round() / 1e3))
 }
 
-fn obstacle(row: &Row, first: usize) -> Result<Option<Obstacle>, Error> {
-    let Some(what) = row.clean_text(first)? else { return Ok(None) };
+fn obstacle(row: &Row) -> Result<Option<Obstacle>, Error> {
+    let Some(what) = clean_column(row, "what")? else { return Ok(None) };
     Ok(Some(Obstacle {
         what,
-        job: row.text(first + 1)?.as_deref().map(shown_id),
-        worker: row.clean_text(first + 2)?,
-        held_s: seconds(row, first + 3)?,
-        is_stuck: row.field(first + 4)?,
+        job: text_column(row, "job")?.as_deref().map(shown_id),
+        worker: clean_column(row, "worker")?,
+        held_s: seconds(row, "held_s")?,
+        is_stuck: column(row, "is_stuck")?,
         is_waiting: false,
-        is_free: crate::postgres::column(row, "is_free")?,
+        is_free: column(row, "is_free")?,
     }))
 }

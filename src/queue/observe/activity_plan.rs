@@ -6,12 +6,13 @@ use futures_util::future::join_all;
 use serde_json::Value;
 use tokio::join;
 
-use super::places::explain_with_places;
 use super::sql::{HeldBackSource, HistorySource, OtherStatesSource};
 use crate::model::Trouble;
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
-use crate::queue::plans::{Affordable, flaw, relations, sizes, walk};
+use crate::queue::plans::{AS_MONITOR, Affordable, flaw, relations, sizes, walk};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{LIMIT, WANTED_ID};
 
 /// Rows that are read from each source.
 pub(super) const ROWS: i64 = 1_000;
@@ -23,14 +24,14 @@ pub(crate) struct ActivityPlan {
     /// Why a better source of attempts was passed over.
     pub(super) better_history: Option<String>,
     pub(in crate::queue) held_back: Choice<HeldBackSource>,
-    pub(in crate::queue) overdue: Choice<String>,
+    pub(in crate::queue) overdue: Choice<Statement>,
     pub(in crate::queue) other_states: Choice<OtherStatesSource>,
 }
 
 pub(in crate::queue) type Choice<T> = Result<Option<T>, Trouble>;
 
 struct Trial<'a> {
-    sql: &'a str,
+    sql: &'a Statement,
     /// The key in the profile's `[index]`.
     index: &'a str,
     needs_order: bool,
@@ -42,12 +43,11 @@ impl Queue {
         let sql = &self.inner.sql.activity;
         let overdue = Some(&sql.overdue).filter(|sql| !sql.is_empty());
         let trial = overdue.map(|sql| Trial { sql, index: "mover", needs_order: false });
-        let histories = sql.history.iter().map(|source| {
-            let trial = source.trial.as_deref();
-            self.objection(
-                session,
-                trial.map(|sql| Trial { sql, index: "history", needs_order: source.needs_order }),
-            )
+        let histories = sql.history.iter().map(async |source| {
+            let select = source.trial.as_deref().map(|select| Statement::numbered(&[LIMIT], select));
+            let trial =
+                select.as_ref().map(|sql| Trial { sql, index: "history", needs_order: source.needs_order });
+            self.objection(session, trial).await
         });
         // All at once, because each round trip may be slow.
         let (against_histories, held_back, against_overdue, other_states) = join!(
@@ -104,7 +104,7 @@ impl Queue {
 
     /// Whether jobs can be looked up by their ids in each pass.
     pub(crate) async fn can_find_jobs(&self, session: &Session) -> Result<bool, Error> {
-        let sql = self.inner.sql.activity.followed_jobs.replace("$1::text[]", "array[$1::text]");
+        let sql = self.builder().followed_jobs(&format!("array[{WANTED_ID}]"));
         let trial = Trial { sql: &sql, index: "", needs_order: false };
         Ok(self.objection(session, Some(trial)).await?.is_none())
     }
@@ -117,10 +117,8 @@ impl Queue {
     ) -> Result<Option<Trouble>, Error> {
         let Some(Trial { sql, index, needs_order }) = trial else { return Ok(None) };
         let rows = ROWS.to_string();
-        let params = [("int8", rows.as_str()), ("int8", "100")];
-        let params = &params[..if sql.contains("$2") { 2 } else { 1 }];
-        session.doubt(sql);
-        let plan = match explain_with_places(session, sql, params).await {
+        session.doubt(sql.text());
+        let plan = match sql.plan(session, AS_MONITOR, &[LIMIT.with(rows.as_str())]).await {
             Ok(plan) => plan,
             Err(e) if e.is_session_lost() || matches!(e.trouble(), Trouble::Locked | Trouble::TimedOut) => {
                 return Err(e);

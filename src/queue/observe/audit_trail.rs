@@ -3,12 +3,13 @@
 use std::collections::HashSet;
 
 use tokio_postgres::Row;
-use tokio_postgres::types::Type;
 
 use super::activity::whole;
 use crate::model::{Audited, JobAction};
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Fields, Session, clean_column, column, text_column};
 use crate::queue::shown_id;
+use crate::queue::statement::parameters::{AFTER_ID, LIMIT};
+use crate::queue::statement::{Statement, fill};
 
 /// Of the newest rows of a table, this many are read.
 const ROWS: i64 = 10_000;
@@ -21,7 +22,7 @@ where n.nspname = 'pgwake' and c.relname in ('releases', 'actions') and c.relkin
 /// Where the reading of one table stands.
 #[derive(Debug)]
 struct Table {
-    sql: String,
+    sql: Statement,
     /// Rows up to this id aren't read again. It lags by one read, because ids don't appear in the order of commits.
     after: i64,
     newest: i64,
@@ -61,24 +62,16 @@ impl AuditTrail {
     }
 }
 
-/// The last row has only the newest id. $1 id, $2 limit.
-fn statement(table: &str, time: &str, action: &str) -> String {
-    format!(
-        "with r as (select * from pgwake.{table} where id > $1 order by id desc limit $2)
-(select max(id), {time}, {action}, ledger, operator, left(reason, 200), count(*), min(left(job_id, 200)),
- min(id) = (select min(id) from r having count(*) = $2)
- from r where {time} > now() - interval '1 hour' and isfinite({time})
- group by 2, 3, 4, 5, 6 order by 1 desc limit 200)
-union all select max(id), null, null, null, null, null, 0, null, false from r"
-    )
+fn statement(table: &str, time: &str, action: &str) -> Statement {
+    Statement::new(&fill!("sql/audit_trail.sql", table = table, time = time, action = action))
 }
 
 impl Table {
     async fn read_new(&mut self, session: &Session) -> Result<Vec<Audited>, Error> {
-        let rows = session.query(&self.sql, &[(&self.after, Type::INT8), (&ROWS, Type::INT8)]).await?;
+        let rows = self.sql.rows(session, &[AFTER_ID.is(&self.after), LIMIT.is(&ROWS)]).await?;
         let (mut new, mut read, mut newest) = (Vec::new(), HashSet::new(), self.newest);
         for row in &rows {
-            let Some(id) = row.field::<Option<i64>>(0)? else { continue };
+            let Some(id) = column::<Option<i64>>(row, "last_id")? else { continue };
             newest = newest.max(id);
             read.insert(id);
             new.extend(entry(row)?.filter(|_| !self.known.contains(&id)));
@@ -89,19 +82,19 @@ impl Table {
 }
 
 fn entry(row: &Row) -> Result<Option<Audited>, Error> {
-    let Some(action) = row.field::<Option<&str>>(2)?.and_then(JobAction::from_word) else {
+    let Some(action) = column::<Option<&str>>(row, "action")?.and_then(JobAction::from_word) else {
         return Ok(None);
     };
-    let text = |at| row.clean_text(at).map(Option::unwrap_or_default);
+    let text = |name| clean_column(row, name).map(Option::unwrap_or_default);
     Ok(Some(Audited {
-        at: row.field(1)?,
+        at: column(row, "at")?,
         action,
-        queue: text(3)?,
-        operator: text(4)?,
-        reason: text(5)?,
-        jobs: whole(row, 6)?,
-        job: row.text(7)?.as_deref().map(shown_id).unwrap_or_default(),
-        more: row.field::<Option<bool>>(8)?.unwrap_or(false),
+        queue: text("ledger")?,
+        operator: text("operator")?,
+        reason: text("reason")?,
+        jobs: whole(row, "jobs")?,
+        job: text_column(row, "job")?.as_deref().map(shown_id).unwrap_or_default(),
+        more: column::<Option<bool>>(row, "is_cut")?.unwrap_or(false),
         is_local: false,
     }))
 }

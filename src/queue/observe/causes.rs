@@ -4,11 +4,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-use tokio_postgres::types::Type;
-
 use super::groups::{Class, Errors, Group};
 use crate::model::TimeSpan;
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Session, text_column};
+use crate::queue::statement::parameters::WANTED_IDS;
 use crate::queue::{Queue, shown_id};
 use crate::text::error::{GAP, PYTHON_FRAME, cause_of, in_full};
 
@@ -54,18 +53,14 @@ impl Queue {
             return Ok(());
         }
         let ids: Vec<&str> = cut.iter().map(|errors| errors.example_id.as_str()).collect();
-        let sql = format!(
-            "select j.error, j.full_error from unnest($1::text[]) with ordinality wanted(id, n)\n\
-             left join lateral (\n{}\n) j on true order by wanted.n",
-            self.inner.sql.job.replace("$1", "wanted.id")
-        );
-        let rows = match session.query(&sql, &[(&ids, Type::TEXT_ARRAY)]).await {
+        let full_errors = self.builder().full_errors();
+        let rows = match full_errors.rows(session, &[WANTED_IDS.is(&ids)]).await {
             Err(e) if e.is_session_lost() => return Err(e),
             rows => rows.unwrap_or_default(),
         };
         for (errors, row) in cut.iter_mut().zip(&rows) {
-            if row.text(0)?.as_ref() == Some(&errors.example)
-                && let Some(whole) = row.text(1)?
+            if text_column(row, "error")?.as_ref() == Some(&errors.example)
+                && let Some(whole) = text_column(row, "full_error")?
             {
                 errors.example = whole;
             }

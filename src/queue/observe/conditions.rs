@@ -5,13 +5,13 @@ use std::collections::HashSet;
 use chrono::Utc;
 
 use super::field_pattern::{Sought, Value};
+use super::filter_values::FilterValues;
 use super::records::Fact;
 use super::sql::Additions;
 use crate::model::search_terms::SearchTerms;
 use crate::model::{JobMatch, JobQuery, JobState};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
-use crate::queue::sql::filter_params::FilterValues;
 use crate::text::error::has_cause;
 use crate::text::{clean, did_you_mean};
 

@@ -9,10 +9,10 @@ use crate::model::JobState;
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::plans::walk;
-use crate::queue::sql::GROUPS;
+use crate::queue::statement::parameters::ROW_LIMITS;
 
 /// Dead rows lie mostly in front of the live ones, so a few jobs of each state show them.
-const ROW_LIMITS: &str = "array_fill(100, array[7])";
+const FEW_JOBS: &str = "array_fill(100, array[7])";
 /// The pages that it may take to find the first entry of an index.
 const PAGES_PER_LOOKUP: f64 = 4.0;
 
@@ -33,10 +33,9 @@ impl Queue {
                 question.wanted.push(Wanted { state, rows: Rows::UpTo(0), detail: Detail::Count });
             }
         }
-        let sql = self.builder().groups(&question, self.groups_of()).sql;
-        let mut params = GROUPS.to_vec();
-        params[4].1 = ROW_LIMITS;
-        let explained = session.explain_analyzed(&sql, &params).await?;
+        let groups = self.builder().groups(&question, self.groups_of()).statement;
+        let examples = groups.examples(&[ROW_LIMITS.with(FEW_JOBS)]);
+        let explained = session.explain_analyzed(groups.text(), &examples).await?;
         let took_ms = explained[0]["Execution Time"].as_f64().unwrap_or(0.0);
         Ok(DeadPages {
             pages: unexplained_pages(&explained[0]["Plan"]),

@@ -8,8 +8,11 @@ use super::activity_plan::ActivityPlan;
 use super::id_gaps::IdGaps;
 use super::sql::{HASH, LISTED_JOBS, NUMBER, Record};
 use crate::model::{Attempts, JobState};
-use crate::postgres::{Error, Param, Session, column, text_column, texts_column};
+use crate::postgres::{Error, Session, column, text_column, texts_column};
 use crate::queue::Queue;
+use crate::queue::statement::parameters::{
+    LIMIT, MOST_FAILED, MOST_RESULTS, MOST_WAITING, NAMED_TYPES, NEWER_THAN_S,
+};
 use crate::text::clean;
 use crate::text::error::most_common;
 
@@ -141,15 +144,15 @@ impl Queue {
         let Some(source) = chosen(&plan.history)? else { return Ok(None) };
         let failed_jobs = if span.newer_than_s.is_none() { LISTED_JOBS as i64 } else { 0 };
         let newer_than_s = span.newer_than_s.unwrap_or(f64::INFINITY);
-        let params: [Param<'_>; 6] = [
-            (&span.rows, Type::INT8),
-            (&Attempts::MAX_TYPES, Type::INT8),
-            (&failed_jobs, Type::INT8),
-            (&newer_than_s, Type::FLOAT8),
-            (&named_types, Type::TEXT_ARRAY),
-            (&span.waiting, Type::INT8),
+        let values = [
+            LIMIT.is(&span.rows),
+            MOST_RESULTS.is(&Attempts::MAX_TYPES),
+            MOST_FAILED.is(&failed_jobs),
+            NEWER_THAN_S.is(&newer_than_s),
+            NAMED_TYPES.is(&named_types),
+            MOST_WAITING.is(&span.waiting),
         ];
-        let rows = self.query(session, &source.statement, &params).await?;
+        let rows = self.query(session, &source.statement, &values).await?;
         let Some(first) = rows.first() else { return Ok(None) };
         let now: f64 = column(first, "now")?;
         let logged: i64 = column(first, "logged")?;
@@ -184,7 +187,7 @@ impl Queue {
             return Ok(open);
         }
         let mut ready = 0;
-        for row in self.query(session, sql, &[(&limit, Type::INT8)]).await? {
+        for row in self.query(session, sql, &[LIMIT.is(&limit)]).await? {
             let is_ready = column(&row, "is_ready")?;
             ready += i64::from(is_ready);
             if let Some(due_s) = column::<Option<f64>>(&row, "due")?.filter(|seconds| seconds.is_finite()) {

@@ -4,9 +4,10 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use crate::model::{HeldJob, HeldRows, Inconsistent, JobState, LockedRows, NotifyTrigger, RowLocker};
-use crate::postgres::{Error, Fields, Param, Session, column, text_column, texts_column};
+use crate::postgres::{Error, Fields, Param, Session, clean_column, column, text_column, texts_column};
+use crate::queue::Queue;
 use crate::queue::plans::Part;
-use crate::queue::{Queue, used_params};
+use crate::queue::statement::parameters::{LIMIT, MARK};
 use crate::text::clean;
 
 const TRIGGERS: i64 = 50;
@@ -58,8 +59,9 @@ impl Queue {
                 "this library keeps its ready jobs in more than one table".to_owned(),
             ));
         }
-        let params: [Param<'_>; 2] = [(&limit, Type::INT8), (&self.read_from.ready.0, Type::FLOAT8)];
-        read_lockers(&self.query(session, sql, used_params(sql, &params)).await?)
+        read_lockers(
+            &self.query(session, sql, &[LIMIT.is(&limit), MARK.is(&self.read_from.ready.0)]).await?,
+        )
     }
 
     pub async fn inconsistent(&self, session: &Session, cap: i64) -> Result<Inconsistent, Error> {
@@ -68,9 +70,9 @@ impl Queue {
         }
         self.ensure_shown(Part::Ready)?;
         self.ensure_shown(Part::Running)?;
-        let rows = session.query(&self.inner.sql.inconsistent, &[(&(cap + 1), Type::INT8)]).await?;
-        let at = |i: usize| rows.first().map_or(Ok(0), |r| r.field::<i64>(i));
-        let (without, ever, parked) = (at(0)?, at(1)?, at(2)?);
+        let row = self.inner.sql.inconsistent.row(session, &[LIMIT.is(&(cap + 1))]).await?;
+        let jobs = |name: &str| column::<i64>(&row, name);
+        let (without, ever, parked) = (jobs("without_due")?, jobs("for_ever")?, jobs("parked")?);
         let p = self.profile();
         let s = &p.states;
         let known: Vec<&String> =
@@ -167,17 +169,17 @@ fn read_held(row: &Row) -> Result<Option<HeldRows>, Error> {
 
 pub(super) fn read_lockers(rows: &[Row]) -> Result<LockedRows, Error> {
     let number = |n: i64| u64::try_from(n).unwrap_or(0);
-    let seen = rows.first().map_or(Ok(0), |r| r.field::<i64>(0))?;
+    let seen = rows.first().map_or(Ok(0), |r| column::<i64>(r, "seen"))?;
     let mut by = Vec::new();
     for r in rows {
-        let Some(n) = r.field::<Option<i64>>(1)? else { continue };
+        let Some(n) = column::<Option<i64>>(r, "jobs")? else { continue };
         by.push(RowLocker {
             rows: number(n),
-            pid: r.field(2)?,
-            prepared: r.clean_text(3)?,
-            application: r.clean_text(4)?.unwrap_or_default(),
-            state: r.clean_text(5)?,
-            seconds: r.field(6)?,
+            pid: column(r, "pid")?,
+            prepared: clean_column(r, "prepared")?,
+            application: clean_column(r, "application")?.unwrap_or_default(),
+            state: clean_column(r, "state")?,
+            seconds: column(r, "seconds")?,
             held: read_held(r)?,
         });
     }

@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use tokio_postgres::types::Type;
-
 use super::records::Fact;
 use super::search_hints::{Hint, as_one_word};
 use crate::postgres::{Error, Session, text_column};
 use crate::queue::Queue;
 use crate::queue::profile::squash;
+use crate::queue::statement::parameters::{FIELD_NAME, FIELD_VALUE};
 use crate::text::most_similar;
 
 const NAMED: usize = 8;
@@ -31,7 +30,7 @@ impl Queue {
         let mut texts = Vec::new();
         if self.lack_of(Fact::Payload).is_none() {
             for sql in self.builder().payload_samples(id) {
-                for row in session.query(&sql, &[(&field, Type::TEXT), (&value, Type::TEXT)]).await? {
+                for row in sql.rows(session, &[FIELD_NAME.is(&field), FIELD_VALUE.is(&value)]).await? {
                     texts.extend(text_column(&row, "payload")?);
                 }
             }

@@ -1,7 +1,7 @@
 //! Patterns that find a field and its value in the text of a payload: JSON, serialized PHP, YAML, and Java's maps.
 
+use super::filter_values::FilterValues;
 use crate::model::search_terms::after_number_sign;
-use crate::queue::sql::filter_params::FilterValues;
 
 /// A double quote, however often it was escaped.
 const QUOTE: &str = r#"\\*""#;

@@ -4,11 +4,11 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
-use tokio_postgres::types::Type;
 
 use crate::model::JobState;
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
+use crate::queue::statement::parameters::{LIMIT, MARK, WANTED_IDS};
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct FirstJob {
@@ -46,7 +46,7 @@ impl Queue {
         }
         let from = from.timestamp() as f64;
         let mut line = FirstInLine::default();
-        for row in session.query(sql, &[(&limit, Type::INT8), (&from, Type::FLOAT8)]).await? {
+        for row in sql.rows(session, &[LIMIT.is(&limit), MARK.is(&from)]).await? {
             let due_ms = column::<f64>(&row, "due")? * 1e3;
             let Some(id) = column(&row, "id")? else { return Ok(None) };
             let Some(due) = DateTime::from_timestamp_millis(due_ms as i64) else { return Ok(None) };
@@ -71,9 +71,7 @@ impl Queue {
         if ids.is_empty() {
             return Ok(found);
         }
-        for row in
-            session.query(&self.inner.sql.activity.followed_jobs, &[(&ids, Type::TEXT_ARRAY)]).await?
-        {
+        for row in self.inner.sql.activity.followed_jobs.rows(session, &[WANTED_IDS.is(&ids)]).await? {
             let word: Option<&str> = column(&row, "state")?;
             let state = JobState::ALL.into_iter().find(|state| Some(state.word()) == word);
             found.insert(column(&row, "id")?, FoundJob { state, attempts: column(&row, "attempts")? });

@@ -4,15 +4,19 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 use tokio_postgres::Row;
-use tokio_postgres::types::Type;
 
 use super::question::{Detail, Question};
 use super::read::lease;
 use super::sql::{GroupsOf, GroupsSql};
 use crate::model::{Holder, JobState, Lease, TimeSpan};
-use crate::postgres::{Error, Param, Session, column, text_column};
+use crate::postgres::{Error, Session, column, text_column};
 use crate::queue::plans::AS_MONITOR;
-use crate::queue::{Queue, ReadFrom, used_params};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{
+    FIRST_LEASES, LEASE_MARK, LIMIT, MARK, NAMED_TYPES, OPEN_RANGE, RANGE_PAGES, RANGE_STARTS, ROW_LIMITS,
+    THINNING,
+};
+use crate::queue::{Queue, ReadFrom};
 use crate::text::clean;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -133,11 +137,11 @@ impl Queue {
             // A fleet keeps its queues open while their sessions come and go.
             session.set_index_schema(&self.profile().relation(), Some(schema));
         }
-        let GroupsSql { sql, branches } = &*self.groups_sql(question);
+        let GroupsSql { statement, branches } = &*self.groups_sql(question);
         if branches.is_empty() {
             return Ok(Groups::default());
         }
-        let rows = self.run_groups(session, sql, question).await?;
+        let rows = self.run_groups(session, statement, question).await?;
         let mut found = self.read_groups(&rows, question, branches.clone())?;
         if question.wanted.iter().any(|wanted| wanted.detail == Detail::Errors) {
             found.groups = Box::pin(self.merge_by_cause(session, found.groups)).await?;
@@ -164,14 +168,13 @@ impl Queue {
             pauses: self.inner.pauses.as_ref(),
             has_pages: self.inner.has_pages,
             has_marks: self.skips_jobs(),
-            leases: &self.inner.sql.leases,
         }
     }
 
     async fn run_groups(
         &self,
         session: &Session,
-        sql: &str,
+        statement: &Statement,
         question: &Question,
     ) -> Result<Vec<Row>, Error> {
         let signed = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
@@ -187,19 +190,20 @@ impl Queue {
         let thinning = question.thinning.map_or([1, 1], |one_in| [one_in.others, one_in.given_up]);
         let thinning = thinning.map(|one_in| signed(one_in.max(1)));
         let ReadFrom { ready, leases } = self.read_from;
-        let params: [Param<'_>; 10] = [
-            (&most_leases, Type::INT8),
-            (&leases.0, Type::FLOAT8),
-            (&ready.0, Type::FLOAT8),
-            (&first_leases, Type::INT8),
-            (&limits, Type::INT8_ARRAY),
-            (&starts, Type::INT8_ARRAY),
-            (&signed(ranges.length), Type::INT8),
-            (&without_end, Type::INT8),
-            (&thinning.as_slice(), Type::INT8_ARRAY),
-            (&question.named_types, Type::TEXT_ARRAY),
+        let (length, thinning) = (signed(ranges.length), thinning.as_slice());
+        let values = [
+            LIMIT.is(&most_leases),
+            FIRST_LEASES.is(&first_leases),
+            LEASE_MARK.is(&leases.0),
+            MARK.is(&ready.0),
+            ROW_LIMITS.is(&limits),
+            RANGE_STARTS.is(&starts),
+            RANGE_PAGES.is(&length),
+            OPEN_RANGE.is(&without_end),
+            THINNING.is(&thinning),
+            NAMED_TYPES.is(&question.named_types),
         ];
-        self.query(session, sql, used_params(sql, &params)).await
+        self.query(session, statement, &values).await
     }
 
     fn read_groups(

@@ -1,9 +1,8 @@
 //! Reads where ids are missing among the newest rows.
 
-use tokio_postgres::types::Type;
-
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
+use crate::queue::statement::parameters::{LIMIT, MOST_RESULTS};
 
 /// Five minutes of a queue with over 60 jobs a second. Only the primary key's index is read.
 const ROWS: i64 = 20_000;
@@ -30,7 +29,7 @@ impl Queue {
         if sql.is_empty() {
             return Ok(None);
         }
-        let rows = self.query(session, sql, &[(&ROWS, Type::INT8), (&GAPS, Type::INT8)]).await?;
+        let rows = self.query(session, sql, &[LIMIT.is(&ROWS), MOST_RESULTS.is(&GAPS)]).await?;
         let Some(first) = rows.first() else { return Ok(None) };
         let mut gaps = Vec::new();
         for row in &rows {

@@ -8,7 +8,8 @@ use crate::model::{
     Counting, JobFacts, JobRow, JobState, LockedRows, PastRelease, Payload, PlaceInLine, Reading,
     TableFacts,
 };
-use crate::postgres::{Error, Fields, Param, Session, sqlstate};
+use crate::postgres::{Error, Fields, Param, Session, clean_column, column, sqlstate, text_column};
+use crate::queue::statement::parameters::{DUE_BEFORE, JOB_TYPE, LIMIT, WANTED_ID};
 use crate::queue::{Queue, shown_id};
 use crate::text::error::{headline, in_full, summary};
 use crate::text::{clean, clean_block};
@@ -45,31 +46,31 @@ impl Queue {
     pub async fn job(&self, session: &Session, id: &str, payload: bool) -> Result<Option<JobFacts>, Error> {
         let sql = &self.inner.sql;
         let sql = if payload { &sql.job_with_payload } else { &sql.job };
-        let rows = session.query(sql, &[(&id, Type::TEXT)]).await?;
+        let rows = sql.rows(session, &[WANTED_ID.is(&id)]).await?;
         rows.first().map(|row| self.read_job(row)).transpose()
     }
 
     pub(in crate::queue) fn read_job(&self, r: &Row) -> Result<JobFacts, Error> {
         Ok(JobFacts {
             row: job_row(r, self.counting())?,
-            status: r.clean_text(9)?.unwrap_or_default(),
-            key: r.clean_text(10)?,
-            created: r.field(11)?,
-            run_at: r.field(17)?,
-            started: r.field(18)?,
-            finished: r.field(12)?,
-            expires: r.field(13)?,
-            error: r.text(20)?.as_deref().map(in_full),
-            headline: r.text(7)?.as_deref().map(headline),
-            worker: r.clean_text(21)?.filter(|name| !name.is_empty()),
+            status: clean_column(r, "status")?.unwrap_or_default(),
+            key: clean_column(r, "key")?,
+            created: column(r, "created")?,
+            run_at: column(r, "run_at")?,
+            started: column(r, "started")?,
+            finished: column(r, "finished")?,
+            expires: column(r, "until")?,
+            error: text_column(r, "full_error")?.as_deref().map(in_full),
+            headline: text_column(r, "error")?.as_deref().map(headline),
+            worker: clean_column(r, "worker")?.filter(|name| !name.is_empty()),
             log: Reading::default(),
             place: None,
             held_back: None,
-            waits_for: r.clean_text(19)?,
+            waits_for: clean_column(r, "waits_for")?,
             payload: Payload {
-                stored: number(r, 14)?,
-                length: number(r, 15)?,
-                text: r.text(16)?.as_deref().map(clean_block),
+                stored: column::<Option<i64>>(r, "stored_bytes")?.map(i64::unsigned_abs),
+                length: column::<Option<i64>>(r, "text_bytes")?.map(i64::unsigned_abs),
+                text: text_column(r, "beginning")?.as_deref().map(clean_block),
             },
         })
     }
@@ -88,8 +89,8 @@ impl Queue {
         if self.inner.sql.first_of_type.is_empty() {
             return Ok(None);
         }
-        match session.query(&self.inner.sql.first_of_type, &[(&wanted, Type::TEXT)]).await {
-            Ok(rows) => rows.first().map(|row| row.field(0)).transpose(),
+        match self.inner.sql.first_of_type.rows(session, &[JOB_TYPE.is(&wanted)]).await {
+            Ok(rows) => rows.first().map(|row| column(row, "pgwake_id")).transpose(),
             // No job has this id, and a large table can't be searched for a type that probably doesn't exist.
             Err(e) if may_be_id && e.sqlstate() == Some(sqlstate::QUERY_CANCELED) => Ok(None),
             Err(e) => Err(e),
@@ -99,7 +100,7 @@ impl Queue {
     /// The session that has locked a job's row.
     pub(crate) async fn lockers_of(&self, session: &Session, id: &str) -> Result<LockedRows, Error> {
         read_lockers(
-            &session.query(&self.inner.sql.job_lockers, &[(&1_i64, Type::INT8), (&id, Type::TEXT)]).await?,
+            &self.inner.sql.job_lockers.rows(session, &[LIMIT.is(&1_i64), WANTED_ID.is(&id)]).await?,
         )
     }
 
@@ -107,8 +108,8 @@ impl Queue {
     pub async fn place_in_line(&self, session: &Session, job: &JobRow) -> Result<PlaceInLine, Error> {
         let sql = &self.inner.sql;
         let locked = self.lockers_of(session, &job.id).await?;
-        let params: [Param<'_>; 2] = [(&(AHEAD + 1), Type::INT8), (&job.due, Type::TIMESTAMPTZ)];
-        let ahead: i64 = session.query(&sql.ahead, &params).await?.first().map_or(Ok(0), |r| r.field(0))?;
+        let row = sql.ahead.row(session, &[LIMIT.is(&(AHEAD + 1)), DUE_BEFORE.is(&job.due)]).await?;
+        let ahead: i64 = column(&row, "jobs")?;
         Ok(PlaceInLine { locked, ahead: u64::try_from(ahead.min(AHEAD)).unwrap_or(0), more: ahead > AHEAD })
     }
 
@@ -151,18 +152,18 @@ impl Queue {
     }
 }
 
-/// Reads columns 0–8, which are the same for a list and for one job.
+/// Reads the columns that are the same for a list and for one job.
 pub(super) fn job_row(r: &Row, counting: Counting) -> Result<JobRow, Error> {
     Ok(JobRow {
-        id: r.text(1)?.as_deref().map(shown_id).unwrap_or_default(),
-        job_type: r.clean_text(2)?.unwrap_or_default(),
-        state: r.field::<Option<&str>>(0)?.and_then(JobState::from_word),
-        due: r.field(3)?,
-        attempts: r.field(4)?,
-        max_attempts: r.field(5)?,
-        expiries: r.field(8)?,
-        holder: r.clean_text(6)?,
-        error: r.text(7)?.as_deref().map(summary),
+        id: text_column(r, "id")?.as_deref().map(shown_id).unwrap_or_default(),
+        job_type: clean_column(r, "kind")?.unwrap_or_default(),
+        state: column::<Option<&str>>(r, "state")?.and_then(JobState::from_word),
+        due: column(r, "due")?,
+        attempts: column(r, "attempts")?,
+        max_attempts: column(r, "most")?,
+        expiries: column(r, "expiries")?,
+        holder: clean_column(r, "holder")?,
+        error: text_column(r, "error")?.as_deref().map(summary),
         counting,
         ended: None,
         ran_s: None,

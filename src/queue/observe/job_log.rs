@@ -1,12 +1,12 @@
 //! Reads the attempts of one job, where its row or the library's log has them.
 
 use tokio_postgres::Row;
-use tokio_postgres::types::Type;
 
 use crate::model::{JobLog, PastAttempt};
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Session, clean_column, column, text_column};
 use crate::queue::Queue;
 use crate::queue::plans::{AS_MONITOR, Affordable, flaw, relations, sizes};
+use crate::queue::statement::parameters::{LIMIT, WANTED_ID};
 use crate::text::error::headline;
 use crate::text::quote_literal;
 
@@ -21,7 +21,9 @@ impl Queue {
         }
         let limit = MAX_ATTEMPTS as i64 + 1;
         let (literal, rows) = (quote_literal(id), limit.to_string());
-        let plan = session.explain(AS_MONITOR, sql, &[("text", &literal), ("int8", &rows)]).await?;
+        let plan = sql
+            .plan(session, AS_MONITOR, &[WANTED_ID.with(literal.as_str()), LIMIT.with(rows.as_str())])
+            .await?;
         let plan = &plan[0]["Plan"];
         if let Some(flaw) = flaw(
             plan,
@@ -30,7 +32,7 @@ impl Queue {
         ) {
             return Err(Error::Skipped(format!("no index: {flaw}")));
         }
-        let rows = session.query(sql, &[(&id, Type::TEXT), (&limit, Type::INT8)]).await?;
+        let rows = sql.rows(session, &[WANTED_ID.is(&id), LIMIT.is(&limit)]).await?;
         let attempts = rows.iter().take(MAX_ATTEMPTS).map(read_attempt).collect::<Result<_, Error>>()?;
         Ok(Some(JobLog { attempts, more: rows.len() > MAX_ATTEMPTS }))
     }
@@ -39,10 +41,10 @@ impl Queue {
 fn read_attempt(row: &Row) -> Result<PastAttempt, Error> {
     let said = |text: Option<String>| text.filter(|text| !text.is_empty());
     Ok(PastAttempt {
-        attempt: row.field(0)?,
-        at: row.field(1)?,
-        worker: said(row.clean_text(2)?),
-        outcome: said(row.clean_text(3)?),
-        error: said(row.text(4)?.as_deref().map(headline)),
+        attempt: column(row, "number")?,
+        at: column(row, "at")?,
+        worker: said(clean_column(row, "worker")?),
+        outcome: said(clean_column(row, "outcome")?),
+        error: said(text_column(row, "error")?.as_deref().map(headline)),
     })
 }

@@ -4,8 +4,10 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use crate::model::{LibraryWorker, WorkerSessions};
-use crate::postgres::{Error, Fields, Param, Session, column, raw_text};
+use crate::postgres::{Error, Param, Session, clean_column, column, raw_text};
 use crate::queue::Queue;
+use crate::queue::statement::fill;
+use crate::queue::statement::parameters::LIMIT;
 use crate::text::clean;
 
 const MAX_WORKERS: i64 = crate::model::bounds::WORKERS as i64;
@@ -35,8 +37,8 @@ impl Queue {
         if sql.is_empty() {
             return Ok(None);
         }
-        session.doubt(sql);
-        let rows = session.query(sql, &[(&MAX_WORKERS, Type::INT8)]).await?;
+        session.doubt(sql.text());
+        let rows = sql.rows(session, &[LIMIT.is(&MAX_WORKERS)]).await?;
         let mut workers = rows.iter().map(worker).collect::<Result<Vec<_>, _>>()?;
         // Of several rows with one name, the one that was seen last stays.
         workers.sort_by(|a, b| a.name.cmp(&b.name));
@@ -65,7 +67,7 @@ impl Queue {
             (&MAX_PIDS, Type::INT4),
             (&claims, Type::TEXT_ARRAY),
         ];
-        let sql = include_str!("sql/worker_sessions.sql").replace("{query}", &raw_text("query", 2048));
+        let sql = fill!("sql/worker_sessions.sql", query = raw_text("query", 2048));
         let row = session.query_one(&sql, &params).await?;
         let counts = WorkerSessions {
             workers: column::<i64>(&row, "workers")?.unsigned_abs(),
@@ -91,15 +93,17 @@ impl Queue {
 }
 
 fn worker(row: &Row) -> Result<LibraryWorker, Error> {
-    let queues: Option<Vec<Option<String>>> = row.field(6)?;
+    let queues: Option<Vec<Option<String>>> = column(row, "queues")?;
     Ok(LibraryWorker {
-        name: row.clean_text(0)?.unwrap_or_default(),
-        host: row.clean_text(1)?,
-        pid: row.field(2)?,
-        started_at: row.field(3)?,
-        seen_at: row.field(4)?,
-        dead_after_s: row.field::<Option<f64>>(5)?.filter(|s| s.is_finite()).unwrap_or(f64::MAX),
+        name: clean_column(row, "name")?.unwrap_or_default(),
+        host: clean_column(row, "host")?,
+        pid: column(row, "pid")?,
+        started_at: column(row, "started")?,
+        seen_at: column(row, "seen")?,
+        dead_after_s: column::<Option<f64>>(row, "dead_after")?
+            .filter(|s| s.is_finite())
+            .unwrap_or(f64::MAX),
         queues: queues.map(|all| all.iter().flatten().map(|name| clean(name)).collect()),
-        role: row.clean_text(7)?,
+        role: clean_column(row, "role")?,
     })
 }

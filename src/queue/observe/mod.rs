@@ -14,6 +14,7 @@ mod evidence;
 mod field_names;
 mod field_pattern;
 mod filter_columns;
+mod filter_values;
 mod first_groups;
 mod first_jobs;
 mod groups;
@@ -57,6 +58,7 @@ pub(crate) use dead_rows::DeadPages;
 #[cfg(test)]
 pub(crate) use ends::OpenJob;
 pub(crate) use ends::{End, Ends, EndsOfType, OpenJobs, Outcome, Span, numbers_in_ends};
+pub(super) use filter_values::FilterValues;
 pub use first_groups::{CappedCounts, Claimable};
 pub(crate) use first_jobs::{FirstInLine, FirstJob, FoundJob};
 pub(crate) use groups::{Bucket, Class, Group, Groups, PageTally};
@@ -74,7 +76,6 @@ pub(crate) use page_reads::Extent;
 #[cfg(test)]
 pub(crate) use past::TypeSums;
 pub(crate) use past::{EndSums, PastPart, PastSource, Times};
-pub(super) use places::explain_with_places;
 pub(crate) use places::{Places, StatePlaces};
 pub(crate) use question::{Detail, LeaseLimits, Question, Ranges, Rows, Scan, Thinning, Wanted};
 pub(crate) use records::Fact;

@@ -1,8 +1,9 @@
 //! Estimates how much of a table is jobs that finished long ago, from a sample of its pages.
 
 use crate::model::JobState;
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
+use crate::queue::statement::fill;
 
 /// About this many pages are read, however large the table is.
 const SAMPLED_PAGES: f64 = 200.0;
@@ -27,14 +28,10 @@ impl Queue {
         let relation = self.profile().relation();
         let Some(pages) = self.table_pages(session).await? else { return Ok(None) };
         let share = (SAMPLED_PAGES / pages.max(1.0)).min(1.0);
-        let sql = format!(
-            "select count(*), count(*) filter (where {is_old}) \
-             from {relation} t tablesample system ({}) repeatable (1)",
-            share * 100.0
-        );
+        let sql = fill!("sql/old_jobs.sql", is_old = is_old, table = relation, percent = share * 100.0);
         let row = session.query_one(&sql, &[]).await?;
         let whole = |sampled: i64| (sampled as f64 / share).round() as u64;
-        Ok(Some(OldJobs { rows: whole(row.field(0)?), old: whole(row.field(1)?) }))
+        Ok(Some(OldJobs { rows: whole(column(&row, "sampled")?), old: whole(column(&row, "old")?) }))
     }
 
     /// A statement for a person to run, which deletes some of the jobs that have been done for more than `days`.

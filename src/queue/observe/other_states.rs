@@ -1,13 +1,12 @@
 //! Counts the rows that are in none of the profile's states.
 
-use tokio_postgres::types::Type;
-
 use super::activity::{chosen, whole};
 use super::activity_plan::{ActivityPlan, ROWS};
 use crate::model::{JobState, OtherState, OtherStates};
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Session, clean_column};
 use crate::queue::Queue;
 use crate::queue::profile::usual_state;
+use crate::queue::statement::parameters::LIMIT;
 
 impl Queue {
     /// `None` if the profile doesn't ask for them.
@@ -18,9 +17,9 @@ impl Queue {
     ) -> Result<Option<OtherStates>, Error> {
         let Some(source) = chosen(&plan.other_states)? else { return Ok(None) };
         let mut words = Vec::new();
-        for row in session.query(&source.statement, &[(&ROWS, Type::INT8)]).await? {
-            let word = row.clean_text(0)?.unwrap_or_else(|| "null".to_owned());
-            words.push(OtherState { may_be: usual_state(&word), word, jobs: whole(&row, 1)? });
+        for row in source.statement.rows(session, &[LIMIT.is(&ROWS)]).await? {
+            let word = clean_column(&row, "word")?.unwrap_or_else(|| "null".to_owned());
+            words.push(OtherState { may_be: usual_state(&word), word, jobs: whole(&row, "jobs")? });
         }
         let counted: u64 = words.iter().map(|other| other.jobs).sum();
         Ok(Some(OtherStates { words, more: !source.is_whole || counted >= ROWS.unsigned_abs() }))

@@ -6,6 +6,7 @@ use tokio_postgres::types::Type;
 use super::sql::EXTENT;
 use crate::postgres::{Error, Param, Session};
 use crate::queue::plans::{AS_MONITOR, Affordable, flaw, relations, sizes};
+use crate::queue::statement::parameters::LIMIT;
 use crate::queue::{Queue, Scan};
 
 /// Rows at each end of the key whose pages are read.
@@ -56,7 +57,7 @@ impl Queue {
     /// Whether the key's index can show where new jobs are.
     pub(crate) async fn has_ordered_key(&self, session: &Session) -> Result<bool, Error> {
         let Some(sql) = self.builder().pages_by_key() else { return Ok(false) };
-        let plan = session.explain(AS_MONITOR, &sql, &[("int8", &KEY_ROWS.to_string())]).await?;
+        let plan = sql.plan(session, AS_MONITOR, &[LIMIT.with(KEY_ROWS.to_string().as_str())]).await?;
         let plan = &plan[0]["Plan"];
         let most = Affordable::every_second(&self.inner.library);
         Ok(flaw(plan, &sizes(session, &relations(plan)).await?, most).is_none())
@@ -65,7 +66,7 @@ impl Queue {
     /// The pages of the job table where jobs come and go, by the order of the key.
     pub(crate) async fn pages_by_key(&self, session: &Session) -> Result<Vec<u64>, Error> {
         let Some(sql) = self.builder().pages_by_key() else { return Ok(Vec::new()) };
-        let rows = session.query(&sql, &[(&KEY_ROWS, Type::INT8)]).await?;
+        let rows = sql.rows(session, &[LIMIT.is(&KEY_ROWS)]).await?;
         rows.iter().map(|row| number(row, "page")).collect()
     }
 }

@@ -2,7 +2,6 @@
 
 use chrono::{DateTime, Utc};
 use tokio_postgres::Row;
-use tokio_postgres::types::Type;
 
 use super::activity::chosen;
 use super::activity_plan::ActivityPlan;
@@ -10,8 +9,10 @@ use super::records::Fact;
 use super::slices::{Slice, Slicer};
 use super::sql::MOST_SUMS;
 use crate::model::{JobState, Limited};
-use crate::postgres::{Error, Param, Session, column, text_column};
-use crate::queue::{Queue, used_params};
+use crate::postgres::{Error, Session, column, text_column};
+use crate::queue::Queue;
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{ENDED_BY, LIMIT, SLICE_HIGH, SLICE_LOW};
 use crate::text::clean;
 
 /// Where the finished jobs are.
@@ -20,7 +21,7 @@ pub(crate) enum PastSource {
     Table(Slicer),
     /// The library deletes them, and keeps a log. That can only be read from its newest entry.
     Log {
-        statement: String,
+        select: String,
         tells_deaths: bool,
     },
     /// Only the failed jobs are kept.
@@ -88,7 +89,7 @@ impl Queue {
         }
         if let Some(select) = history.and_then(|source| builder.ends_in_log(source)) {
             let tells_deaths = history.is_some_and(|source| source.record.tells_deaths);
-            return Ok(Some(PastSource::Log { statement: builder.sums_of(&[select]), tells_deaths }));
+            return Ok(Some(PastSource::Log { select, tells_deaths }));
         }
         let has_deaths = !builder.ends_beside(false, &self.inner.missing).is_empty();
         Ok(has_deaths.then_some(PastSource::Deaths))
@@ -112,7 +113,7 @@ impl Queue {
         until: DateTime<Utc>,
     ) -> Result<PastPart, Error> {
         let builder = self.builder();
-        let sql = builder.sums_of(&[builder.ends_in_table(&slicer.condition("$3::text", "$4::text"))]);
+        let sql = builder.sums_of(&[builder.ends_in_table(&slicer.condition())]);
         read_part(session, &sql, 0, until, Some(slice)).await
     }
 
@@ -126,8 +127,9 @@ impl Queue {
     ) -> Result<PastPart, Error> {
         let builder = self.builder();
         let selects = match source {
-            PastSource::Log { statement, tells_deaths } => {
-                let part = read_part(session, statement, rows, until, None).await?;
+            PastSource::Log { select, tells_deaths } => {
+                let sums = builder.sums_of(std::slice::from_ref(select));
+                let part = read_part(session, &sums, rows, until, None).await?;
                 // A log that keeps every end also has the failed jobs that were deleted.
                 let keeps_all = self.inner.library.history.iter().all(|log| !log.may_delete);
                 let has_deaths = *tells_deaths && (keeps_all || self.lack_of(Fact::Failures).is_none());
@@ -142,7 +144,7 @@ impl Queue {
                 {
                     let is_failed = builder.is_in_state(JobState::Failed);
                     let select = builder.ends_in_table(&format!("{outside} and {is_failed}"));
-                    selects.push(format!("(select * from {select} o limit $1)"));
+                    selects.push(format!("(select * from {select} o limit {LIMIT})"));
                 }
                 selects
             }
@@ -161,7 +163,7 @@ impl Queue {
 
 async fn read_part(
     session: &Session,
-    sql: &str,
+    sums: &Statement,
     rows: u64,
     until: DateTime<Utc>,
     slice: Option<&Slice>,
@@ -169,10 +171,8 @@ async fn read_part(
     let limit = i64::try_from(rows).unwrap_or(i64::MAX);
     let until = until.timestamp_micros() as f64 / 1e6;
     let (low, high) = (slice.map(|slice| &slice.low), slice.map(|slice| &slice.high));
-    let params: [Param<'_>; 4] =
-        [(&limit, Type::INT8), (&until, Type::FLOAT8), (&low, Type::TEXT), (&high, Type::TEXT)];
-    let found =
-        session.query(sql, if slice.is_some() { used_params(sql, &params) } else { &params[..2] }).await?;
+    let values = [LIMIT.is(&limit), ENDED_BY.is(&until), SLICE_LOW.is(&low), SLICE_HIGH.is(&high)];
+    let found = sums.rows(session, &values).await?;
     let mut is_cut = false;
     let found = Limited::new(found, MOST_SUMS).into_items(&mut is_cut);
     let Some(first) = found.first() else { return Ok(PastPart::default()) };

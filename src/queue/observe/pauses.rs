@@ -3,9 +3,10 @@
 use tokio_postgres::Row;
 
 use crate::model::Pause;
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
 use crate::queue::profile::PausesSql;
+use crate::queue::statement::fill;
 use crate::text::clean;
 
 impl Queue {
@@ -22,14 +23,14 @@ impl Queue {
         let has_queues = self.inner.library.job.queue.is_some();
         let is_read_only = self.pause_refusal(false).is_some();
         let pause = |r: &Row| {
-            let is_kind: bool = r.field(4)?;
+            let is_kind: bool = column(r, "is_kind")?;
             Ok(Pause {
-                job_type: clean(r.field(0)?),
+                job_type: clean(column(r, "name")?),
                 is_queue: has_queues && !is_kind,
                 in_every_queue: has_queues && is_kind,
-                since: r.field(1)?,
-                began_earlier: r.field(2)?,
-                by: clean(r.field(3)?),
+                since: column(r, "since")?,
+                began_earlier: column(r, "began_earlier")?,
+                by: clean(column(r, "who")?),
                 is_read_only,
             })
         };
@@ -38,7 +39,7 @@ impl Queue {
 
     /// The paused job types as stored, not cleaned. An empty string stands for the whole queue.
     pub async fn paused_types(&self, session: &Session) -> Result<Vec<String>, Error> {
-        self.read_pauses(session).await?.iter().map(|r| r.field(0)).collect()
+        self.read_pauses(session).await?.iter().map(|r| column(r, "name")).collect()
     }
 
     pub(in crate::queue) fn pauses_sql(&self) -> Result<&PausesSql, Error> {
@@ -55,12 +56,7 @@ impl Queue {
     /// Its first column is the paused name.
     pub(crate) fn select_pauses(&self) -> Result<String, Error> {
         let pauses = self.pauses_sql()?;
-        let select = |list: &str, is_kind: bool| {
-            format!(
-                "select p.name::text, coalesce(p.since::timestamptz, now()), p.since is null, \
-                 coalesce(p.who::text, ''), {is_kind} from ({list}) p(name, since, who) where p.name is not null"
-            )
-        };
+        let select = |list: &str, is_kind: bool| fill!("sql/pauses.sql", is_kind = is_kind, list = list);
         let mut all = vec![select(&pauses.list, false)];
         all.extend(pauses.kinds.as_deref().map(|kinds| select(kinds, true)));
         Ok(format!("{} order by 1 limit {}", all.join(" union all "), Pause::MOST + 1))

@@ -3,15 +3,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use serde_json::Value;
 use tokio_postgres::Row;
-use tokio_postgres::types::Type;
 
-use super::sql::places_param;
+use super::sql::pages_of;
 use crate::model::JobState;
 use crate::postgres::{Error, Param, Session};
 use crate::queue::Queue;
-use crate::queue::plans::{AS_MONITOR, figures_of};
+use crate::queue::plans::figures_of;
+use crate::queue::statement::{Named, Statement};
 
 pub(crate) type Places = BTreeMap<JobState, StatePlaces>;
 
@@ -24,27 +23,6 @@ pub(crate) struct StatePlaces {
 }
 
 static NO_PAGES: Vec<i64> = Vec::new();
-
-/// The states whose places a statement has as parameters.
-fn states_of(sql: &str) -> impl Iterator<Item = JobState> {
-    let has_any = sql.contains("pgwake_range");
-    let has =
-        move |state: &JobState| has_any && sql.contains(&format!("${}::int8[]", places_param(*state)));
-    JobState::ALL.into_iter().filter(has)
-}
-
-/// Explains a statement that may have places.
-pub(in crate::queue) async fn explain_with_places(
-    session: &Session,
-    sql: &str,
-    params: &[(&str, &str)],
-) -> Result<Value, Error> {
-    let mut params = params.to_vec();
-    if let Some(last) = states_of(sql).last() {
-        params.resize(places_param(last), ("int8[]", "'{0}'"));
-    }
-    session.explain(AS_MONITOR, sql, &params).await
-}
 
 impl Queue {
     #[must_use]
@@ -85,17 +63,15 @@ impl Queue {
     pub(in crate::queue) async fn query(
         &self,
         session: &Session,
-        sql: &str,
-        params: &[Param<'_>],
+        statement: &Statement,
+        values: &[Named<Param<'_>>],
     ) -> Result<Vec<Row>, Error> {
-        let mut params = params.to_vec();
-        for state in states_of(sql) {
-            params.resize(places_param(state) - 1, (&NO_PAGES, Type::INT8_ARRAY));
-            params.push((
-                self.places.get(&state).map_or(&NO_PAGES, |places| &places.pages),
-                Type::INT8_ARRAY,
-            ));
+        let mut values = values.to_vec();
+        for state in self.inner.missing.placed() {
+            values.push(
+                pages_of(*state).is(self.places.get(state).map_or(&NO_PAGES, |places| &places.pages)),
+            );
         }
-        session.query(sql, &params).await
+        statement.rows(session, &values).await
     }
 }

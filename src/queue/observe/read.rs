@@ -6,10 +6,12 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use crate::model::{Counting, JobState, Lease, RunClues, as_age};
-use crate::postgres::{Error, Fields, Param, Session, column};
+use crate::postgres::{Error, Session, clean_column, column, text_column};
 use crate::queue::plans::Part;
 use crate::queue::profile::AttemptsCount;
-use crate::queue::{Queue, shown_id, used_params};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{LEASE_MARK, LIMIT, MARK};
+use crate::queue::{Queue, shown_id};
 
 impl Queue {
     /// Whether jobs of this queue can be in that state, even if they can't be counted.
@@ -36,23 +38,23 @@ impl Queue {
     /// Seconds since the oldest ready job became due; `None` if no job is ready. Also returns the execution time.
     pub async fn oldest_ready(&self, session: &Session) -> Result<(Option<f64>, Duration), Error> {
         self.ensure_shown(Part::Oldest)?;
-        let sql = &self.inner.sql.oldest_ready;
-        let params: [Param<'_>; 1] = [(&self.read_from.ready.0, Type::FLOAT8)];
-        let row = session.query_one(sql, used_params(sql, &params)).await?;
-        Ok((as_age(row.field(0)?), Duration::try_from_secs_f64(row.field(1)?).unwrap_or_default()))
+        let row = self.inner.sql.oldest_ready.row(session, &[MARK.is(&self.read_from.ready.0)]).await?;
+        Ok((
+            as_age(column(&row, "seconds")?),
+            Duration::try_from_secs_f64(column(&row, "took")?).unwrap_or_default(),
+        ))
     }
 
     /// Seconds until the next scheduled job is due; `None` if no job is scheduled.
     pub async fn next_scheduled(&self, session: &Session) -> Result<Option<f64>, Error> {
         self.ensure_shown(Part::Next)?;
-        session.query_one(&self.inner.sql.next_scheduled, &[]).await?.field(0)
+        column(&self.inner.sql.next_scheduled.row(session, &[]).await?, "seconds")
     }
 
     /// Reads at most `limit` leases, the earliest expiry first.
     pub async fn leases(&self, session: &Session, limit: i64) -> Result<Vec<Lease>, Error> {
-        let sql = self.leases_sql()?;
-        let params: [Param<'_>; 2] = [(&limit, Type::INT8), (&self.read_from.leases.0, Type::FLOAT8)];
-        let rows = self.query(session, sql, used_params(sql, &params)).await?;
+        let values = [LIMIT.is(&limit), LEASE_MARK.is(&self.read_from.leases.0)];
+        let rows = self.query(session, self.leases_sql()?, &values).await?;
         rows.iter().map(|row| lease(row, self.counting())).collect()
     }
 
@@ -65,14 +67,14 @@ impl Queue {
         }
     }
 
-    fn leases_sql(&self) -> Result<&str, Error> {
+    fn leases_sql(&self) -> Result<&Statement, Error> {
         if !self.has_places(JobState::Running) {
             self.ensure_shown(Part::Leases)?;
             if self.is_placed(JobState::Running) {
                 self.ensure_shown(Part::Running)?;
             }
         }
-        let sql = Some(self.inner.sql.leases.as_str()).filter(|sql| !sql.is_empty());
+        let sql = Some(&self.inner.sql.leases).filter(|sql| !sql.is_empty());
         sql.ok_or_else(|| Error::NotApplicable("this table has no leases".to_owned()))
     }
 
@@ -121,26 +123,25 @@ impl Queue {
 }
 
 pub(in crate::queue) fn lease(row: &Row, counting: Counting) -> Result<Lease, Error> {
-    let text = |i: usize| Ok::<_, Error>(row.clean_text(i)?.unwrap_or_default());
+    let text = |name: &str| Ok::<_, Error>(clean_column(row, name)?.unwrap_or_default());
     Ok(Lease {
-        id: row.text(0)?.as_deref().map(shown_id).unwrap_or_default(),
-        token: row.text(1)?.unwrap_or_default(),
-        holder: text(2)?,
-        job_type: text(3)?,
-        expires: row.field(4)?,
-        attempts: row.field(5)?,
-        max_attempts: row.field(6)?,
-        named_queue: row.clean_text(7)?,
-        since: row.field(8)?,
-        expiries: row.field(9)?,
+        id: text_column(row, "id")?.as_deref().map(shown_id).unwrap_or_default(),
+        token: text_column(row, "token")?.unwrap_or_default(),
+        holder: text("holder")?,
+        job_type: text("kind")?,
+        expires: column(row, "until")?,
+        attempts: column(row, "attempts")?,
+        max_attempts: column(row, "most")?,
+        named_queue: clean_column(row, "queue")?,
+        since: column(row, "started")?,
+        expiries: column(row, "expiries")?,
         counting,
         run: RunClues {
-            not_before: row.field(10)?,
-            timeout_s: row
-                .field::<Option<f64>>(11)?
+            not_before: column(row, "hint")?,
+            timeout_s: column::<Option<f64>>(row, "timeout")?
                 .filter(|seconds| seconds.is_finite() && *seconds > 0.0),
-            has_lost_lock: row.field::<Option<bool>>(12)? == Some(true),
-            heartbeat_at: row.field(13)?,
+            has_lost_lock: column::<Option<bool>>(row, "unlocked")? == Some(true),
+            heartbeat_at: column(row, "beat")?,
             due: column(row, "due")?,
             ..RunClues::default()
         },

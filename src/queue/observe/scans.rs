@@ -8,7 +8,7 @@ use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::plans::{AS_MONITOR, Affordable, MissingFigures, flaw, relations, sizes, walk};
-use crate::queue::sql::{GROUPS, LibraryBuilder};
+use crate::queue::sql::LibraryBuilder;
 
 /// The scan for all states that the job table has by itself.
 fn scan_of_job_table(builder: &LibraryBuilder<'_>) -> Scan {
@@ -28,9 +28,9 @@ async fn scan_of_source(
 ) -> Result<Option<Scan>, Error> {
     let scan = Scan { sources: vec![of], tables: Vec::new() };
     let missing = &MissingFigures::default();
-    let of = GroupsOf { missing, pauses: None, has_pages: true, has_marks: false, leases: "" };
-    let sql = builder.groups(&scan.tallies(Vec::new(), 1), of).sql;
-    let plan = match session.explain(AS_MONITOR, &sql, GROUPS).await {
+    let of = GroupsOf { missing, pauses: None, has_pages: true, has_marks: false };
+    let tallies = builder.groups(&scan.tallies(Vec::new(), 1), of).statement;
+    let plan = match tallies.plan(session, AS_MONITOR, &[]).await {
         Ok(plan) => plan,
         Err(e) if e.is_session_lost() || matches!(e.trouble(), Trouble::Locked | Trouble::TimedOut) => {
             return Err(e);

@@ -9,6 +9,7 @@ use super::sql::ZONE_AGES;
 use crate::model::{Limited, Recurring, RunResult};
 use crate::postgres::{Error, Param, Session, column, text_column};
 use crate::queue::Queue;
+use crate::queue::statement::parameters::{BELOW_ID, FURTHER_IDS, LIMIT};
 use crate::text::clean;
 
 /// A row of a profile's `[[recurring]]`.
@@ -77,11 +78,10 @@ impl Queue {
     ) -> Result<Option<Limited<StoredSchedule>>, Error> {
         let Some(recurring) = self.inner.library.recurring.first() else { return Ok(None) };
         let sql = &self.inner.sql.activity.recurring;
-        session.doubt(sql);
+        session.doubt(sql.text());
         let mut all = Limited::new(Vec::new(), Recurring::MOST);
-        let params: [Param<'_>; 3] =
-            [(&jobs.rows, Type::INT8), (&jobs.below_id, Type::INT8), (&jobs.further_ids, Type::INT8_ARRAY)];
-        for row in session.query(sql, &params).await? {
+        let values = [LIMIT.is(&jobs.rows), BELOW_ID.is(&jobs.below_id), FURTHER_IDS.is(&jobs.further_ids)];
+        for row in sql.rows(session, &values).await? {
             let text = |name: &str| Ok::<_, Error>(text_column(&row, name)?.as_deref().map(clean));
             all.push(StoredSchedule {
                 name: text("name")?.unwrap_or_default(),

@@ -3,12 +3,12 @@
 //! Numbered ids come first, because a row keeps its id when it changes. Then comes an index on the time at which a job ended
 //! or was added. Any other table is read by its pages, from the last to the first, and so is a small one.
 
-use tokio_postgres::types::Type;
-
 use super::activity_plan::sorts;
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
 use crate::queue::plans::AS_MONITOR;
+use crate::queue::statement::parameters::{OFFSET, SLICE_HIGH, SLICE_LOW};
+use crate::queue::statement::{Statement, fill};
 
 /// A table with no more pages is one slice.
 const FEW_PAGES: u64 = 400;
@@ -135,13 +135,9 @@ impl Queue {
         high: &str,
         offset: i64,
     ) -> Result<Option<String>, Error> {
-        let sql = format!(
-            "select b.key::text as key from (select {key} as key from {} t where {key} < $1::text::{} \
-             order by {key} desc offset $2 limit 1) b",
-            self.profile().relation(),
-            slicer.cast
-        );
-        let rows = session.query(&sql, &[(&high, Type::TEXT), (&offset, Type::INT8)]).await?;
+        let sql =
+            fill!("sql/key_below.sql", key = key, table = self.profile().relation(), cast = slicer.cast);
+        let rows = Statement::new(&sql).rows(session, &[SLICE_HIGH.is(&high), OFFSET.is(&offset)]).await?;
         rows.first().map(|row| column(row, "key")).transpose()
     }
 }
@@ -192,8 +188,9 @@ impl Slicer {
         if let Order::Ids(id) = &self.order { Some(id) } else { None }
     }
 
-    /// The condition for the rows of a slice. `low` and `high` are the parameters with its bounds, as text.
-    pub(super) fn condition(&self, low: impl std::fmt::Display, high: impl std::fmt::Display) -> String {
+    /// The condition for the rows of a slice, whose bounds are parameters.
+    pub(super) fn condition(&self) -> String {
+        let (low, high) = (SLICE_LOW, SLICE_HIGH);
         let cast = self.cast;
         let key = match &self.order {
             Order::Ids(key) => key,

@@ -5,13 +5,14 @@ use tokio_postgres::types::Type;
 use crate::model::{JobState, SlowClaims};
 use crate::postgres::{Error, Param, Session, column, raw_text};
 use crate::queue::Queue;
+use crate::queue::statement::fill;
 
 impl Queue {
     /// `None` if this role sees none.
     pub(crate) async fn slow_claims(&self, session: &Session) -> Result<Option<SlowClaims>, Error> {
         let names = self.names_in_claims();
         let params: [Param<'_>; 2] = [(&names, Type::TEXT_ARRAY), (&SlowClaims::AFTER_S, Type::FLOAT8)];
-        let sql = include_str!("sql/slow_claims.sql").replace("{query}", &raw_text("query", 8192));
+        let sql = fill!("sql/slow_claims.sql", query = raw_text("query", 8192));
         let rows = session.query(&sql, &params).await?;
         let Some(row) = rows.first() else { return Ok(None) };
         Ok(Some(SlowClaims {

@@ -3,13 +3,13 @@
 use super::conditions::Conditions;
 use super::field_pattern::{Sought, Value};
 use super::filter_columns::Column;
+use super::filter_values::FilterValues;
 use super::records::Fact;
 use super::sql::{RunsTest, TermTest};
 use crate::model::search_terms::{Bound, SearchTerms, Term, after_number_sign, is_number, is_one_of};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::profile::squash;
-use crate::queue::sql::filter_params::FilterValues;
 use crate::text::{clean, quote_ident, quote_literal};
 
 const NUMBER: &str = "-?[0-9]{1,30}(?:[.][0-9]{1,30})?";
@@ -128,7 +128,7 @@ impl Writer<'_> {
             singular(word),
         );
         // Attempts and the like would match every small number.
-        let known = &self.queue.inner.sql.job_with_payload;
+        let known = self.queue.inner.sql.job_with_payload.text();
         let key = self.queue.inner.library.job.key.as_deref().unwrap_or_default();
         for column in self.columns.iter().filter(|it| it.is_plain && (!it.is_in(known) || it.is_in(key))) {
             let test = self.equals(&format!("t.{}", quote_ident(&column.name)), &value);

@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 
 use super::conditions::Conditions;
+use super::filter_values::FilterValues;
 use super::records::Fact;
 use super::sql::Test;
 use crate::model::{JobAction, JobMatch, JobState};
 use crate::postgres::{Error, Session, column};
+use crate::queue::Queue;
 use crate::queue::profile::RowSource;
-use crate::queue::sql::filter_params::FilterValues;
-use crate::queue::{Queue, used_params};
+use crate::queue::statement::{Statement, fill};
 use crate::text::{counted, quote_literal};
 
 /// Of each state, in one statement.
@@ -69,13 +70,12 @@ impl Unjudged {
             return Ok(());
         }
         let counts: Vec<&str> = parts.iter().map(|part| part.select.as_str()).collect();
-        let text = format!("select array[{}] as jobs", counts.join(",\n"));
-        let params = values.params();
-        let params = used_params(&text, &params);
+        let statement = Statement::new(&format!("select array[{}] as jobs", counts.join(",\n")));
+        let values = values.named();
         let rows = if is_patient {
-            session.query_patiently(&text, params).await?
+            statement.rows_patiently(session, &values).await?
         } else {
-            session.query(&text, params).await?
+            statement.rows(session, &values).await?
         };
         for row in &rows {
             let counts: Vec<i64> = column(row, "jobs")?;
@@ -145,11 +145,13 @@ impl Queue {
                 };
                 for &fact in &facts {
                     let Some(gap) = self.inner.records.gap(fact, state) else { continue };
-                    let (rows, may_match) =
-                        (builder.rows(source), self.may_match(conditions, &facts, state, source));
-                    let select = format!(
-                        "(select count(*) from (select from {rows} and {slice}\n       \
-                         and case when {gap} then {may_match} end limit {MOST_COUNTED}) capped)"
+                    let select = fill!(
+                        "sql/gap_count.sql",
+                        rows = builder.rows(source),
+                        slice = slice,
+                        gap = gap,
+                        may_match = self.may_match(conditions, &facts, state, source),
+                        most = MOST_COUNTED,
                     );
                     all.push(GapCount { fact, state, select });
                 }

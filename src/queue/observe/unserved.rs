@@ -1,13 +1,12 @@
 //! Reads for how long jobs waited in vain before something cancelled them.
 
-use tokio_postgres::types::Type;
-
 use crate::model::{JobState, Unserved};
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
-use crate::queue::sql::{LibraryBuilder, fill};
+use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::parameters::{CERTAIN_SPAN_S, LIMIT, SPAN_S};
+use crate::queue::statement::{Statement, fill};
 
-const STATEMENT: &str = include_str!("sql/activity/unserved.sql");
 const ROWS: i64 = 20_000;
 
 impl Queue {
@@ -24,8 +23,8 @@ impl Queue {
             return Ok(None);
         }
         let Some(sql) = self.builder().unserved(is_large) else { return Ok(None) };
-        let row = session
-            .query_one(&sql, &[(&ROWS, Type::INT8), (&seconds, Type::FLOAT8), (&certain_s, Type::FLOAT8)])
+        let row = sql
+            .row(session, &[LIMIT.is(&ROWS), SPAN_S.is(&seconds), CERTAIN_SPAN_S.is(&certain_s)])
             .await?;
         Ok(Some(Unserved {
             jobs: column::<i64>(&row, "jobs")?.unsigned_abs(),
@@ -47,7 +46,7 @@ impl LibraryBuilder<'_> {
         format!("({condition})")
     }
 
-    fn unserved(&self, is_large: bool) -> Option<String> {
+    fn unserved(&self, is_large: bool) -> Option<Statement> {
         let job = &self.l.job;
         let ended = job.finished_at.as_ref()?;
         if !self.has_state_in_table(JobState::Cancelled) {
@@ -68,16 +67,14 @@ impl LibraryBuilder<'_> {
             false => format!("where {wanted} or {done} order by ({ended}) desc nulls last"),
         };
         let due = format!("greatest({}, {})", job.run_at, job.created_at.as_ref().unwrap_or(&job.run_at));
-        Some(fill(
-            STATEMENT,
-            &[
-                ("table", &self.p.relation()),
-                ("newest", &newest),
-                ("done", &done),
-                ("wanted", &wanted),
-                ("due_ago", &self.ago(&due)),
-                ("ended_ago", &self.ago(ended)),
-            ],
-        ))
+        Some(Statement::new(&fill!(
+            "sql/activity/unserved.sql",
+            table = self.p.relation(),
+            newest = newest,
+            done = done,
+            wanted = wanted,
+            due_ago = self.ago(&due),
+            ended_ago = self.ago(ended),
+        )))
     }
 }

@@ -13,9 +13,10 @@ use super::present_indexes::PresentIndexes;
 use crate::model::{JobState, Trouble, text_enum};
 use crate::postgres::{Error, Session};
 use crate::queue::profile::{Library, Profile, UnknownTimes};
+use crate::queue::statement::parameters::LIMIT;
+use crate::queue::statement::{Example, Statement};
 
-/// The parameters for EXPLAIN: the limit of a capped count, and the marks of a plain table.
-const PARAMS: [(&str, &str); 3] = [("int8", "10001"), ("float8", "'-infinity'"), ("float8", "'-infinity'")];
+const CAPPED_COUNT: &[Example<'_>] = &[LIMIT.with("10001")];
 
 text_enum! {
     key:
@@ -210,7 +211,7 @@ pub(in crate::queue) fn figures_of(state: JobState) -> &'static [Part] {
 pub(in crate::queue) async fn find_missing(
     session: &Session,
     mut missing: MissingFigures,
-    trials: &[(Part, String)],
+    trials: &[(Part, Statement)],
     library: &Library,
     relation: &str,
 ) -> Result<MissingFigures, Error> {
@@ -218,8 +219,8 @@ pub(in crate::queue) async fn find_missing(
         return Ok(missing);
     }
     let trials = trials.iter().filter(|(figure, _)| !missing.has(*figure));
-    let plans = try_join_all(trials.map(async |(figure, sql)| {
-        let plan = session.explain(AS_MONITOR, sql, &PARAMS).await?;
+    let plans = try_join_all(trials.map(async |(figure, trial)| {
+        let plan = trial.plan(session, AS_MONITOR, CAPPED_COUNT).await?;
         Ok::<_, Error>((*figure, plan))
     }))
     .await;

@@ -6,9 +6,11 @@ use super::Profile;
 use super::layout::Role;
 use super::layout_sql::{LayoutSql, any};
 use super::library::Library;
+use super::template::JOB_ID;
 use super::work_writes::{WorkWrites, name_in};
 use super::writes::Transition;
 use crate::model::JobState;
+use crate::queue::statement::parameters::{HOLDER, TOKEN};
 
 /// A shorter column can't tell workers or claims apart.
 const SHORTEST_NAME: i32 = 12;
@@ -21,7 +23,7 @@ pub(in crate::queue) struct WorkSql {
     pub by_id: String,
     /// What differs between two claims of a job. `None` if no column does, so that the row's version has to do.
     pub token: Option<String>,
-    /// Whether a running row has the holder $1 or the token $2. `None` without such a column.
+    /// Whether a running row has the `HOLDER` or the `TOKEN`. `None` without such a column.
     pub is_own: Option<String>,
     pub is_ready: String,
     pub is_running: String,
@@ -53,6 +55,13 @@ pub(in crate::queue) struct LeaseEnd {
     /// Whether the job is running, its lease has an end, and nobody has cancelled it.
     pub is_leased: String,
     pub is_over: String,
+}
+
+impl WorkSql {
+    /// The condition that finds the job whose id this SQL returns.
+    pub(in crate::queue) fn has_id(&self, id: impl std::fmt::Display) -> String {
+        self.by_id.replace(JOB_ID, &id.to_string())
+    }
 }
 
 impl LayoutSql<'_> {
@@ -191,7 +200,7 @@ impl LayoutSql<'_> {
     }
 
     fn is_own(self) -> Option<String> {
-        for (role, text) in [(Role::LeaseToken, "$2"), (Role::LockedBy, "$1")] {
+        for (role, text) in [(Role::LeaseToken, TOKEN), (Role::LockedBy, HOLDER)] {
             if let Some(column) = self.column(role)
                 && self.layout.written(Transition::Claim, &column.name).is_none()
                 && column.max_length().is_none_or(|length| length >= SHORTEST_NAME)

@@ -6,6 +6,7 @@ use super::layout_sql::LayoutSql;
 use super::shape::Column;
 use super::writes::{Transition, Written};
 use crate::model::JobState;
+use crate::queue::statement::parameters::LEASE_S;
 use crate::text::{clean, did_you_mean, quote_ident, quote_literal, replace_code};
 
 struct Assignment<'a> {
@@ -158,7 +159,8 @@ impl<'a> Update<'a> {
 
     /// The subquery is evaluated once, instead of for each row.
     pub(super) fn set_lease_end(&mut self, column: &'a Column) {
-        self.set_if_known(column, self.table.time_ahead(column, "$3").map(|end| format!("(select {end})")));
+        let end = self.table.time_ahead(column, &LEASE_S.to_string());
+        self.set_if_known(column, end.map(|end| format!("(select {end})")));
     }
 
     /// Leaves a column alone, whatever its role would write.

@@ -1,6 +1,6 @@
 //! What pgwake's worker writes into a job's row, for every profile that names columns.
 //!
-//! These are SET lists for the statements in `work/sql`, which explain the parameters and the input rows `d` and `f`.
+//! These are SET lists for the statements in `work/sql`, which explain the input rows `d` and `f`.
 
 use super::expr::{has_expired_too_often, is_last_attempt};
 use super::layout::{AttemptsCount, Role};
@@ -10,6 +10,7 @@ use super::shape::{Column, Kind};
 use super::update::Update;
 use super::writes::Transition;
 use crate::model::JobState;
+use crate::queue::statement::parameters::{HOLDER, Parameter, TOKEN};
 use crate::text::quote_literal;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -112,7 +113,7 @@ impl<'a> LayoutSql<'a> {
         update.enter(JobState::Running);
         update.mark(Role::LockedAt);
         update.mark(Role::StartedAt);
-        for (role, text) in [(Role::LockedBy, "$2"), (Role::LeaseToken, "$5")] {
+        for (role, text) in [(Role::LockedBy, HOLDER), (Role::LeaseToken, TOKEN)] {
             if let Some(column) = self.column(role)
                 && let Some(name) = name_in(column, role, text)
             {
@@ -329,7 +330,7 @@ impl Update<'_> {
 }
 
 /// A worker's name or a token, as this column can hold it. The end of a name is its random part.
-pub(super) fn name_in(column: &Column, role: Role, text: &str) -> Option<String> {
+pub(super) fn name_in(column: &Column, role: Role, text: Parameter) -> Option<String> {
     match column.max_length() {
         // A subquery is evaluated once, instead of for each row.
         _ if column.kind == Kind::Uuid && role == Role::LeaseToken => {
@@ -340,6 +341,6 @@ pub(super) fn name_in(column: &Column, role: Role, text: &str) -> Option<String>
         }
         _ if !column.takes_any_word() => None,
         Some(length) => Some(format!("right({text}, {length})")),
-        None => Some(text.to_owned()),
+        None => Some(text.to_string()),
     }
 }

@@ -1,6 +1,8 @@
 //! Selects that choose the first jobs in claim order, each by an index.
 
 use super::Builder;
+use crate::queue::statement::fill;
+use crate::queue::statement::parameters::{DUE_TIMES, LIMIT, MARK, TYPES, WANTED_ID, WANTED_IDS};
 
 /// Largest payload that is sent with the claim, in bytes. Larger ones are fetched when the job starts.
 pub(in crate::queue) const MAX_INLINE_PAYLOAD: u32 = 65_536;
@@ -8,25 +10,42 @@ pub(in crate::queue) const MAX_INLINE_PAYLOAD: u32 = 65_536;
 /// Maximum number of expired leases that a claim considers, earliest expiry first.
 const MAX_EXPIRED: u32 = 1_000;
 
-pub(in crate::queue) const DUE_NOW: &str = "<= now()";
-
-/// The parameters of a statement, and how it reads its rows.
-pub(in crate::queue) struct Params {
-    pub limit: &'static str,
-    /// Skip jobs that were due before this time, in seconds since 1970.
-    pub mark: &'static str,
-    /// Ids to skip, or the id for [`Rows::by_id`]. With an empty text, no job is skipped.
-    pub ids: &'static str,
-    pub types: &'static str,
-    /// 1 skips jobs whose payload is too large to come with the claim.
-    pub small: &'static str,
-    /// The comparison applied to the due time, such as `<= now()`.
-    pub until: &'static str,
+/// How a statement reads its rows.
+#[derive(Clone, Copy)]
+pub(in crate::queue) struct Manner {
+    /// Otherwise it reads up to `LIMIT` jobs.
+    pub only_first: bool,
+    /// Whether it goes by `SKIPPED_IDS`, `TYPES` and `ONLY_SMALL`.
+    pub skips_jobs: bool,
+    pub until: Until,
     /// The locking clause with a leading space, or nothing.
     pub lock: &'static str,
 }
 
-/// The meaning of [`Params::types`].
+impl Manner {
+    pub(in crate::queue) fn limit(self) -> String {
+        if self.only_first { "1".to_owned() } else { LIMIT.to_string() }
+    }
+}
+
+/// The last due time that counts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::queue) enum Until {
+    Now,
+    Ever,
+}
+
+impl Until {
+    fn comparison(self) -> &'static str {
+        if self == Self::Now { "<=" } else { "<" }
+    }
+
+    fn time(self) -> &'static str {
+        if self == Self::Now { "now()" } else { "'infinity'" }
+    }
+}
+
+/// The meaning of `TYPES`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::queue) enum Listed {
     AllBut,
@@ -37,7 +56,7 @@ pub(in crate::queue) enum Listed {
 pub(in crate::queue) struct Rows<'a> {
     b: &'a Builder<'a>,
     columns: &'a str,
-    at: &'a Params,
+    at: Manner,
 }
 
 /// Indents all lines but the first. Line breaks in quoted names and literals are left alone.
@@ -66,11 +85,11 @@ pub(in crate::queue) fn nested(sql: &str, spaces: usize) -> String {
     out + &sql[line_start..]
 }
 
-pub(in crate::queue) const PICK: Params =
-    Params { limit: "$1", mark: "$2", ids: "$3", types: "$4", small: "$5", until: DUE_NOW, lock: "" };
+pub(in crate::queue) const PICK: Manner =
+    Manner { only_first: false, skips_jobs: true, until: Until::Now, lock: "" };
 
 impl Builder<'_> {
-    pub(in crate::queue) fn rows<'a>(&'a self, columns: &'a str, at: &'a Params) -> Rows<'a> {
+    pub(in crate::queue) fn rows<'a>(&'a self, columns: &'a str, at: Manner) -> Rows<'a> {
         Rows { b: self, columns, at }
     }
 
@@ -96,11 +115,11 @@ impl Rows<'_> {
         let add = |expired: String| {
             format!("\n  union all select e.* from (\n    {}\n  ) e", nested(&expired, 4))
         };
-        format!(
-            include_str!("due_rows/ready_and_expired.sql"),
+        fill!(
+            "due_rows/ready_and_expired.sql",
             ready = nested(&self.waiting(types), 2),
             expired = expired.map(add).unwrap_or_default(),
-            limit = self.at.limit,
+            limit = self.at.limit(),
         )
     }
 
@@ -111,33 +130,31 @@ impl Rows<'_> {
     pub(in crate::queue) fn waiting(&self, types: Listed) -> String {
         match types {
             Listed::AllBut => self.by_due_time(&self.since_mark(), &self.filter(types)),
-            Listed::Only => format!(
-                include_str!("due_rows/ready_of_types.sql"),
-                types = self.at.types,
+            Listed::Only => fill!(
+                "due_rows/ready_of_types.sql",
                 ready_of_type = nested(&self.ready_of_type(&self.not_skipped("")), 2),
-                limit = self.at.limit,
+                limit = self.at.limit(),
             ),
         }
     }
 
-    /// Waiting jobs that became due at exactly the times in [`Params::mark`], which is an array here.
+    /// Waiting jobs that became due at exactly the `DUE_TIMES`.
     pub(in crate::queue) fn waiting_at(&self, types: Listed) -> String {
-        let times =
-            format!("= any (array(select to_timestamp(s) from unnest({}::float8[]) s))", self.at.mark);
+        let times = format!("= any (array(select to_timestamp(s) from unnest({DUE_TIMES}) s))");
         self.by_due_time(&times, &self.filter(types))
     }
 
-    /// The job whose id is in [`Params::ids`], if it's due.
+    /// The job with `WANTED_ID`, if it's due.
     pub(in crate::queue) fn by_id(&self) -> String {
         let p = self.b.p;
-        let is_it = format!(" and {} = {}::text::{}", p.id(), self.at.ids, self.b.types.id);
+        let is_it = format!(" and {} = {WANTED_ID}::{}", p.id(), self.b.types.id);
         self.in_order(&p.live(), &p.due(), &self.since_mark(), &is_it)
     }
 
-    /// The jobs that are due among the ids in the array `list`.
-    pub(in crate::queue) fn among(&self, list: &str, types: Listed) -> String {
+    /// The jobs that are due among the `WANTED_IDS`.
+    pub(in crate::queue) fn among(&self, types: Listed) -> String {
         let p = self.b.p;
-        let is_listed = format!(" and {} = any ({list}::text[]::{}[])", p.id(), self.b.types.id);
+        let is_listed = format!(" and {} = any ({WANTED_IDS}::{}[])", p.id(), self.b.types.id);
         self.in_order(&p.live(), &p.due(), &self.since_mark(), &(is_listed + &self.filter(types)))
     }
 
@@ -147,20 +164,18 @@ impl Rows<'_> {
     /// the index on due time alone, because it expects every type to be frequent.
     pub(in crate::queue) fn ready_of_type(&self, filter: &str) -> String {
         let (p, at) = (self.b.p, self.at);
-        let (compare, last) = at.until.split_once(' ').unwrap_or_default();
-        format!(
-            include_str!("due_rows/ready_of_type.sql"),
+        fill!(
+            "due_rows/ready_of_type.sql",
             columns = self.columns,
             table = p.relation(),
             ready = p.is_ready(),
             job_type = self.job_type(),
             run_at = p.run_at(),
-            mark = at.mark,
-            compare = compare,
-            last = last,
+            compare = at.until.comparison(),
+            last = at.until.time(),
             filter = filter,
             id = p.id(),
-            limit = at.limit,
+            limit = at.limit(),
             lock = at.lock,
         )
     }
@@ -172,10 +187,10 @@ impl Rows<'_> {
     /// cut, so that range isn't scanned: an old snapshot may keep millions of dead entries there.
     fn expired(&self, until: &str, types: Listed) -> String {
         let (p, at, filter) = (self.b.p, self.at, self.filter(types));
-        if p.keeps_place() && at.until == DUE_NOW {
+        if p.keeps_place() && at.until == Until::Now {
             return self.expired_in_place(until, &filter);
         }
-        let last_ready = format!("(select max(w.due) from w having count(*) >= {})", at.limit);
+        let last_ready = format!("(select max(w.due) from w having count(*) >= {})", at.limit());
         let filter = format!("{filter}\n  and {until} <= coalesce({last_ready}, 'infinity')");
         self.in_order(&p.is_running(), until, &self.since_mark(), &filter)
     }
@@ -183,20 +198,19 @@ impl Rows<'_> {
     /// Running jobs with an expired or missing lease, by due time. No index has that order, so only a subset is sorted.
     fn expired_in_place(&self, until: &str, filter: &str) -> String {
         let (p, at) = (self.b.p, self.at);
-        format!(
-            include_str!("due_rows/expired_in_place.sql"),
+        fill!(
+            "due_rows/expired_in_place.sql",
             columns = self.columns,
             table = p.relation(),
             id = p.id(),
             running = p.is_running(),
             until = until,
-            mark = at.mark,
             place = p.run_at(),
             filter = nested(filter, 5),
             most = MAX_EXPIRED,
             running_by_key = p.is_running_by_key(),
             due = p.due(),
-            limit = at.limit,
+            limit = at.limit(),
             lock = at.lock,
         )
     }
@@ -212,23 +226,24 @@ impl Rows<'_> {
     }
 
     fn in_order(&self, state: &str, due: &str, since: &str, filter: &str) -> String {
-        format!(
-            include_str!("due_rows/rows_in_order.sql"),
+        fill!(
+            "due_rows/rows_in_order.sql",
             columns = self.columns,
             table = self.b.p.relation(),
             state = state,
             due = due,
-            until = self.at.until,
+            compare = self.at.until.comparison(),
+            last = self.at.until.time(),
             since = since,
             filter = filter,
             id = self.b.id(),
-            limit = self.at.limit,
+            limit = self.at.limit(),
             lock = self.at.lock,
         )
     }
 
     fn since_mark(&self) -> String {
-        format!(">= to_timestamp({}::float8)", self.at.mark)
+        format!(">= to_timestamp({MARK})")
     }
 
     fn job_type(&self) -> String {
@@ -237,30 +252,28 @@ impl Rows<'_> {
 
     /// An ` and …` clause for the jobs that a claim may take.
     pub(in crate::queue) fn filter(&self, types: Listed) -> String {
-        let (job_type, list) = (self.job_type(), self.at.types);
+        let job_type = self.job_type();
         match types {
-            Listed::AllBut => {
-                self.not_skipped(&format!(" and coalesce({job_type}, '') <> all ({list}::text[])"))
-            }
-            Listed::Only => format!("{}\n  and {job_type} = any ({list}::text[])", self.not_skipped("")),
+            Listed::AllBut => self.not_skipped(&format!(" and coalesce({job_type}, '') <> all ({TYPES})")),
+            Listed::Only => format!("{}\n  and {job_type} = any ({TYPES})", self.not_skipped("")),
         }
     }
 
     /// An ` and …` clause that excludes the jobs a claim must skip. Usually there are none, and the server checks for
     /// that case once instead of per row.
     fn not_skipped(&self, other_types: &str) -> String {
-        let Params { ids, types, small, .. } = self.at;
-        if ids.is_empty() {
+        if !self.at.skips_jobs {
             return String::new();
         }
         let payload = self.b.text_or_null(self.b.p.columns.payload.as_ref(), "text");
         let is_small =
             format!("{} and octet_length({payload}) <= {MAX_INLINE_PAYLOAD}", self.b.is_stored_small());
-        format!(
-            "\n  and ((select cardinality({ids}::text[]) + cardinality({types}::text[]) + {small}::int8 = 0)\
-             \n    or {id}::text <> all ({ids}::text[]){other_types}\
-             \n    and ({small}::int8 = 0 or coalesce({is_small}, true)))",
+        let condition = fill!(
+            "due_rows/not_skipped.sql",
             id = self.b.id(),
-        )
+            other_types = other_types,
+            is_small = is_small
+        );
+        format!("\n  and {}", nested(&condition, 2))
     }
 }

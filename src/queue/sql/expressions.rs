@@ -1,6 +1,8 @@
 //! The pieces of SQL from which the statements on any library's table are built.
 
-use super::{Description, NAME, Origin, Types, USUAL_PATH};
+use std::fmt::Display;
+
+use super::{Description, NAME, Origin, Types, usual_path};
 use crate::model::JobState;
 use crate::queue::profile::{Library, Profile, RowSource};
 use crate::text::{quote_ident, quote_literal};
@@ -13,6 +15,8 @@ pub(in crate::queue) struct LibraryBuilder<'a> {
     pub description: &'a Description,
     /// The states whose jobs are looked for only on some pages.
     pub(in crate::queue) placed: &'a [JobState],
+    /// SQL for the pages of the running jobs, if the statement finds them itself.
+    pub(in crate::queue) running_pages: Option<&'a str>,
 }
 
 impl<'a> LibraryBuilder<'a> {
@@ -22,7 +26,7 @@ impl<'a> LibraryBuilder<'a> {
         types: &'a Types,
         description: &'a Description,
     ) -> Self {
-        Self { p, l, types, description, placed: &[] }
+        Self { p, l, types, description, placed: &[], running_pages: None }
     }
 
     /// The queue to show, as a literal; `None`: all.
@@ -70,12 +74,13 @@ impl<'a> LibraryBuilder<'a> {
         }
     }
 
-    pub(in crate::queue) fn by_id(&self, param: &str) -> String {
-        format!("({})", self.l.by_id(&format!("{param}::text")))
+    /// `id` is SQL for a text.
+    pub(in crate::queue) fn by_id(&self, id: impl Display) -> String {
+        format!("({})", self.l.by_id(&id.to_string()))
     }
 
-    pub(in crate::queue) fn by_id_in(&self, source: &RowSource, param: &str) -> String {
-        format!("({})", self.l.by_id_in(source, &format!("{param}::text")))
+    pub(in crate::queue) fn by_id_in(&self, source: &RowSource, id: impl Display) -> String {
+        format!("({})", self.l.by_id_in(source, &id.to_string()))
     }
 
     pub(in crate::queue) fn text(&self, expression: Option<&String>, characters: u32) -> String {
@@ -116,13 +121,12 @@ impl<'a> LibraryBuilder<'a> {
         format!("({})::text", self.l.job.kind.as_deref().unwrap_or("''"))
     }
 
-    /// Like [`USUAL_PATH`], but adds the library's schema, since its functions and triggers may use unqualified names.
+    /// Like [`usual_path`], but adds the library's schema, since its functions and triggers may use unqualified names.
     pub(in crate::queue) fn library_path(&self) -> String {
         if self.p.library.is_none() {
-            return USUAL_PATH.to_owned();
+            return usual_path(None);
         }
-        let schema = quote_literal(&format!("pg_catalog, {}, ", quote_ident(&self.p.schema)));
-        USUAL_PATH.replace("current_setting", &format!("{schema} || current_setting"))
+        usual_path(Some(&format!("pg_catalog, {}, ", quote_ident(&self.p.schema))))
     }
 
     pub(in crate::queue) fn queue(&self) -> String {

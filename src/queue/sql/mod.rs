@@ -1,23 +1,20 @@
 //! A queue's statements, and the pieces that they share. They're built once, when the queue is opened.
 //!
-//! Each is written beside the code that runs it, with its parameters: in `observe/sql`, `act/sql.rs` or `work/sql`.
+//! Each is written beside the code that runs it, in `observe/sql`, `act/sql` or `work/sql`.
 
 mod description;
 mod due_rows;
 mod expressions;
-pub(super) mod filter_params;
 mod plain;
 mod statements;
-mod template;
 
 use super::profile::{Clock, LayoutSql, Library, Profile, Role, RowSource, Shape, WorkSql, WorkWrites};
 use crate::model::JobState;
 use crate::text::quote_literal;
 pub(super) use description::{Description, IdForm, Origin, column_name};
-pub(super) use due_rows::{DUE_NOW, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, nested};
+pub(super) use due_rows::{Listed, MAX_INLINE_PAYLOAD, Manner, PICK, Rows, Until, nested};
 pub(super) use expressions::LibraryBuilder;
-pub(super) use statements::{ANY_ID, Example, GROUPS, Shown, Statements, Usage};
-pub(super) use template::fill;
+pub(super) use statements::{Shown, Statements, Usage};
 
 /// Facts from the catalog that decide how statements are written.
 #[derive(Clone, Debug)]
@@ -101,8 +98,12 @@ pub(super) fn plain_library(p: &Profile, types: &mut Types, shape: &Shape) -> Li
 /// Condition that restores the role's own search_path until the end of the transaction, because the table's triggers
 /// may need it. Statements are parsed under a search_path in which nobody else can create objects. Writes go in CTEs,
 /// which the server runs only after evaluating this condition. Manual: "Data-Modifying Statements in WITH".
-pub(super) const USUAL_PATH: &str =
-    "(select set_config('search_path', current_setting('pgwake.usual_path'), true)) is not null";
+pub(super) fn usual_path(first_schemas: Option<&str>) -> String {
+    let first = first_schemas.map_or_else(String::new, |schemas| format!("{} || ", quote_literal(schemas)));
+    format!(
+        "(select set_config('search_path', {first}current_setting('pgwake.usual_path'), true)) is not null"
+    )
+}
 
 /// Longest name or type that is read, in characters.
 pub(super) const NAME: u32 = 512;

@@ -4,13 +4,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
-use tokio_postgres::types::Type;
 
+use super::claim_values::ClaimValues;
 use super::whole_rows::{ClaimedRow, RowExcerpt};
 use crate::model::{ErrorDetails, ScanReason};
-use crate::postgres::{Arg, Error, Fields, Param, Session, TextRow, random_u64};
+use crate::postgres::{Error, Session, TextRow, column, random_u64};
 use crate::queue::compare_ids;
 use crate::queue::sql::SentRows;
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{TOKEN, WANTED_ID};
 use crate::queue::{Mark, Queue};
 
 /// A claimed job, as the handler gets it.
@@ -133,18 +135,23 @@ impl ClaimRequest {
         }
     }
 
-    /// The parameters of every claim statement.
-    pub(super) fn args<'a>(&'a self, skipped_ids: &'a [&'a str], types: &'a [&'a str]) -> [Arg<'a>; 8] {
-        [
-            Arg::Int(i64::try_from(self.limit).unwrap_or(i64::MAX)),
-            Arg::Text(&self.holder),
-            Arg::Float(self.lease.as_secs_f64()),
-            Arg::Float(self.from.0),
-            Arg::Text(&self.token),
-            Arg::Texts(skipped_ids),
-            Arg::Texts(types),
-            Arg::Int(self.which.only_small.into()),
-        ]
+    pub(super) fn values<'a>(
+        &'a self,
+        skipped_ids: &'a [&'a str],
+        types: &'a [&'a str],
+    ) -> ClaimValues<'a> {
+        ClaimValues {
+            limit: self.limit,
+            holder: &self.holder,
+            lease: self.lease,
+            token: &self.token,
+            mark: self.from,
+            due_times: &self.due,
+            skipped_ids,
+            types,
+            only_small: self.which.only_small,
+            ..ClaimValues::default()
+        }
     }
 }
 
@@ -221,9 +228,8 @@ impl Queue {
         request: &ClaimRequest,
         id: &str,
     ) -> Result<Claim, Error> {
-        let mut args = request.args(&[], &[]);
-        (args[0], args[3], args[5]) = (Arg::Int(1), Arg::Float(Mark::HEAD.0), Arg::Text(id));
-        let mut claim = match self.run_claim(session, &self.inner.sql.claim_one, &args).await {
+        let values = ClaimValues { limit: 1, mark: Mark::HEAD, wanted_id: id, ..request.values(&[], &[]) };
+        let mut claim = match self.run_claim(session, &self.inner.sql.claim_one, values).await {
             Err(e) if e.is_about_a_row() => {
                 self.inner.refused.add([id.to_owned()].into_iter());
                 Claim { refused: vec![(id.to_owned(), e.details())], ..Claim::default() }
@@ -250,12 +256,12 @@ impl Queue {
         let held_back = self.held_back_ids();
         let skipped = request.which.skipped_ids(&held_back);
         let (types, is_typed) = request.which.types();
-        let mut args = request.args(&skipped, &types);
+        let mut values = request.values(&skipped, &types);
         let looks_for_postponed = request.due.is_empty() && postponed.has_due_job(now);
         if looks_for_postponed || self.passes_over_jobs() {
-            args[3] = Arg::Float(Mark::HEAD.0);
+            values.mark = Mark::HEAD;
         }
-        if let Some(claim) = self.claim_listed(session, request, &args, is_typed).await? {
+        if let Some(claim) = self.claim_listed(session, request, values, is_typed).await? {
             return Ok(claim);
         }
         let sql = &self.inner.sql;
@@ -267,15 +273,11 @@ impl Queue {
             (true, false, false) => &sql.claim,
             (true, false, true) => &sql.claim_types,
         };
-        let mut with_due = args;
-        if !request.due.is_empty() {
-            with_due[3] = Arg::Floats(&request.due);
-        }
         let pick = if is_typed { &sql.pick_types } else { &sql.pick };
-        let claimed = self.run_claim(session, claim, &with_due).await;
+        let claimed = self.run_claim(session, claim, values).await;
         let mut claim = match claimed {
             // One bad row must not block the others, so find out which it is.
-            Err(e) if e.is_about_a_row() => self.claim_singly(session, pick, &args, &skipped, e).await?,
+            Err(e) if e.is_about_a_row() => self.claim_singly(session, pick, values, e).await?,
             claimed => claimed?,
         };
         self.inner.upcoming.note_claim(claim.jobs.len() >= request.limit);
@@ -296,10 +298,10 @@ impl Queue {
         &self,
         session: &Session,
         request: &ClaimRequest,
-        args: &[Arg<'_>; 8],
+        values: ClaimValues<'_>,
         is_typed: bool,
     ) -> Result<Option<Claim>, Error> {
-        self.list_upcoming(session, args, is_typed).await?;
+        self.list_upcoming(session, values, is_typed).await?;
         let upcoming = &self.inner.upcoming;
         for misses in 0.. {
             let ids = upcoming.first(request.limit, misses);
@@ -307,8 +309,8 @@ impl Queue {
                 break;
             }
             let list = Vec::from_iter(ids.iter().map(String::as_str));
-            let args = [&args[..], &[Arg::Texts(&list)]].concat();
-            let mut claim = match self.run_claim(session, self.claim_listed_sql(is_typed), &args).await {
+            let values = ClaimValues { wanted_ids: &list, ..values };
+            let mut claim = match self.run_claim(session, self.claim_listed_sql(is_typed), values).await {
                 // A claim without the list finds out which row it is.
                 Err(e) if e.is_about_a_row() => {
                     upcoming.forget();
@@ -334,28 +336,32 @@ impl Queue {
     pub(super) async fn run_claim(
         &self,
         session: &Session,
-        sql: &str,
-        args: &[Arg<'_>],
+        claim: &Statement,
+        values: ClaimValues<'_>,
     ) -> Result<Claim, Error> {
-        Ok(self.read_claim(&session.query_prepared(sql, args).await?))
+        Ok(self.read_claim(&claim.text_rows(session, &values.named()).await?))
     }
 
     pub(super) fn read_claim(&self, lines: &[TextRow]) -> Claim {
         let has_own_order = self.work_sql().is_some_and(|work| work.own_order.is_some());
         let attempt_limit = self.profile().layout.as_ref().and_then(|layout| layout.attempt_limit);
         let mut claim = Claim { has_own_order, ..Claim::default() };
-        if let Some(suspects) = lines.first().and_then(|line| line.cell(15)) {
+        if let Some(suspects) = lines.first().and_then(|line| line.text_in("suspects")) {
             claim.suspects = serde_json::from_str(suspects).unwrap_or_default();
         }
         for line in lines {
-            claim.gave_up = line.number(12).unwrap_or(0);
-            claim.took = Duration::try_from_secs_f64(line.number(13).unwrap_or(0.0)).unwrap_or_default();
-            let (Some(id), Some(token)) = (line.cell(0), line.cell(1)) else { continue };
-            let text = |i: usize| line.cell(i).map(str::to_owned);
-            let attempts: Option<i64> = line.number(5);
-            let mut is_payload_missing = line.is_true(14);
+            claim.gave_up = line.number_in("gave_up").unwrap_or(0);
+            claim.took =
+                Duration::try_from_secs_f64(line.number_in("took").unwrap_or(0.0)).unwrap_or_default();
+            let (Some(id), Some(token)) = (line.text_in("id"), line.text_in("token")) else { continue };
+            let text = |column: &str| line.text_in(column).map(str::to_owned);
+            let attempts: Option<i64> = line.number_in("attempts");
+            let mut is_payload_missing = line.is_true_in("is_payload_missing");
             if self.inner.types.sent_rows != SentRows::default() {
-                let row = ClaimedRow { json: text(16), before: line.cell(17).and_then(RowExcerpt::parse) };
+                let row = ClaimedRow {
+                    json: text("whole_row"),
+                    before: line.text_in("row_before").and_then(RowExcerpt::parse),
+                };
                 // A large row is fetched together with the payload.
                 is_payload_missing |= self.sends_rows() && row.json.is_none();
                 claim.rows.insert(id.to_owned(), row);
@@ -363,28 +369,28 @@ impl Queue {
             let job = Job {
                 queue: self.name().to_owned(),
                 id: id.to_owned(),
-                idempotency_key: text(11).unwrap_or_else(|| format!("{}/{id}", self.name())),
+                idempotency_key: text("idempotency_key").unwrap_or_else(|| format!("{}/{id}", self.name())),
                 token: token.to_owned(),
-                job_type: text(2).unwrap_or_default(),
-                payload: text(3).unwrap_or_default(),
+                job_type: text("job_type").unwrap_or_default(),
+                payload: text("payload").unwrap_or_default(),
                 is_payload_missing,
-                key: text(4),
+                key: text("key"),
                 // Add 1 for this attempt, unless the claim has counted it.
                 attempt: match self.work_profile().attempts_count {
                     crate::queue::profile::AttemptsCount::Claims if !self.locks_rows() => attempts,
                     _ => attempts.map(|a| a + 1),
                 },
-                max_attempts: line.number(6).or(attempt_limit.map(i64::from)),
+                max_attempts: line.number_in("max_attempts").or(attempt_limit.map(i64::from)),
                 // `None` for infinity and dates outside chrono's range
                 expires: line
-                    .number(7)
+                    .number_in("until")
                     .and_then(|s: f64| DateTime::from_timestamp_micros((s * 1e6) as i64)),
                 lease: Duration::ZERO,
-                was_expired: line.is_true(8),
-                was_scheduled: line.is_true(9),
+                was_expired: line.is_true_in("expired"),
+                was_scheduled: line.is_true_in("timed"),
                 reason: None,
             };
-            let due: f64 = line.number(10).unwrap_or(f64::NEG_INFINITY);
+            let due: f64 = line.number_in("due").unwrap_or(f64::NEG_INFINITY);
             claim.last_due = claim.last_due.max(Mark(due));
             claim.due.push(Mark(due));
             claim.jobs.push(job);
@@ -408,17 +414,17 @@ impl Queue {
     /// Null is empty. `None` if the caller has lost the lease.
     pub(super) async fn fetch_chunks(
         session: &Session,
-        sql: &str,
+        chunks: &Statement,
         id: &str,
         token: &str,
     ) -> Result<Option<Vec<u8>>, Error> {
         let mut bytes: Option<Vec<u8>> = None;
-        let params: [Param<'_>; 2] = [(&id, Type::TEXT), (&token, Type::TEXT)];
+        let params = chunks.bind(&[WANTED_ID.is(&id), TOKEN.is(&token)])?;
         session
-            .each_row(sql, &params, STANDSTILL, |row| {
-                let size = usize::try_from(row.field::<Option<i32>>(0)?.unwrap_or(0)).unwrap_or(0);
+            .each_row(chunks.text(), &params, STANDSTILL, |row| {
+                let size = usize::try_from(column::<Option<i32>>(row, "size")?.unwrap_or(0)).unwrap_or(0);
                 let all = bytes.get_or_insert_with(|| Vec::with_capacity(size));
-                all.extend_from_slice(row.field::<Option<&[u8]>>(1)?.unwrap_or_default());
+                all.extend_from_slice(column::<Option<&[u8]>>(row, "chunk")?.unwrap_or_default());
                 Ok(())
             })
             .await?;
@@ -440,17 +446,21 @@ impl Queue {
         let skipped = which.skipped_ids(&held_back);
         let (types, is_typed) = which.types();
         let sql = &self.inner.sql;
-        let sql = match (only_waiting, is_typed) {
+        let earliest = match (only_waiting, is_typed) {
             (false, false) => &sql.earliest,
             (false, true) => &sql.earliest_types,
             (true, false) => &sql.earliest_waiting,
             (true, true) => &sql.earliest_waiting_types,
         };
-        let small = Arg::Int(which.only_small.into());
-        let from = if self.passes_over_jobs() { Mark::HEAD } else { from };
-        let args = [Arg::Float(from.0), Arg::Texts(&skipped), Arg::Texts(&types), small];
-        let lines = session.query_prepared(sql, &args).await?;
-        let in_table = match lines.first().map(|line| line.number::<f64>(0).unwrap_or(0.0)) {
+        let values = ClaimValues {
+            mark: if self.passes_over_jobs() { Mark::HEAD } else { from },
+            skipped_ids: &skipped,
+            types: &types,
+            only_small: which.only_small,
+            ..ClaimValues::default()
+        };
+        let lines = earliest.text_rows(session, &values.named()).await?;
+        let in_table = match lines.first().map(|line| line.number_in::<f64>("seconds").unwrap_or(0.0)) {
             None => NextDue::Nothing,
             Some(seconds) if seconds <= 0.0 => NextDue::DueNow,
             Some(seconds) => NextDue::In(Duration::from_secs_f64(seconds.min(86_400.0))),

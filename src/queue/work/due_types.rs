@@ -1,10 +1,9 @@
 //! Counts the jobs that a worker would take now, by type.
 
-use tokio_postgres::types::Type;
-
 use crate::model::{DueType, DueTypes};
 use crate::postgres::{Error, Session, column, text_column};
 use crate::queue::Queue;
+use crate::queue::statement::parameters::{LIMIT, MOST_RESULTS};
 
 const MOST_JOBS: i64 = 200_000;
 const MOST_TYPES: i64 = 100;
@@ -18,7 +17,7 @@ impl Queue {
         }
         let mut due = DueTypes::default();
         let (mut listed, mut all) = (0, 0);
-        for row in session.query(sql, &[(&MOST_JOBS, Type::INT8), (&MOST_TYPES, Type::INT8)]).await? {
+        for row in sql.rows(session, &[LIMIT.is(&MOST_JOBS), MOST_RESULTS.is(&MOST_TYPES)]).await? {
             let jobs: i64 = column(&row, "jobs")?;
             due.types.push(DueType {
                 name: text_column(&row, "job_type")?.unwrap_or_default(),

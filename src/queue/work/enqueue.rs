@@ -3,8 +3,10 @@
 use chrono::{DateTime, Utc};
 use tokio_postgres::types::Type;
 
-use crate::postgres::{Error, Fields, Param, Session};
+use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{IDEMPOTENCY_KEYS, KEYS, PAYLOADS, RUN_ATS, TYPES};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct NewJob {
@@ -48,18 +50,18 @@ impl Queue {
     }
 }
 
-async fn add(session: &Session, sql: &str, jobs: &[NewJob]) -> Result<Vec<String>, Error> {
+async fn add(session: &Session, enqueue: &Statement, jobs: &[NewJob]) -> Result<Vec<String>, Error> {
     let types: Vec<&str> = jobs.iter().map(|j| j.job_type.as_str()).collect();
     let payloads: Vec<&str> = jobs.iter().map(|j| j.payload.as_str()).collect();
     let keys: Vec<Option<&str>> = jobs.iter().map(|j| j.key.as_deref()).collect();
     let idempotency_keys: Vec<Option<&str>> = jobs.iter().map(|j| j.idempotency_key.as_deref()).collect();
     let run_ats: Vec<Option<DateTime<Utc>>> = jobs.iter().map(|j| j.run_at).collect();
-    let params: [Param<'_>; 5] = [
-        (&types, Type::TEXT_ARRAY),
-        (&payloads, Type::TEXT_ARRAY),
-        (&keys, Type::TEXT_ARRAY),
-        (&run_ats, Type::TIMESTAMPTZ_ARRAY),
-        (&idempotency_keys, Type::TEXT_ARRAY),
+    let values = [
+        TYPES.is(&types),
+        PAYLOADS.is(&payloads),
+        KEYS.is(&keys),
+        RUN_ATS.is(&run_ats),
+        IDEMPOTENCY_KEYS.is(&idempotency_keys),
     ];
-    session.query(sql, &params).await?.iter().map(|r| r.field(0)).collect()
+    enqueue.rows(session, &values).await?.iter().map(|row| column(row, "id")).collect()
 }

@@ -1,14 +1,18 @@
 //! Finishes, renews or defers claimed jobs. Each statement checks the lease, so a job that another worker has taken
 //! over is left unchanged and reported as lost.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 use tokio_postgres::types::Type;
 
+use super::batch::{Batch, Changed, IdAndToken};
+use super::finished::Finished;
 use crate::model::{ErrorDetails, Trouble};
 use crate::postgres::{Arg, Error, Fields, Session, sqlstate};
 use crate::queue::Queue;
+use crate::queue::statement::parameters::{DELAYS_S, ERRORS, LEASE_S, REFUNDS, TOKENS, WANTED_IDS};
+use crate::queue::statement::{Named, Statement};
 use crate::text::clean_block;
 
 /// A failed or deferred attempt.
@@ -30,51 +34,8 @@ pub struct Giveback {
     pub started: bool,
 }
 
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Finished {
-    pub recorded: Vec<String>,
-    /// Recorded jobs that have now failed for good.
-    pub gave_up: Vec<String>,
-    /// Unchanged, because another worker has the lease.
-    pub lost: Vec<String>,
-    /// Unchanged, because another session has the row locked. Try again.
-    pub busy: Vec<String>,
-    /// Unchanged, because the server rejects this row (a constraint or a trigger).
-    pub refused: Vec<(String, ErrorDetails)>,
-    /// The new tokens by id, in a table where a renewal changes them.
-    pub new_tokens: HashMap<String, String>,
-}
-
-impl Finished {
-    #[must_use]
-    pub fn and(mut self, other: Self) -> Self {
-        self.recorded.extend(other.recorded);
-        self.gave_up.extend(other.gave_up);
-        self.lost.extend(other.lost);
-        self.busy.extend(other.busy);
-        self.refused.extend(other.refused);
-        self.new_tokens.extend(other.new_tokens);
-        self
-    }
-}
-
-impl Finished {
-    /// The code of a refusal without an error: the statement has left the row as it was. It's "no data".
-    pub(crate) const SKIPPED: &str = "02000";
-
-    fn refuse(&mut self, id: &str, why: ErrorDetails) {
-        self.busy.retain(|other| other != id);
-        self.lost.retain(|other| other != id);
-        self.refused.push((id.to_owned(), why));
-    }
-
-    fn refuse_as_skipped(&mut self, id: &str) {
-        self.refuse(id, ErrorDetails::new(Some(Self::SKIPPED), "a trigger or policy skipped the update"));
-    }
-}
-
 /// Ids and tokens of claimed jobs.
-type Claims = [(String, String)];
+type Claims = [IdAndToken];
 
 /// Longest error text that is stored, in characters.
 const MAX_ERROR: usize = 2000;
@@ -87,12 +48,12 @@ const LOCK_WAIT: Duration = Duration::from_millis(20);
 impl Queue {
     pub async fn done(&self, session: &Session, claims: &Claims) -> Result<Finished, Error> {
         let sql = &self.inner.sql;
-        self.finish_at_once(session, (&sql.done_at_once, &sql.done), claims).await
+        self.finish_at_once(session, &sql.done_at_once, &sql.done, claims).await
     }
 
     pub async fn remove_done(&self, session: &Session, claims: &Claims) -> Result<Finished, Error> {
         let sql = &self.inner.sql;
-        self.finish_at_once(session, (&sql.remove_at_once, &sql.remove), claims).await
+        self.finish_at_once(session, &sql.remove_at_once, &sql.remove, claims).await
     }
 
     /// Records failed attempts: clears the lease and stores the error. The job is due again after its delay, or has
@@ -112,17 +73,17 @@ impl Queue {
     async fn record_failures(
         &self,
         session: &Session,
-        sql: &str,
+        write: &Statement,
         failures: &[Failure],
     ) -> Result<Finished, Error> {
         if self.work_sql().map_or(!self.profile().has_fixed_run_at(), |work| work.holds_delays) {
-            return self.write_failures(session, sql, failures).await;
+            return self.write_failures(session, write, failures).await;
         }
         // The delays come first, because a claim on another session sees the jobs as soon as they're written.
         let postponed = &self.inner.postponed;
         let postpone = || failures.iter().for_each(|job| postponed.add(&job.id, job.delay, Instant::now()));
         postpone();
-        let finished = self.write_failures(session, sql, failures).await?;
+        let finished = self.write_failures(session, write, failures).await?;
         // A short delay may have ended during the write, and been forgotten before its job was ready.
         postpone();
         finished.gave_up.iter().chain(&finished.lost).for_each(|id| postponed.forget(id));
@@ -132,29 +93,35 @@ impl Queue {
     async fn write_failures(
         &self,
         session: &Session,
-        sql: &str,
+        write: &Statement,
         failures: &[Failure],
     ) -> Result<Finished, Error> {
         let claims: Vec<_> = failures.iter().map(|f| (f.id.clone(), f.token.clone())).collect();
         let errors: Vec<String> =
             failures.iter().map(|f| clean_block(&f.error).chars().take(MAX_ERROR).collect()).collect();
-        let errors: Vec<&str> = errors.iter().map(String::as_str).collect();
         let delays: Vec<f64> = failures.iter().map(|f| f.delay.as_secs_f64()).collect();
-        let more = [Arg::Texts(&errors), Arg::Floats(&delays)];
-        match self.finish(session, (sql, &self.inner.sql.still), &claims, &more).await {
-            // The error doesn't fit the encoding or the column. Saving the result matters more than the exact text.
-            Err(e) if matches!(e.sqlstate(), Some(sqlstate::UNTRANSLATABLE | sqlstate::TOO_LONG)) => {
-                let most = if e.sqlstate() == Some(sqlstate::TOO_LONG) { SHORT_ERROR } else { MAX_ERROR };
-                let plain = |text: &&str| {
-                    text.chars().take(most).map(|c| if c.is_ascii() { c } else { '?' }).collect::<String>()
-                };
-                let plain: Vec<String> = errors.iter().map(plain).collect();
-                let plain: Vec<&str> = plain.iter().map(String::as_str).collect();
-                let more = [Arg::Texts(&plain), Arg::Floats(&delays)];
-                self.finish(session, (sql, &self.inner.sql.still), &claims, &more).await
-            }
-            finished => finished,
-        }
+        let first_try = self.write_errors(session, write, &claims, &errors, &delays).await;
+        // If the error doesn't fit the encoding or the column, saving the result matters more than the exact text.
+        let most = match first_try.as_ref().err().and_then(Error::sqlstate) {
+            Some(sqlstate::UNTRANSLATABLE) => MAX_ERROR,
+            Some(sqlstate::TOO_LONG) => SHORT_ERROR,
+            _ => return first_try,
+        };
+        let plain: Vec<String> = errors.iter().map(|error| as_ascii(error, most)).collect();
+        self.write_errors(session, write, &claims, &plain, &delays).await
+    }
+
+    async fn write_errors(
+        &self,
+        session: &Session,
+        write: &Statement,
+        claims: &Claims,
+        errors: &[String],
+        delays: &[f64],
+    ) -> Result<Finished, Error> {
+        let errors: Vec<&str> = errors.iter().map(String::as_str).collect();
+        let more = [ERRORS.with(Arg::Texts(&errors)), DELAYS_S.with(Arg::Floats(delays))];
+        self.finish(session, write, &self.inner.sql.still, claims, &more).await
     }
 
     /// Gives claimed jobs back to the queue with their due times unchanged.
@@ -162,7 +129,8 @@ impl Queue {
         let refunds: Vec<i32> = claims.iter().map(|c| i32::from(!c.started)).collect();
         let claims: Vec<_> = claims.iter().map(|c| (c.id.clone(), c.token.clone())).collect();
         let sql = &self.inner.sql;
-        self.finish(session, (&sql.give_back, &sql.still), &claims, &[Arg::Ints(&refunds)]).await
+        self.finish(session, &sql.give_back, &sql.still, &claims, &[REFUNDS.with(Arg::Ints(&refunds))])
+            .await
     }
 
     /// Renews leases. An expired lease isn't revived, because another worker may be claiming the job right now. The
@@ -174,14 +142,15 @@ impl Queue {
         lease: Duration,
     ) -> Result<Finished, Error> {
         let sql = &self.inner.sql;
-        let more = [Arg::Float(lease.as_secs_f64())];
-        self.finish(session, (&sql.renew, &sql.still_alive), claims, &more).await
+        let more = [LEASE_S.with(Arg::Float(lease.as_secs_f64()))];
+        self.finish(session, &sql.renew, &sql.still_alive, claims, &more).await
     }
 
     /// Whether the job's row still has this claim, even if its lease has expired.
     pub(crate) async fn has_claim(&self, session: &Session, id: &str, token: &str) -> Result<bool, Error> {
-        let claim = [Arg::Texts(&[id]), Arg::Texts(&[token])];
-        Ok(!session.query_prepared(&self.inner.sql.still, &claim).await?.is_empty())
+        let (ids, tokens) = ([id], [token]);
+        let claim = [WANTED_IDS.with(Arg::Texts(&ids)), TOKENS.with(Arg::Texts(&tokens))];
+        Ok(!self.inner.sql.still.text_rows(session, &claim).await?.is_empty())
     }
 
     /// Whether a constraint, trigger or policy has caused this error of a result. Another try won't help then.
@@ -203,120 +172,96 @@ impl Queue {
     async fn finish_at_once(
         &self,
         session: &Session,
-        (at_once, skipping): (&str, &str),
+        at_once: &Statement,
+        skipping: &Statement,
         claims: &Claims,
     ) -> Result<Finished, Error> {
         if claims.is_empty() {
             return Ok(Finished::default());
         }
-        let (ids, tokens) = columns(claims);
-        let pairs = [Arg::Texts(&ids), Arg::Texts(&tokens)];
-        match session.query_prepared_with(at_once, &pairs, Some(LOCK_WAIT)).await {
-            Ok(lines) => {
-                let places: Vec<isize> = match lines.first().and_then(|line| line.cell(0)) {
-                    Some("all") => (1..=claims.len().cast_signed()).collect(),
-                    places => parse_places(places.unwrap_or_default()),
-                };
-                let changed = places
-                    .iter()
-                    .filter_map(|place| Some((usize::try_from(*place).ok()?, false)))
-                    .collect();
-                let mut finished =
-                    self.sort_outcomes(session, &self.inner.sql.still, claims, changed).await?;
-                for (id, _) in places.iter().filter_map(|place| claim_behind(*place, claims)) {
-                    finished.refuse(id, ErrorDetails::new(None, "a trigger kept the job open"));
-                }
-                // This statement waits for locked rows, so no lock has kept it from these.
-                for id in finished.busy.clone() {
-                    finished.refuse_as_skipped(&id);
-                }
-                Ok(finished)
-            }
+        let (batch, still) = (Batch::of(claims), &self.inner.sql.still);
+        let args = at_once.bind(&batch.values(&[]))?;
+        let lines = match session.query_prepared_with(at_once.text(), &args, Some(LOCK_WAIT)).await {
             Err(e) if e.sqlstate() == Some(sqlstate::LOCK_NOT_AVAILABLE) || e.is_retryable() => {
-                self.finish(session, (skipping, &self.inner.sql.still), claims, &[]).await
+                return self.finish(session, skipping, still, claims, &[]).await;
             }
-            Err(e) => Err(e),
+            lines => lines?,
+        };
+        let mut changed = Vec::new();
+        for claim in batch.claims_in(lines.first(), "finished") {
+            changed.push(Changed { claim, gave_up: false, new_token: None });
         }
-    }
-
-    /// Runs a fenced statement on a batch; `still` finds the claims whose lease is still the caller's.
-    async fn finish(
-        &self,
-        session: &Session,
-        (sql, still): (&str, &str),
-        claims: &Claims,
-        more: &[Arg<'_>],
-    ) -> Result<Finished, Error> {
-        if claims.is_empty() {
-            return Ok(Finished::default());
+        let mut finished = sort_outcomes(session, still, &batch, &changed).await?;
+        for (id, _) in batch.claims_in(lines.first(), "kept_open") {
+            finished.refuse(id, ErrorDetails::new(None, "a trigger kept the job open"));
         }
-        let (ids, tokens) = columns(claims);
-        let pairs = [Arg::Texts(&ids), Arg::Texts(&tokens)];
-        let args: Vec<Arg<'_>> = pairs.iter().chain(more).copied().collect();
-        let lines = session.query_prepared(sql, &args).await?;
-        let changed = lines.iter().filter_map(|line| Some((line.number(0)?, line.is_true(1))));
-        let mut finished = self.sort_outcomes(session, still, claims, changed.collect()).await?;
-        for line in &lines {
-            if let Some((id, _)) = line.cell(0).and_then(|place| claim_behind(place.parse().ok()?, claims))
-            {
-                finished.refuse_as_skipped(id);
-            }
-            if let Some(token) = line.cell(2)
-                && let Some((id, _)) = line.number(0).and_then(|place| claim_at(place, claims))
-            {
-                finished.new_tokens.insert(id.clone(), token.to_owned());
-            }
+        // This statement waits for locked rows, so no lock has kept it from these.
+        for id in finished.busy.clone() {
+            finished.refuse_as_skipped(&id);
         }
         Ok(finished)
     }
 
-    /// Groups a batch by outcome. `changed` has each changed job's 1-based position, and whether the job has now failed
-    /// permanently. A second query finds out whether each remaining job is locked or lost.
-    async fn sort_outcomes(
+    /// Runs a fenced statement on a batch. `still` finds the claims whose lease is still the caller's.
+    async fn finish(
         &self,
         session: &Session,
-        still: &str,
+        write: &Statement,
+        still: &Statement,
         claims: &Claims,
-        changed: Vec<(usize, bool)>,
+        more: &[Named<Arg<'_>>],
     ) -> Result<Finished, Error> {
-        let mut out = Finished::default();
-        if changed.len() < claims.len() {
-            let (ids, tokens) = columns(claims);
-            let pairs = [Arg::Texts(&ids), Arg::Texts(&tokens)];
-            let lines = session.query_prepared(still, &pairs).await?;
-            let locked: HashSet<_> =
-                lines.iter().filter_map(|line| claim_at(line.number(0)?, claims)).collect();
-            let changed: HashSet<_> =
-                changed.iter().filter_map(|(place, _)| claim_at(*place, claims)).collect();
-            // the same claim may be in the batch twice
-            for claim in claims.iter().filter(|claim| !changed.contains(claim)) {
-                let ids = if locked.contains(claim) { &mut out.busy } else { &mut out.lost };
-                ids.push(claim.0.clone());
+        if claims.is_empty() {
+            return Ok(Finished::default());
+        }
+        let batch = Batch::of(claims);
+        let (mut changed, mut skipped) = (Vec::new(), Vec::new());
+        for line in write.text_rows(session, &batch.values(more)).await? {
+            let Some(claim) = batch.claim_of(&line) else { continue };
+            if line.is_true_in("is_skipped") {
+                skipped.push(claim);
+            } else {
+                let new_token = line.text_in("token").map(str::to_owned);
+                changed.push(Changed { claim, gave_up: line.is_true_in("gave_up"), new_token });
             }
         }
-        for (place, gave_up) in changed {
-            let Some((id, _)) = claim_at(place, claims) else { continue };
-            out.gave_up.extend(gave_up.then(|| id.clone()));
-            out.recorded.push(id.clone());
+        let mut finished = sort_outcomes(session, still, &batch, &changed).await?;
+        for (id, _) in skipped {
+            finished.refuse_as_skipped(id);
         }
-        Ok(out)
+        Ok(finished)
     }
 }
 
-pub(in crate::queue) fn columns(claims: &Claims) -> (Vec<&str>, Vec<&str>) {
-    claims.iter().map(|(id, token)| (id.as_str(), token.as_str())).unzip()
+/// Groups a batch by outcome. If some jobs are unchanged, `still` finds out whether each is locked or lost.
+async fn sort_outcomes(
+    session: &Session,
+    still: &Statement,
+    batch: &Batch<'_>,
+    changed: &[Changed<'_>],
+) -> Result<Finished, Error> {
+    let mut finished = Finished::default();
+    finished.record(changed);
+    if changed.len() >= batch.claims.len() {
+        return Ok(finished);
+    }
+    let lines = still.text_rows(session, &batch.values(&[])).await?;
+    let locked: HashSet<&IdAndToken> = lines.iter().filter_map(|line| batch.claim_of(line)).collect();
+    // The same claim may be in the batch twice.
+    let changed: HashSet<&IdAndToken> = changed.iter().map(|job| job.claim).collect();
+    for claim @ (id, _) in batch.claims {
+        if changed.contains(claim) {
+            continue;
+        }
+        if locked.contains(claim) {
+            finished.busy.push(id.clone());
+        } else {
+            finished.lost.push(id.clone());
+        }
+    }
+    Ok(finished)
 }
 
-/// The claim at a 1-based position in the batch.
-fn claim_at(place: usize, claims: &Claims) -> Option<&(String, String)> {
-    claims.get(place.checked_sub(1)?)
-}
-
-/// The claim that a negative position stands for.
-fn claim_behind(place: isize, claims: &Claims) -> Option<&(String, String)> {
-    claim_at(usize::try_from(-place).ok()?, claims)
-}
-
-fn parse_places(array: &str) -> Vec<isize> {
-    array.trim_matches(['{', '}']).split(',').filter_map(|place| place.parse().ok()).collect()
+fn as_ascii(text: &str, most: usize) -> String {
+    text.chars().take(most).map(|c| if c.is_ascii() { c } else { '?' }).collect()
 }

@@ -9,41 +9,34 @@ use super::steps::{ServerClock, select_watched};
 use crate::model::{Counters, WorkerRow};
 use crate::postgres::{Arg, Error, Fields, Param, Session};
 use crate::queue::own_schema::TIMES;
+use crate::queue::statement::parameters::{
+    BACKEND, BUDGET, COUNTERS, HOLDER, HOST, PERCENTILES, PID, QUEUE_NAME, RECONNECTS, RELEASE, TYPES,
+};
+use crate::queue::statement::{Statement, fill};
 
 const SWEEP: &str = "delete from pgwake.workers where seen_at < now() - interval '1 day'";
 
-/// $8 are the counters, and $9 the percentiles.
-/// A new process under an old name has started no later than its session. Leases from before that are orphans.
-const STARTED: &str = "\
-case when (workers.host, workers.pid) is distinct from (excluded.host, excluded.pid)
-          or excluded.claims_got < workers.claims_got
-     then coalesce((select backend_start from pg_stat_get_activity(pg_backend_pid())), now())
-     else workers.started_at end";
-
-/// Returns the time in microseconds if a dashboard is watching, the paused types, and whether the row lacks the types
-/// $10 or the backend $11.
-fn upsert_sql(select_pauses: Option<&str>) -> String {
-    let others = ["host", "pid", "version", "budget", "reconnects"];
-    let others = others.iter().zip(3..).map(|(name, at)| (*name, format!("${at}")));
-    let counters = Counters::NAMES.iter().zip(1..).map(|(name, at)| (*name, format!("$8[{at}]")));
-    let times = TIMES.iter().zip(1..).map(|(name, at)| (*name, format!("$9[{at}]")));
-    let (names, values): (Vec<&str>, Vec<String>) = others.chain(counters).chain(times).unzip();
+fn upsert(select_pauses: Option<&str>) -> Statement {
+    let (mut names, mut values) = (Vec::new(), Vec::new());
+    for (array, columns) in [(COUNTERS, &Counters::NAMES[..]), (PERCENTILES, &TIMES[..])] {
+        for (at, name) in columns.iter().enumerate() {
+            names.push(*name);
+            values.push(format!("({array})[{}]", at + 1));
+        }
+    }
     let changes: Vec<String> = names.iter().map(|name| format!("{name} = excluded.{name}")).collect();
-    let watched = select_watched();
     let paused = match select_pauses {
         Some(select) => format!("to_json(array(select p.name from ({select}) p(name)))"),
         None => "null".to_owned(),
     };
-    format!(
-        "insert into pgwake.workers (name, ledger, {}) values ($1, $2, {})
-         on conflict (name, ledger) do update set seen_at = now(), started_at = {STARTED}, {}
-         returning (extract(epoch from ({watched})) * 1e6)::int8, {paused},
-           (select (whole -> 'types', whole -> 'backend') <> (to_jsonb($10), coalesce(to_jsonb($11), 'null'))
-            from to_jsonb(workers) whole where whole ?& '{{types,backend}}')",
-        names.join(", "),
-        values.join(", "),
-        changes.join(", ")
-    )
+    Statement::new(&fill!(
+        "sql/heartbeat.sql",
+        figures = names.join(", "),
+        values = values.join(", "),
+        changed_figures = changes.join(", "),
+        watched = select_watched(),
+        paused = paused,
+    ))
 }
 
 /// A separate statement, because schemas before V8 lack these columns. It writes only on a change, which is rare.
@@ -90,30 +83,31 @@ pub(crate) async fn write_heartbeat(
     let types: Vec<&str> = w.types.iter().map(String::as_str).collect();
     let backend = (!session.is_behind_pooler()).then(|| session.pid());
     let backend_sql = number_or_null(backend);
-    let args = [
-        Arg::Text(&w.name),
-        Arg::Text(&w.queue),
-        Arg::Text(&w.host),
-        Arg::Int(w.pid.into()),
-        Arg::Text(&w.version),
-        Arg::Text(w.budget.word()),
-        Arg::Int(w.reconnects),
-        Arg::Sql("int8[]", &counters),
-        Arg::Sql("float8[]", &times),
-        Arg::Texts(&types),
-        Arg::Sql("int4", &backend_sql),
+    let values = [
+        HOLDER.with(Arg::Text(&w.name)),
+        QUEUE_NAME.with(Arg::Text(&w.queue)),
+        HOST.with(Arg::Text(&w.host)),
+        PID.with(Arg::Int(w.pid.into())),
+        RELEASE.with(Arg::Text(&w.version)),
+        BUDGET.with(Arg::Text(w.budget.word())),
+        RECONNECTS.with(Arg::Int(w.reconnects)),
+        COUNTERS.with(Arg::Sql("int8[]", &counters)),
+        PERCENTILES.with(Arg::Sql("float8[]", &times)),
+        TYPES.with(Arg::Texts(&types)),
+        BACKEND.with(Arg::Sql("int4", &backend_sql)),
     ];
+    let upsert = upsert(select_pauses);
     let sent = Instant::now();
-    let rows = session.query_prepared(&upsert_sql(select_pauses), &args).await?;
+    let rows = upsert.text_rows(session, &values).await?;
     let Some(row) = rows.first() else { return Ok(HeartbeatAnswer::default()) };
     let answer = HeartbeatAnswer {
         watched: row
-            .number(0)
+            .number_in("watched_at_us")
             .and_then(DateTime::from_timestamp_micros)
             .map(|time| ServerClock::answered(sent, time)),
-        paused: row.cell(1).and_then(|json| serde_json::from_str(json).ok()),
+        paused: row.text_in("paused").and_then(|json| serde_json::from_str(json).ok()),
     };
-    if row.is_true(2) {
+    if row.is_true_in("has_other_identity") {
         let params: [Param<'_>; 4] = [
             (&w.name, Type::TEXT),
             (&w.queue, Type::TEXT),

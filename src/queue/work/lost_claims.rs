@@ -4,8 +4,9 @@ use std::time::{Duration, Instant};
 
 use tokio_postgres::types::Type;
 
-use super::finish::columns;
+use super::batch::Batch;
 use crate::postgres::{Arg, Error, Fields, Session};
+use crate::queue::statement::parameters::{HOLDER, LEASE_S, SENT_AGO_S, TOKEN};
 use crate::queue::{ClaimRequest, Queue};
 
 /// A claim whose response was lost. The server may have run it, or may still do so.
@@ -44,17 +45,15 @@ impl Queue {
             }
             None => lost.sent.elapsed() > OVER_BEHIND_POOLER,
         };
-        let (ids, tokens) = columns(&lost.held);
-        let args = [
-            Arg::Text(&lost.request.holder),
-            Arg::Text(&lost.request.token),
-            Arg::Texts(&ids),
-            Arg::Texts(&tokens),
-            Arg::Float(lost.sent.elapsed().as_secs_f64()),
-            Arg::Float(lost.request.lease.as_secs_f64()),
-        ];
-        let lines = session.query_prepared(&self.inner.sql.undo_claim, &args).await?;
-        let jobs = lines.first().and_then(|line| line.number(0)).unwrap_or(0);
+        let held = Batch::of(&lost.held);
+        let values = held.values(&[
+            HOLDER.with(Arg::Text(&lost.request.holder)),
+            TOKEN.with(Arg::Text(&lost.request.token)),
+            SENT_AGO_S.with(Arg::Float(lost.sent.elapsed().as_secs_f64())),
+            LEASE_S.with(Arg::Float(lost.request.lease.as_secs_f64())),
+        ]);
+        let lines = self.inner.sql.undo_claim.text_rows(session, &values).await?;
+        let jobs = lines.first().and_then(|line| line.number_in("jobs")).unwrap_or(0);
         Ok((jobs, is_over || jobs > 0))
     }
 }

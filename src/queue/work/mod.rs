@@ -3,10 +3,13 @@
 //! Each statement is one short transaction. It changes a job only if id, token and state still match, and returns what it
 //! changed. Handlers never run inside one of these transactions, except where a row lock holds the job (`row_lock.rs`).
 
+mod batch;
 mod claim;
+mod claim_values;
 mod due_types;
 mod enqueue;
 mod finish;
+mod finished;
 mod heartbeat;
 mod lost_claims;
 mod postponed;
@@ -23,7 +26,8 @@ mod whole_rows;
 
 pub use claim::{Claim, ClaimRequest, Job, JobFilter, NextDue};
 pub use enqueue::NewJob;
-pub use finish::{Failure, Finished, Giveback};
+pub use finish::{Failure, Giveback};
+pub use finished::Finished;
 pub(crate) use heartbeat::{HeartbeatAnswer, write_heartbeat};
 pub use heartbeat::{Load, delete_worker, has_workers, read_load, upsert_worker};
 pub use lost_claims::LostClaim;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use crate::postgres::{Arg, Error, Session};
 use crate::queue::Queue;
 use crate::queue::profile::Profile;
+use crate::queue::statement::parameters::{KEEP_S, LIMIT, WANTED_ID};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Pruned {
@@ -55,20 +56,20 @@ impl Queue {
         after: Option<&str>,
         limit: usize,
     ) -> Result<Pruned, Error> {
-        let (limit, keep) = (Arg::Int(i64::try_from(limit).unwrap_or(i64::MAX)), keep.as_secs_f64());
-        let args = [limit, Arg::Float(keep), Arg::Text(after.unwrap_or_default())];
-        let (sql, args) = match after {
-            None => (&self.inner.sql.prune, &args[..2]),
-            Some(_) => (&self.inner.sql.prune_after, &args[..]),
-        };
-        let lines = session.query_prepared(sql, args).await?;
+        let values = [
+            LIMIT.with(Arg::Int(i64::try_from(limit).unwrap_or(i64::MAX))),
+            KEEP_S.with(Arg::Float(keep.as_secs_f64())),
+            WANTED_ID.with(Arg::Text(after.unwrap_or_default())),
+        ];
+        let prune = if after.is_some() { &self.inner.sql.prune_after } else { &self.inner.sql.prune };
+        let lines = prune.text_rows(session, &values).await?;
         let Some(line) = lines.first() else { return Ok(Pruned::default()) };
         Ok(Pruned {
-            rows: line.number(0).unwrap_or(0),
-            gone: line.number(1).unwrap_or(0),
-            early: line.is_true(2),
-            last: line.cell(3).map(str::to_owned),
-            cleared: line.cell(4).map(str::to_owned),
+            rows: line.number_in("rows").unwrap_or(0),
+            gone: line.number_in("gone").unwrap_or(0),
+            early: line.is_true_in("early"),
+            last: line.text_in("last").map(str::to_owned),
+            cleared: line.text_in("cleared").map(str::to_owned),
         })
     }
 }

@@ -2,12 +2,12 @@
 
 use std::time::{Duration, Instant};
 
-use crate::postgres::{Arg, Error, Session, column};
+use super::claim_values::ClaimValues;
+use crate::postgres::{Error, Session, column};
+use crate::queue::statement::Statement;
 use crate::queue::{Claim, ClaimRequest, Queue};
 use crate::text::clean;
 
-/// The column of `lock_row.sql` that a claim doesn't have.
-const WANTED_ID: usize = 18;
 const WAITERS: &str = include_str!("sql/lock_waiters.sql");
 
 pub(crate) enum Locked {
@@ -61,8 +61,8 @@ impl Queue {
         let (types, is_typed) = request.which.types();
         let sql = &self.inner.sql;
         let lock = if is_typed { &sql.claim_types } else { &sql.claim };
-        let args = request.args(&skipped, &types);
-        self.list_upcoming(session, &args, is_typed).await?;
+        let values = request.values(&skipped, &types);
+        self.list_upcoming(session, values, is_typed).await?;
         let upcoming = &self.inner.upcoming;
         for misses in 0.. {
             let ids = upcoming.first(1, misses);
@@ -70,8 +70,8 @@ impl Queue {
                 break;
             }
             let list = Vec::from_iter(ids.iter().map(String::as_str));
-            let args = [&args[..], &[Arg::Texts(&list)]].concat();
-            let locked = self.begin_job(session, self.claim_listed_sql(is_typed), &args, request).await?;
+            let values = ClaimValues { wanted_ids: &list, ..values };
+            let locked = self.begin_job(session, self.claim_listed_sql(is_typed), values).await?;
             match &locked {
                 Locked::Job(claim) => upcoming.skip_to(&claim.jobs[0].id),
                 Locked::Behind(id) => upcoming.skip_to(id),
@@ -83,7 +83,7 @@ impl Queue {
             }
             return Ok(locked);
         }
-        let locked = self.begin_job(session, lock, &args, request).await?;
+        let locked = self.begin_job(session, lock, values).await?;
         upcoming.note_claim(matches!(locked, Locked::Job(_)));
         Ok(locked)
     }
@@ -91,20 +91,19 @@ impl Queue {
     async fn begin_job(
         &self,
         session: &Session,
-        lock: &str,
-        args: &[Arg<'_>],
-        request: &ClaimRequest,
+        lock: &Statement,
+        values: ClaimValues<'_>,
     ) -> Result<Locked, Error> {
-        let end = &self.inner.sql.done_at_once;
-        let lines = session.begin_prepared(lock, args, end, &["text[]", "text[]"]).await?;
+        let (args, end) = (lock.bind(&values.named())?, &self.inner.sql.done_at_once);
+        let lines = session.begin_prepared(lock.text(), &args, end.text(), &end.type_names()).await?;
         let mut claim = self.read_claim(&lines);
         if let Some(job) = claim.jobs.first_mut() {
-            job.lease = request.lease;
+            job.lease = values.lease;
             return Ok(Locked::Job(claim));
         }
         Ok(lines
             .first()
-            .and_then(|line| line.cell(WANTED_ID))
+            .and_then(|line| line.text_in("wanted_id"))
             .map_or(Locked::Nothing, |id| Locked::Behind(id.to_owned())))
     }
 }

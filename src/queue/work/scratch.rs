@@ -1,9 +1,8 @@
 //! Scratch queues are the only queues where practice handlers may mark jobs as done without running them.
 
-use tokio_postgres::types::Type;
-
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
+use crate::queue::statement::parameters::RELATION;
 
 /// Marks a queue as scratch. It must be empty, or marked already, because its jobs may be real work.
 pub async fn mark_scratch(session: &Session, queue: &Queue) -> Result<(), Error> {
@@ -11,8 +10,7 @@ pub async fn mark_scratch(session: &Session, queue: &Queue) -> Result<(), Error>
         return Ok(());
     }
     let relation = queue.profile().relation();
-    // One statement checks and marks, so no job can arrive in between.
-    let marked = session.query(&queue.inner.sql.mark_scratch, &[(&relation, Type::TEXT)]).await?;
+    let marked = queue.inner.sql.mark_scratch.rows(session, &[RELATION.is(&relation)]).await?;
     if marked.is_empty() {
         return Err(Error::NotApplicable(format!(
             "queue {} is not empty; only an empty queue can be marked as scratch, because practice handlers mark its \
@@ -36,10 +34,10 @@ impl Queue {
     /// counts are capped.
     pub async fn tally(&self, session: &Session) -> Result<Tally, Error> {
         let states = &self.inner.profile.states;
-        let rows = session.query(&self.inner.sql.tally, &[]).await?;
+        let rows = self.inner.sql.tally.rows(session, &[]).await?;
         let mut out = Tally::default();
         for row in rows {
-            let (state, n): (String, i64) = (row.field(0)?, row.field(1)?);
+            let (state, n): (String, i64) = (column(&row, "status")?, column(&row, "jobs")?);
             let n = u64::try_from(n).unwrap_or(0);
             match state {
                 s if s == states.ready => out.ready = n,

@@ -6,7 +6,9 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use crate::postgres::{Arg, Error, Session};
+use super::claim_values::ClaimValues;
+use crate::postgres::{Error, Session};
+use crate::queue::statement::Statement;
 use crate::queue::{Claim, Queue};
 
 /// Time after which a skipped job is tried again, because somebody may have fixed it.
@@ -58,31 +60,30 @@ impl Queue {
         ids
     }
 
-    /// Claims jobs one at a time after a bad row made a batch claim fail. `pick` selects the candidate ids, and `args`
-    /// are the batch claim's arguments.
+    /// Claims jobs one at a time after a bad row made a batch claim fail. `pick` selects the candidate ids, and `values`
+    /// are those of the batch claim.
     ///
     /// Returns `refused`, the batch claim's error, if the server refuses [`MAX_TRIED`] jobs in a row. In that case no
     /// job is added to the skip list.
     pub(super) async fn claim_singly(
         &self,
         session: &Session,
-        pick: &str,
-        args: &[Arg<'_>; 8],
-        skipped: &[&str],
+        pick: &Statement,
+        values: ClaimValues<'_>,
         refused: Error,
     ) -> Result<Claim, Error> {
         let sql = &self.inner.sql;
-        let mut skipped: Vec<String> = skipped.iter().map(|id| (*id).to_owned()).collect();
+        let mut skipped: Vec<String> = values.skipped_ids.iter().map(|id| (*id).to_owned()).collect();
         let mut all = Claim::default();
         while all.refused.len() < MAX_TRIED {
             let skip: Vec<&str> = skipped.iter().map(String::as_str).collect();
-            let picked = [args[0], args[3], Arg::Texts(&skip), args[6], args[7]];
-            let picked = session.query_prepared(pick, &picked).await?;
-            let ids: Vec<String> = picked.iter().filter_map(|l| l.cell(0).map(str::to_owned)).collect();
+            let picked =
+                pick.text_rows(session, &ClaimValues { skipped_ids: &skip, ..values }.named()).await?;
+            let ids: Vec<String> =
+                picked.iter().filter_map(|line| line.text_in("id").map(str::to_owned)).collect();
             for id in &ids {
-                let mut one = *args;
-                one[5] = Arg::Text(id);
-                match self.run_claim(session, &sql.claim_one, &one).await {
+                match self.run_claim(session, &sql.claim_one, ClaimValues { wanted_id: id, ..values }).await
+                {
                     Ok(claim) => all.merge(claim),
                     Err(e) if e.is_about_a_row() => all.refused.push((id.clone(), e.details())),
                     // Don't lose the jobs that were claimed already.

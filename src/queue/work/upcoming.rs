@@ -9,15 +9,17 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-use crate::postgres::{Arg, Error, Session};
+use super::claim_values::ClaimValues;
+use crate::postgres::{Error, Session};
 use crate::queue::sql::Ids;
+use crate::queue::statement::Statement;
 use crate::queue::{Mark, Queue};
 
 /// So many full claims in a row suggest a backlog.
 const FULL_CLAIMS: u32 = 3;
 /// A shorter list isn't used. Claims are cheap then, and see each new job at once.
 const FEWEST: usize = 100;
-const MOST: i64 = 20_000;
+const MOST: usize = 20_000;
 /// A job that belongs before the listed ones waits this long at most, unless reading the list is slow.
 const LASTS: Duration = Duration::from_secs(3);
 /// A list lasts at least this many times as long as it took to read.
@@ -86,11 +88,11 @@ impl Queue {
         self.inner.types.ids == Ids::Listed
     }
 
-    /// Reads the list again if that's due. `args` are those of a claim.
+    /// Reads the list again if that's due. `values` are those of a claim.
     pub(super) async fn list_upcoming(
         &self,
         session: &Session,
-        args: &[Arg<'_>; 8],
+        values: ClaimValues<'_>,
         is_typed: bool,
     ) -> Result<(), Error> {
         let (sql, upcoming) = (&self.inner.sql, &self.inner.upcoming);
@@ -99,15 +101,15 @@ impl Queue {
             return Ok(());
         }
         let pick = if is_typed { &sql.pick_types } else { &sql.pick };
-        let [.., skipped, types, only_small] = *args;
-        let args = [Arg::Int(MOST), Arg::Float(Mark::HEAD.0), skipped, types, only_small];
-        let rows = session.query_prepared(pick, &args).await.inspect_err(|_| upcoming.forget())?;
-        upcoming.replace(rows.iter().filter_map(|row| row.cell(0)).map(str::to_owned).collect(), began);
+        let values = ClaimValues { limit: MOST, mark: Mark::HEAD, ..values };
+        let rows = pick.text_rows(session, &values.named()).await.inspect_err(|_| upcoming.forget())?;
+        upcoming
+            .replace(rows.iter().filter_map(|row| row.text_in("id")).map(str::to_owned).collect(), began);
         Ok(())
     }
 
-    /// The statement that takes the arguments of a claim, and then a list of ids.
-    pub(super) fn claim_listed_sql(&self, is_typed: bool) -> &str {
+    /// The claim that goes by a list of ids.
+    pub(super) fn claim_listed_sql(&self, is_typed: bool) -> &Statement {
         if is_typed { &self.inner.sql.claim_listed_types } else { &self.inner.sql.claim_listed }
     }
 }

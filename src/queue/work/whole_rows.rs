@@ -1,10 +1,10 @@
 //! A job's whole row, for tables whose jobs have more to them than a payload.
 
 use serde::Deserialize;
-use tokio_postgres::types::Type;
 
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
+use crate::queue::statement::parameters::WANTED_ID;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ClaimedRow {
@@ -55,7 +55,7 @@ impl Queue {
         session: &Session,
         id: &str,
     ) -> Result<Option<RowExcerpt>, Error> {
-        let row = session.query_one(&self.inner.sql.row_excerpt, &[(&id, Type::TEXT)]).await?;
-        Ok(row.field::<Option<&str>>(0)?.and_then(RowExcerpt::parse))
+        let row = self.inner.sql.row_excerpt.row(session, &[WANTED_ID.is(&id)]).await?;
+        Ok(column::<Option<&str>>(&row, "excerpt")?.and_then(RowExcerpt::parse))
     }
 }

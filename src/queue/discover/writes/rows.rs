@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use tokio_postgres::types::Type;
-
 use crate::model::JobState;
-use crate::postgres::{Error, Param, Session, column};
+use crate::postgres::{Error, Session, column};
 use crate::queue::discover::recognize::sampled_rows;
 use crate::queue::profile::{Clock, Column, Kind, LayoutSql, Role, Transition, Update};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{HOLDER, LEASE_S, TOKEN};
 use crate::text::{quote_ident, quote_literal};
 
 const ROWS_PER_STATE: u32 = 100;
@@ -177,16 +177,13 @@ async fn measure(session: &Session, table: LayoutSql<'_>, rows: &str) -> Result<
         values.join(", "),
         rejects.join(", ")
     );
-    // Those of a claim: limit, holder, lease, mark and token.
-    let params: [Param<'_>; 5] = [
-        (&1_i64, Type::INT8),
-        (&"host:1:name", Type::TEXT),
-        (&120.0_f64, Type::FLOAT8),
-        (&0.0_f64, Type::FLOAT8),
-        (&"00000000-0000-4000-8000-000000000000", Type::TEXT),
+    let of_claim = [
+        HOLDER.is(&"host:1:name"),
+        LEASE_S.is(&120.0_f64),
+        TOKEN.is(&"00000000-0000-4000-8000-000000000000"),
     ];
     let mut all = Vec::new();
-    for found in session.query(&sql, &params).await? {
+    for found in Statement::new(&sql).rows(session, &of_claim).await? {
         let mut row = Row::default();
         for (column, value) in shape.columns.iter().zip(column::<Vec<Option<f64>>>(&found, "measures")?) {
             row.values.extend(value.map(|value| (column.name.clone(), value)));

@@ -10,18 +10,18 @@ mod advice;
 
 use std::time::{Duration, Instant};
 
-use tokio_postgres::types::Type;
-
 use super::conditions::Conditions;
+use super::filter_values::FilterValues;
 use super::hits::{Hit, Hits};
 use super::records::Fact;
 use super::slices::{Slice, Slicer};
 use super::unjudged::{Among, Unjudged};
 use crate::model::{Cause, JobMatch, JobQuery, JobRow, JobState, SearchProgress, Sums, Trouble};
 use crate::postgres::{Error, Session, column};
+use crate::queue::Queue;
 use crate::queue::profile::Role;
-use crate::queue::sql::filter_params::{FilterValues, SLICE_HIGH, SLICE_LOW};
-use crate::queue::{Queue, used_params};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::WANTED_IDS;
 
 /// A slice starts with the first number of rows. It grows while it's quick, and shrinks if it's too much.
 const FIRST_ROWS: u64 = 20_000;
@@ -114,7 +114,8 @@ impl Queue {
     }
 
     async fn unshared_ids(&self, session: &Session, ids: &[String]) -> Result<Vec<String>, Error> {
-        let rows = session.query(&self.builder().unshared_ids(), &[(&ids, Type::TEXT_ARRAY)]).await?;
+        let unshared = self.builder().unshared_ids();
+        let rows = unshared.rows(session, &[WANTED_IDS.is(&ids)]).await?;
         rows.iter().map(|row| column(row, "pgwake_id")).collect()
     }
 
@@ -347,7 +348,7 @@ impl Search {
             return Ok(Stage::Over);
         };
         let (began, can_shrink) = (Instant::now(), self.slice_rows / 4 >= FEWEST_ROWS);
-        let in_slice = self.slicer.condition(SLICE_LOW, SLICE_HIGH);
+        let in_slice = self.slicer.condition();
         let found = match self.read(session, Among::Slice(&in_slice), Some(&slice), false).await {
             Ok(Some(found)) => found,
             Ok(None) if !can_shrink => return Err(too_many()),
@@ -390,7 +391,7 @@ impl Search {
         self.found.add(found, &moved, self.limits.jobs);
     }
 
-    fn statement(&self, states: &[JobState], among: Among<'_>) -> String {
+    fn statement(&self, states: &[JobState], among: Among<'_>) -> Statement {
         let (builder, missing, additions) =
             (self.queue.builder(), &self.queue.inner.missing, &self.conditions.additions);
         match among {
@@ -429,12 +430,11 @@ impl Search {
             slice_high: slice.map(|it| it.high.clone()),
             ..self.conditions.values.clone()
         };
-        let params = values.params();
-        let params = used_params(sql, &params);
+        let named = values.named();
         let rows = if is_patient {
-            session.query_patiently(sql, params).await?
+            sql.rows_patiently(session, &named).await?
         } else {
-            session.query(sql, params).await?
+            sql.rows(session, &named).await?
         };
         let mut found = Vec::new();
         for row in &rows {

@@ -8,9 +8,8 @@ use crate::model::{Attempts, JobState, Repeater};
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::profile::{BlockedSql, RowSource};
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
-
-const HELD_BACK: &str = include_str!("activity/held_back.sql");
-const NO_HOLDER: &str = "select null::text, null::text, null::text, {now}, false where false";
+use crate::queue::statement::parameters::{LIMIT, MOST_RESULTS, WANTED_ID, WANTED_IDS};
+use crate::queue::statement::{Statement, fill};
 
 /// Seconds that a mover has before a job counts as overdue.
 const MOVED_WITHIN: u32 = 5;
@@ -25,33 +24,31 @@ pub(in crate::queue) struct ActivityStatements {
     pub held_back: Vec<HeldBackSource>,
     /// Alternatives, the best first.
     pub other_states: Vec<OtherStatesSource>,
-    pub first_jobs: String,
-    pub followed_jobs: String,
-    pub repeats: String,
-    pub overdue: String,
-    pub became_due: String,
-    pub awaits_poll: String,
-    pub workers: String,
-    pub open_jobs: String,
-    pub id_gaps: String,
-    pub recurring: String,
+    pub first_jobs: Statement,
+    pub followed_jobs: Statement,
+    pub repeats: Statement,
+    pub overdue: Statement,
+    pub became_due: Statement,
+    pub awaits_poll: Statement,
+    pub workers: Statement,
+    pub open_jobs: Statement,
+    pub id_gaps: Statement,
+    pub recurring: Statement,
 }
 
 #[derive(Clone, Debug)]
 pub(in crate::queue) struct HeldBackSource {
-    pub of_queue: String,
-    /// $1 the job's id.
-    pub of_job: String,
+    pub of_queue: Statement,
+    pub of_job: Statement,
 }
 
 impl ActivityStatements {
-    pub(in crate::queue) fn named(&self) -> Vec<(String, &str)> {
+    pub(in crate::queue) fn named(&self) -> Vec<(String, &Statement)> {
         let history = self.history.iter().map(|source| ("ends", &source.statement));
         let held_back = self.held_back.iter().map(|source| ("held_back", &source.of_queue));
         let other_states = self.other_states.iter().map(|source| ("other_states", &source.statement));
         let numbered = history.zip(1..).chain(held_back.zip(1..)).chain(other_states.zip(1..));
-        let mut all: Vec<_> =
-            numbered.map(|((name, sql), n)| (format!("{name}_{n}"), sql.as_str())).collect();
+        let mut all: Vec<_> = numbered.map(|((name, sql), n)| (format!("{name}_{n}"), sql)).collect();
         let others = [
             ("first_jobs", &self.first_jobs),
             ("followed_jobs", &self.followed_jobs),
@@ -62,7 +59,7 @@ impl ActivityStatements {
             ("library_workers", &self.workers),
             ("recurring", &self.recurring),
         ];
-        all.extend(others.map(|(name, sql)| (name.to_owned(), sql.as_str())));
+        all.extend(others.map(|(name, sql)| (name.to_owned(), sql)));
         all.retain(|(_, sql)| !sql.is_empty());
         all
     }
@@ -83,7 +80,7 @@ impl LibraryBuilder<'_> {
                 .collect(),
             other_states: if self.l.shows_other_states() { self.other_states() } else { Vec::new() },
             first_jobs: self.first_in_line(missing),
-            followed_jobs: self.followed_jobs(),
+            followed_jobs: self.followed_jobs(&WANTED_IDS.to_string()),
             repeats: lists.repeats(missing),
             overdue: self.overdue(),
             became_due: self.became_due(missing),
@@ -100,9 +97,9 @@ impl LibraryBuilder<'_> {
         format!("date_part('epoch', now()) - date_part('epoch', {})", self.l.to_timestamptz(time))
     }
 
-    /// For each source of these states, a FROM item `t` with its first $1 jobs.
+    /// For each source of these states, a FROM item `t` with its first `LIMIT` jobs.
     pub(super) fn first_rows(&self, states: &[JobState], missing: &MissingFigures) -> Vec<String> {
-        self.first_rows_up_to("$1", states, missing)
+        self.first_rows_up_to(&LIMIT.to_string(), states, missing)
     }
 
     pub(super) fn first_rows_up_to(
@@ -138,15 +135,19 @@ impl LibraryBuilder<'_> {
 
     fn held_back(&self, blocked: Option<&BlockedSql>, missing: &MissingFigures) -> Option<HeldBackSource> {
         let key = blocked.map_or("null::text", |blocked| &blocked.key);
-        let holder =
-            blocked.map_or_else(|| NO_HOLDER.replace("{now}", &self.l.now()), |b| b.holder.clone());
+        let holder = match blocked {
+            Some(blocked) => blocked.holder.clone(),
+            None => {
+                format!("select null::text, null::text, null::text, {}, false where false", self.l.now())
+            }
+        };
         let unclaimable = format!("({})::text", self.l.job.unclaimable.as_deref().unwrap_or("null"));
         let select = |state: JobState| {
             let is_ready = state == JobState::Ready;
             let why = if is_ready { &unclaimable } else { "null::text" };
             let rows = |source: &RowSource| {
                 let (id, due, rows) = (self.id(), self.ago(&self.waits_since(source)), self.rows(source));
-                format!("(select {id}, {key}, {why}, {due}, {is_ready}\n   from {rows} limit $1)")
+                format!("(select {id}, {key}, {why}, {due}, {is_ready}\n   from {rows} limit {LIMIT})")
             };
             let is_read = !missing.lacks_state(state) && (is_ready || blocked.is_some());
             self.l.sources(state).iter().filter(|_| is_read).map(rows).collect::<Vec<_>>()
@@ -154,42 +155,46 @@ impl LibraryBuilder<'_> {
         let sources = [select(JobState::Ready), select(JobState::Blocked)].concat();
         sources.first()?;
         let is_free = blocked.and_then(|blocked| blocked.is_free.as_deref()).unwrap_or("false");
-        let obstacle = format!(
-            "{}, {}, {}, {}, coalesce(h.is_stuck, false), ({is_free}) is true as is_free",
-            self.types.excerpt("h.what::text", NAME),
-            self.types.excerpt("h.job::text", ID),
-            self.types.excerpt("h.worker::text", NAME),
-            self.ago("h.since"),
+        let obstacle = fill!(
+            "activity/obstacle.sql",
+            what = self.types.excerpt("h.what::text", NAME),
+            job = self.types.excerpt("h.job::text", ID),
+            worker = self.types.excerpt("h.worker::text", NAME),
+            held_s = self.ago("h.since"),
+            is_free = is_free,
         );
-        let (start, end) = HELD_BACK.trim_end().split_once("{holder}")?;
-        let start = start
-            .replace("{example}", &self.types.excerpt("k.example", ID))
-            .replace("{unclaimable}", &self.types.excerpt("k.unclaimable", NAME))
-            .replace("{obstacle}", &obstacle)
-            .replace("{sources}", &sources.join("\n  union all\n  "));
-        let first_in_line = blocked
-            .and_then(|blocked| blocked.first_in_line.as_deref())
-            .unwrap_or("select null, null where false");
-        let of_job = format!(
-            "select {why}, {obstacle}, {awaited} as awaited, {first} as first_in_line\n\
-             from (select {key} as key, {unclaimable} as why from {relation} t where {by_id} limit 1) k\n\
-             left join lateral (\n  select * from ({holder}) h where k.key is not null limit 1\n\
-             ) h(what, job, worker, since, is_stuck) on true\n\
-             left join lateral (select * from ({first_in_line}) f where k.key is not null limit 1) f(what, job) on true",
+        let of_queue = fill!(
+            "activity/held_back.sql",
+            sources = sources.join("\n  union all\n  "),
+            example = self.types.excerpt("k.example", ID),
+            unclaimable = self.types.excerpt("k.unclaimable", NAME),
+            obstacle = obstacle,
+            holder = holder,
+        );
+        let first_in_line = blocked.and_then(|blocked| blocked.first_in_line.as_deref());
+        let of_job = fill!(
+            "activity/hindrance.sql",
+            shown_why = self.types.excerpt("k.why", NAME),
+            obstacle = obstacle,
             awaited = self.types.excerpt("f.what::text", NAME),
-            first = self.types.excerpt("f.job::text", ID),
-            why = self.types.excerpt("k.why", NAME),
-            relation = self.p.relation(),
-            by_id = self.by_id("$1"),
+            first_job = self.types.excerpt("f.job::text", ID),
+            key = key,
+            unclaimable = unclaimable,
+            table = self.p.relation(),
+            has_id = self.by_id(WANTED_ID),
+            holder = holder,
+            first_in_line = first_in_line.unwrap_or("select null, null where false"),
         );
-        Some(HeldBackSource { of_queue: format!("{start}{holder}{end}"), of_job })
+        Some(HeldBackSource {
+            of_queue: Statement::numbered(&[LIMIT, MOST_RESULTS], &of_queue),
+            of_job: Statement::new(&of_job),
+        })
     }
 
-    /// $1 limit of rows from each source, $2 limit of jobs.
-    fn repeats(&self, missing: &MissingFigures) -> String {
+    fn repeats(&self, missing: &MissingFigures) -> Statement {
         let job = &self.l.job;
         let Some(attempts) = job.attempts.as_ref().map(|attempts| Self::whole(Some(attempts))) else {
-            return String::new();
+            return Statement::default();
         };
         let error = job.error.as_deref().unwrap_or("null");
         // A job that was only put off has attempts, too, but no error.
@@ -214,43 +219,47 @@ impl LibraryBuilder<'_> {
                 _ => "null",
             };
             let of = |rows: String| {
-                format!(
-                    "(select {id}, {kind}, {attempts}, {lost}, ({error})::text,\n          {backs_off}, \
-                     nullif({age}, 0)::float8, ({previous})::text\n   \
-                     from {rows} where {attempts} >= {}{has_error} or {lost} >= {})",
-                    Repeater::ATTEMPTS,
-                    Repeater::LOST_RUNS,
+                fill!(
+                    "activity/repeating_rows.sql",
+                    id = id,
+                    kind = kind,
+                    attempts = attempts,
+                    lost = lost,
+                    error = error,
+                    backs_off = backs_off,
+                    age = age,
+                    previous_holder = previous,
+                    rows = rows,
+                    many_attempts = Repeater::ATTEMPTS,
+                    has_error = has_error,
+                    many_lost = Repeater::LOST_RUNS,
                 )
             };
             self.first_rows(&[state], missing).into_iter().map(of).collect::<Vec<_>>()
         };
         let sources = [JobState::Running, JobState::Ready, JobState::Scheduled].map(select).concat();
         if sources.is_empty() {
-            return String::new();
+            return Statement::default();
         }
-        format!(
-            "select {}, {}, r.attempts, r.lost, {}, count(*) over (), \
-             r.backs_off is true and r.lost >= {lost_runs} is not true as backs_off,\n  \
-             r.age_s, {} as previous_holder\n\
-             from (\n  {}\n) r(id, kind, attempts, lost, error, backs_off, age_s, previous_holder)\n\
-             order by r.lost >= {lost_runs} is true desc, r.backs_off is true, r.attempts desc, length(r.id), r.id\nlimit $2",
-            self.types.excerpt("r.id", ID),
-            self.types.excerpt("r.kind", NAME),
-            self.types.error_excerpt("r.error"),
-            self.types.excerpt("r.previous_holder", NAME),
-            sources.join("\n  union all\n  "),
-            lost_runs = Repeater::LOST_RUNS,
-        )
+        Statement::new(&fill!(
+            "activity/repeats.sql",
+            id = self.types.excerpt("r.id", ID),
+            kind = self.types.excerpt("r.kind", NAME),
+            error = self.types.error_excerpt("r.error"),
+            many_lost = Repeater::LOST_RUNS,
+            previous_holder = self.types.excerpt("r.previous_holder", NAME),
+            sources = sources.join("\n  union all\n  "),
+        ))
     }
 
-    /// The id and due time of the first $1 ready and running jobs of each source.
-    fn open_jobs(&self, missing: &MissingFigures) -> String {
+    /// The id and due time of the first `LIMIT` ready and running jobs of each source.
+    fn open_jobs(&self, missing: &MissingFigures) -> Statement {
         let mut selects = Vec::new();
         for state in [JobState::Ready, JobState::Running].into_iter().filter(|it| !missing.lacks_state(*it))
         {
             for source in self.l.sources(state) {
                 selects.push(format!(
-                    "(select {}, {}, {} from {}{} limit $1)",
+                    "(select {}, {}, {} from {}{} limit {LIMIT})",
                     self.id(),
                     self.ago(&self.waits_since(source)),
                     state == JobState::Ready,
@@ -260,70 +269,73 @@ impl LibraryBuilder<'_> {
             }
         }
         if selects.is_empty() {
-            return String::new();
+            return Statement::default();
         }
         let jobs = selects.join("\n  union all\n  ");
-        format!(
-            "select coalesce({NUMBER}, {HASH}) as number, due, is_ready from (\n  {jobs}\n) o(job, due, is_ready)"
-        )
+        Statement::new(&fill!("activity/open_jobs.sql", number = NUMBER, hash = HASH, jobs = jobs))
     }
 
-    /// $1 limit of rows from each source.
-    fn overdue(&self) -> String {
-        let Some(mover) = &self.l.mover else { return String::new() };
+    fn overdue(&self) -> Statement {
+        let Some(mover) = &self.l.mover else { return Statement::default() };
         let sources = if mover.rows.is_empty() { self.l.sources(JobState::Scheduled) } else { &mover.rows };
         let select = |source: &RowSource| {
-            let (due, rows, now) = (self.due(source), self.rows(source), self.l.now());
-            format!(
-                "(select {} from {rows}\n   \
-                 and {due} < {now} - interval '{MOVED_WITHIN} seconds' and isfinite({due}) order by {due} limit $1)",
-                self.ago(&due)
+            let due = self.due(source);
+            fill!(
+                "activity/overdue_rows.sql",
+                ago = self.ago(&due),
+                rows = self.rows(source),
+                due = due,
+                now = self.l.now(),
+                seconds = MOVED_WITHIN,
             )
         };
         let sources: Vec<String> = sources.iter().map(select).collect();
         if sources.is_empty() {
-            return String::new();
+            return Statement::default();
         }
-        format!("select count(*), max(o.ago) from (\n  {}\n) o(ago)", sources.join("\n  union all\n  "))
+        Statement::new(&fill!("activity/overdue.sql", sources = sources.join("\n  union all\n  ")))
     }
 
-    /// Counts the ready jobs that became due within the span of a rate. $1 limit.
-    fn became_due(&self, missing: &MissingFigures) -> String {
+    /// Counts the ready jobs that became due within the span of a rate.
+    fn became_due(&self, missing: &MissingFigures) -> Statement {
         // With an order of its own, a source has no index on its due time.
         let has_own_order = self.l.sources(JobState::Ready).iter().any(|source| source.order.is_some());
         if missing.has(Part::Oldest) || missing.has(Part::Ready) || has_own_order {
-            return String::new();
+            return Statement::default();
         }
         let (now, span) = (self.l.now(), Attempts::RATE_SPAN_S);
         let counts = self.select_each(JobState::Ready, " + ", |source| {
             let (rows, due) = (self.rows(source), self.due(source));
             format!(
-                "(select count(*) from (select from {rows} and {due} > {now} - interval '{span} seconds' limit $1) new)"
+                "(select count(*) from (select from {rows} and {due} > {now} - interval '{span} seconds' limit {LIMIT}) new)"
             )
         });
-        if counts.is_empty() { counts } else { format!("select {counts}") }
+        if counts.is_empty() {
+            Statement::default()
+        } else {
+            Statement::new(&format!("select {counts} as jobs"))
+        }
     }
 
-    /// Whether the first $1 ready jobs of each source all wait for a poll.
-    fn awaits_poll(&self, missing: &MissingFigures) -> String {
+    /// Whether the first `LIMIT` ready jobs of each source all wait for a poll.
+    fn awaits_poll(&self, missing: &MissingFigures) -> Statement {
         let Some(is_polled) = self.l.poll.as_ref().and_then(|poll| poll.only_for.as_ref()) else {
-            return String::new();
+            return Statement::default();
         };
         let mut tests = Vec::new();
         for rows in self.first_rows(&[JobState::Ready], missing) {
             tests.push(format!("not exists (select from {rows} where ({is_polled}) is not true)"));
         }
-        if tests.is_empty() { String::new() } else { format!("select {}", tests.join("\n   and ")) }
+        if tests.is_empty() {
+            return Statement::default();
+        }
+        Statement::new(&format!("select {} as awaits_poll", tests.join("\n   and ")))
     }
 
-    /// $1 limit. Those that were seen last come first. One with hundreds of queues counts as serving all.
-    fn workers(&self) -> String {
-        let Some(workers) = &self.l.workers else { return String::new() };
-        format!(
-            "select {name}, {host}, w.pid::int8, {started}, {seen}, w.dead_after::float8,\n       \
-             case when cardinality(w.queues::text[]) <= 200 then w.queues::text[] end, {role}\n\
-             from ({select}) w(name, host, pid, started, seen, dead_after, queues, role)\n\
-             where {is_shown}\norder by w.seen desc\nlimit $1",
+    fn workers(&self) -> Statement {
+        let Some(workers) = &self.l.workers else { return Statement::default() };
+        let sql = fill!(
+            "activity/workers.sql",
             name = self.types.excerpt("w.name::text", NAME),
             host = self.types.excerpt("w.host::text", NAME),
             role = self.types.excerpt("w.role::text", NAME),
@@ -331,6 +343,7 @@ impl LibraryBuilder<'_> {
             seen = self.l.to_timestamptz("w.seen"),
             is_shown = Self::is_shown("w.seen"),
             select = workers.select,
-        )
+        );
+        Statement::numbered(&[LIMIT], &sql)
     }
 }

@@ -5,8 +5,9 @@ use crate::model::JobState;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::HistorySql;
 use crate::queue::sql::{LibraryBuilder, NAME};
+use crate::queue::statement::parameters::LIMIT;
+use crate::queue::statement::{Statement, fill};
 
-const ENDS: &str = include_str!("activity/ends.sql");
 const NO_ROWS: &str = "select null::text, null::text, null::text, null::text, null::float8, null::float8, null::float8, \
                        null::int8, null::text where false";
 pub(in crate::queue) const NUMBER: &str =
@@ -39,7 +40,7 @@ pub(crate) struct Record {
 /// One way to read the ends.
 #[derive(Clone, Debug, Default)]
 pub(in crate::queue) struct HistorySource {
-    pub statement: String,
+    pub statement: Statement,
     /// The part of the statement that may lack an index. `None` if the primary key is enough.
     pub trial: Option<String>,
     /// Whether it's only worth using if an index has its order.
@@ -106,20 +107,19 @@ impl LibraryBuilder<'_> {
         self.l.job.finished_at.is_some() || self.l.unknown_times.due.is_none()
     }
 
-    fn ends(&self, history: Option<&str>, listed: &[String]) -> String {
-        let fixed = ENDS
-            .replace("{number}", NUMBER)
-            .replace("{hash}", HASH)
-            .replace("{limits}", &limits_of_type("$5"))
-            .replace("{kind}", &self.types.excerpt("t.kind", NAME))
-            .replace("{queue}", &self.types.excerpt("t.queue", NAME))
-            .replace("{error}", &self.types.error_excerpt("x.error"));
-        // The profile's SQL may contain anything, so nothing is replaced in it.
-        let (start, rest) = fixed.split_once("{logged}").unwrap_or_default();
-        let (middle, end) = rest.split_once("{listed}").unwrap_or_default();
-        let logged = history.map_or_else(|| NO_ROWS.to_owned(), |select| self.logged(select));
-        let listed = if listed.is_empty() { NO_ROWS.to_owned() } else { listed.join("\n  union all\n  ") };
-        format!("{start}{logged}{middle}{listed}{}", end.trim_end())
+    fn ends(&self, history: Option<&str>, listed: &[String]) -> Statement {
+        let sql = fill!(
+            "activity/ends.sql",
+            number = NUMBER,
+            logged = history.map_or_else(|| NO_ROWS.to_owned(), |select| self.logged(select)),
+            listed = if listed.is_empty() { NO_ROWS.to_owned() } else { listed.join("\n  union all\n  ") },
+            hash = HASH,
+            limits = limits_of_type(),
+            kind = self.types.excerpt("t.kind", NAME),
+            queue = self.types.excerpt("t.queue", NAME),
+            error = self.types.error_excerpt("x.error"),
+        );
+        Statement::numbered(&[LIMIT], &sql)
     }
 
     /// Turns the rows of a `history.select` into those of `logged`.
@@ -136,10 +136,12 @@ impl LibraryBuilder<'_> {
             Some(queue) => format!("case when h.queue::text = {queue} then h.outcome::text end"),
             None => "h.outcome::text".to_owned(),
         };
-        format!(
-            "(select h.job::text, {kind}, {queue}, {outcome},\n          {at},\n          {due},\n          {started},\n          \
-             h.attempts::int8, case when h.outcome::text in ('failed', 'retried') then h.error::text end\n   \
-             from ({select}) h(job, queue, kind, outcome, at, due, started, attempts, error))",
+        fill!(
+            "activity/logged.sql",
+            kind = kind,
+            queue = queue,
+            outcome = outcome,
+            select = select,
             at = self.ago("h.at"),
             due = self.ago("h.due"),
             started = self.ago("h.started"),
@@ -176,10 +178,14 @@ impl LibraryBuilder<'_> {
                 "case when {done} then coalesce({started}, {due}) when {failed} then coalesce({failed_at}, {due}) end"
             ),
         };
-        format!(
-            "select {id}, {queue}, {kind},\n          \
-             case when {done} then 'succeeded' when {failed} then 'failed' end,\n          \
-             {at}, {due}, {started}, {attempts},\n          case when {failed} then ({error})::text end\n   from {rows}",
+        fill!(
+            "activity/history_of_rows.sql",
+            done = done,
+            failed = failed,
+            at = at,
+            due = due,
+            started = started,
+            rows = rows,
             id = job.id,
             queue = self.queue(),
             kind = job.kind.as_deref().unwrap_or("null::text"),
@@ -193,43 +199,32 @@ impl LibraryBuilder<'_> {
         let finished = self.l.job.finished_at.as_ref().filter(|_| self.p.schema != "pgwake")?;
         let relation = self.p.relation();
         Some(self.history_of_rows(&format!(
-            "(select {} from {relation} t where ({finished}) is not null order by ({finished}) desc limit $1) t",
+            "(select {} from {relation} t where ({finished}) is not null order by ({finished}) desc limit {LIMIT}) t",
             self.row_columns()
         )))
     }
 
-    /// $1 limit of rows, $2 limit of gaps.
-    pub(super) fn id_gaps(&self) -> Option<String> {
+    pub(super) fn id_gaps(&self) -> Option<Statement> {
         if self.has_state_in_table(JobState::Done) && !self.dates_successes() {
             return None;
         }
         let (id, relation) = (self.description.id.is_whole.then_some(&self.l.job.id)?, self.p.relation());
-        Some(format!(
-            "select id::int8, newest::int8, missing::int8 from (\n  \
-               select id, first_value(id) over down as newest, id - lead(id) over down - 1 as missing\n  \
-               from (select {id} as id from {relation} t order by {id} desc limit $1) r window down as (order by id desc)\n\
-             ) g where missing is distinct from 0 limit $2"
-        ))
+        Some(Statement::new(&fill!("activity/id_gaps.sql", id = id, table = relation)))
     }
 
-    /// With a long backlog the newest rows are all still waiting, so it also reads back from where the workers are.
     fn newest_by_key(&self, missing: &MissingFigures) -> Option<String> {
-        let (id, relation) = (self.description.id.is_whole.then_some(&self.l.job.id)?, self.p.relation());
-        let newest = format!("from {relation} t order by {id} desc");
-        Some(self.history_of_rows(&format!(
-            "(\n     (select * {newest} limit $1)\n     union all\n     \
-             (select * from {relation} t where {id} <= ({reached})\n        \
-             and {id} < (select {id} {newest} offset $1 - 1 limit 1)\n      \
-             order by {id} desc limit $1)\n   ) t",
-            reached = self.newest_reached(missing),
-        )))
+        let id = self.description.id.is_whole.then_some(&self.l.job.id)?;
+        let reached = self.newest_reached(missing);
+        let rows =
+            fill!("activity/newest_by_key.sql", table = self.p.relation(), id = id, reached = reached);
+        Some(self.history_of_rows(&rows))
     }
 
     /// The newest job that workers have reached: a running job, or the first ready job.
     fn newest_reached(&self, missing: &MissingFigures) -> String {
         let id = &self.l.job.id;
         let mut reached = vec![format!("(select {id} as id from {} t where false)", self.p.relation())];
-        for (state, limit) in [(JobState::Running, "$1"), (JobState::Ready, "1")] {
+        for (state, limit) in [(JobState::Running, LIMIT.to_string()), (JobState::Ready, "1".to_owned())] {
             let sources = self.l.sources(state).iter().filter(|_| !missing.lacks_state(state));
             reached.extend(sources.map(|source| {
                 let (rows, order) = (self.rows(source), self.order_by(source, state, missing));

@@ -1,7 +1,8 @@
 //! Reads errors. The server only cuts them to size. [`crate::text::error`] finds their causes, so that lists, the
 //! verdict and a retry all agree on them.
 
-use crate::queue::sql::{LibraryBuilder, NAME, Types};
+use crate::queue::sql::{LibraryBuilder, Types};
+use crate::queue::statement::fill;
 use crate::text::error::{GAP, INNER_MARKS, PYTHON_CHAIN, PYTHON_FRAME};
 use crate::text::quote_literal;
 
@@ -30,45 +31,38 @@ impl Types {
                 "case when strpos({text}, {mark}) > 0 then {mark} || left(split_part({text}, {mark}, -1), {length}) end"
             )
         };
-        let first_of_chain = last(&format!("split_part(e, {chain}, 1)"), &frame, START);
-        let python = format!(
-            "split_part(left(e, {END}), chr(10), 1), chr(10),\n      \
-             case when strpos(e, {chain}) > 0 then concat({first_of_chain}, {chain}, chr(10)) end,\n      {}",
-            last("e", &frame, START)
-        );
-        let inner = INNER_MARKS.map(|mark| last("e", &literal(mark), END)).join(",\n      ");
-        let is_one_line = format!("left(e, {START}) !~ ('^[[{{]|' || chr(10))");
-        // Each function would decompress the stored value again, so `e || ''` does that once.
-        let searched = format!(
-            "case when e is null or octet_length(e) <= {HUGE} or {is_one_line} then e\n      \
-             when octet_length(e) <= {SEARCHED} then e || ''\n      \
-             else concat(left(e, {half}), {gap}, {end}) end",
+        self.sendable(fill!(
+            "errors/excerpt.sql",
+            short = SHORT,
+            huge = HUGE,
+            start = START,
+            end = END,
+            json = JSON,
+            is_one_line = format!("left(e, {START}) !~ ('^[[{{]|' || chr(10))"),
+            frame = frame,
+            chain = chain,
+            gap = gap,
+            first_of_chain = last(&format!("split_part(e, {chain}, 1)"), &frame, START),
+            last_frame = last("e", &frame, START),
+            inner_causes = INNER_MARKS.map(|mark| last("e", &literal(mark), END)).join(",\n      "),
+            searched = SEARCHED,
             half = SEARCHED / 2,
-            end = last_bytes(SEARCHED / 2),
-        );
-        let ending =
-            format!("case when octet_length(e) <= {HUGE} then e else {} end", last_bytes(4 * SHORT));
-        let excerpt = format!(
-            "(select case when e is null or octet_length(e) <= {SHORT} then e\n    \
-             when octet_length(e) > {HUGE} and {is_one_line} then left(e, {END})\n    \
-             when strpos(e, {frame}) > 0 then concat({python})\n    \
-             when left(e, 1) in ('{{', '[') and right(ending, 1) in ('}}', ']')\n      \
-               then case when length(left(e, {JSON} + 1)) <= {JSON} then e else left(e, {SHORT}) || {gap} || right(ending, {SHORT}) end\n    \
-             else concat(left(e, {START}), {gap}, right(ending, {END}), chr(10) || coalesce({inner})) end\n   \
-             from (select {searched}\n    \
-               from (select ({error})::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),\n    \
-               lateral (select {ending}) pgwake_end(ending))"
-        );
-        self.sendable(excerpt)
+            last_half = last_bytes(SEARCHED / 2),
+            error = error,
+            last_part = last_bytes(4 * SHORT),
+        ))
     }
 
     /// An error for people to read. A very long one loses its middle, because a traceback has its exception at the end.
     pub(super) fn full_error(&self, error: &str) -> String {
-        self.sendable(format!(
-            "(select case when e is null or length(left(e, {FULL} + 1)) <= {FULL} then e\n    \
-             else concat_ws(chr(10), left(e, {FULL_START}), {}, right(e, {FULL_END})) end\n   \
-             from (select ({error})::text offset 0) pgwake_error(e))",
-            literal(GAP.trim())
+        let gap = literal(GAP.trim());
+        self.sendable(fill!(
+            "errors/full.sql",
+            full = FULL,
+            start = FULL_START,
+            gap = gap,
+            end = FULL_END,
+            error = error
         ))
     }
 }
@@ -90,23 +84,5 @@ fn literal(text: &str) -> String {
 impl LibraryBuilder<'_> {
     pub(in crate::queue) fn error(&self) -> &str {
         self.l.job.error.as_deref().unwrap_or("null")
-    }
-
-    /// The newest $2 attempts of the job with id $1, newest first. Empty if the profile has no `job_log`.
-    pub(super) fn job_log(&self) -> String {
-        let Some(log) = self.l.job_log.first() else { return String::new() };
-        format!(
-            "select a.number::int8, case when {is_shown} then a.at::timestamptz end, {worker}, {outcome}, {error}\n\
-             from (\n  select a.* from (select t.* from {relation} t where {by_id} limit 1) t\n  \
-             cross join lateral (\n{select}\n  ) a(number, at, worker, outcome, error)\n  \
-             order by a.number desc nulls last, a.at desc limit $2\n) a",
-            is_shown = Self::is_shown("a.at::timestamptz"),
-            worker = self.types.excerpt("a.worker::text", NAME),
-            outcome = self.types.excerpt("a.outcome::text", NAME),
-            error = self.types.error_excerpt("a.error"),
-            relation = self.p.relation(),
-            by_id = self.by_id("$1"),
-            select = log.select,
-        )
     }
 }

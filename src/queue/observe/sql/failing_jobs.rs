@@ -4,6 +4,8 @@ use crate::model::JobState;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::AttemptsCount;
 use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::fill;
+use crate::queue::statement::parameters::MOST_WAITING;
 
 /// Jobs that are read from each state, however far back the record of attempts is read.
 pub(crate) const LISTED_JOBS: usize = 1_000;
@@ -100,9 +102,12 @@ impl LibraryBuilder<'_> {
     fn retried_jobs(&self, missing: &MissingFigures) -> Vec<String> {
         let Some(has_failed) = self.has_failed() else { return Vec::new() };
         let select = |outcome: &str, rows: &str, condition: &str| {
-            format!(
-                "(select {id}, {kind}, null::text, '{outcome}', {ago}, {created}, null::float8, {attempts}, ({error})::text\n   \
-                 from {rows} where {condition} limit {LISTED_JOBS})",
+            fill!(
+                "activity/retried_jobs.sql",
+                outcome = outcome,
+                rows = rows,
+                condition = condition,
+                most = LISTED_JOBS,
                 id = self.id(),
                 kind = self.kind(),
                 ago = self.ago_of_first(&[self.failed_at()]),
@@ -113,7 +118,11 @@ impl LibraryBuilder<'_> {
         };
         let limit = LISTED_JOBS.to_string();
         let mut selects = Vec::new();
-        for rows in self.first_rows_up_to("$6", &[JobState::Scheduled, JobState::Ready], missing) {
+        for rows in self.first_rows_up_to(
+            &MOST_WAITING.to_string(),
+            &[JobState::Scheduled, JobState::Ready],
+            missing,
+        ) {
             selects.push(select("waits", &rows, &has_failed));
         }
         if let Some(runs_a_retry) = self.runs_a_retry() {
@@ -131,11 +140,8 @@ impl LibraryBuilder<'_> {
         let job = &self.l.job;
         let mut selects = Vec::new();
         for source in self.l.sources(JobState::Failed) {
-            selects.push(format!(
-                "(select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text\n   \
-                 from (select {id}, {kind}, {ago}, {created}, {given_up}\n         \
-                 from {rows}{order} limit $3) f(id, kind, ago, created, is_given_up)\n   \
-                 where f.is_given_up is not true)",
+            selects.push(fill!(
+                "activity/failed_jobs.sql",
                 id = self.id(),
                 kind = self.kind(),
                 ago = self.ago_of_first(&[job.finished_at.as_ref(), self.failed_at()]),

@@ -4,6 +4,7 @@ use super::library::TOOK;
 use crate::model::{JobState, Trouble};
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::{Statement, fill};
 
 /// A job that is in none of these is gone.
 const FOLLOWED: [JobState; 7] = [
@@ -19,13 +20,13 @@ const FOLLOWED: [JobState; 7] = [
 const LONGEST_ID: u32 = 400;
 
 impl LibraryBuilder<'_> {
-    /// Reads the index that gives the oldest job. $1 limit, $2 the earliest due time, in seconds since 1970.
+    /// Reads the index that gives the oldest job.
     /// In a table without due times, these are the jobs with the lowest ids, and all are due now.
-    pub(super) fn first_in_line(&self, missing: &MissingFigures) -> String {
+    pub(super) fn first_in_line(&self, missing: &MissingFigures) -> Statement {
         let is_undated = matches!(self.l.unknown_times.due, Some(Trouble::NotApplicable(_)))
             && !missing.has(Part::Ready);
         if missing.has(Part::Oldest) && !is_undated || self.l.sources(JobState::Ready).is_empty() {
-            return String::new();
+            return Statement::default();
         }
         let now = self.l.now();
         let sources = self.select_each(JobState::Ready, "\n  union all\n  ", |source| {
@@ -33,25 +34,29 @@ impl LibraryBuilder<'_> {
                 true => (now.to_string(), self.l.job.id.clone()),
                 false => (self.due(source), source.order.clone().unwrap_or_else(|| self.due(source))),
             };
-            format!(
-                "(select {id}, {since}, {attempts} from {rows}\n   \
-                 and {due} >= {now} - make_interval(secs => date_part('epoch', now()) - $2::float8) order by {order} limit $1)",
+            fill!(
+                "activity/first_rows.sql",
+                due = due,
+                now = now,
+                order = order,
                 id = self.id(),
                 since = if is_undated { due.clone() } else { self.waits_since(source) },
                 attempts = Self::whole(self.l.job.attempts.as_ref()),
                 rows = self.rows(source),
             )
         });
-        format!(
-            "select case when length(f.id) <= {LONGEST_ID} then f.id end as id, f.attempts,\n       \
-             date_part('epoch', now()) - date_part('epoch', {now} - f.due) as due,\n       \
-             {TOOK}\n\
-             from (\n  {sources}\n) f(id, due, attempts)\norder by f.due\nlimit $1"
-        )
+        let sql = fill!(
+            "activity/first_jobs.sql",
+            longest_id = LONGEST_ID,
+            now = now,
+            took = TOOK,
+            sources = sources
+        );
+        Statement::new(&sql)
     }
 
-    /// The state of each job whose id is in the array $1. A job that's gone has no row.
-    pub(super) fn followed_jobs(&self) -> String {
+    /// The state of each job whose id is in the array `ids`. A job that's gone has no row.
+    pub(in crate::queue::observe) fn followed_jobs(&self, ids: &str) -> Statement {
         const ID: &str = "pgwake_followed.id";
         let attempts = Self::whole(self.l.job.attempts.as_ref());
         let mut cases = String::new();
@@ -88,10 +93,10 @@ impl LibraryBuilder<'_> {
             }
             lookups.push(format!("(select {columns}\n   from {table} t where {by_id} limit 1)"));
         }
-        format!(
-            "select {ID}, f.state, f.attempts\nfrom unnest($1::text[]) pgwake_followed(id), lateral (\n  \
-             select * from ({}) f(state, attempts) limit 1\n) f",
-            lookups.join("\n  union all\n  ")
-        )
+        Statement::new(&fill!(
+            "activity/followed_jobs.sql",
+            ids = ids,
+            lookups = lookups.join("\n  union all\n  ")
+        ))
     }
 }

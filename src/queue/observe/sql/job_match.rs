@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use crate::model::{Counting, JobState};
 use crate::queue::observe::records::Fact;
 use crate::queue::profile::RowSource;
-use crate::queue::sql::filter_params::{
+use crate::queue::sql::{LibraryBuilder, Origin};
+use crate::queue::statement::parameters::{
     ADDED_BEFORE, ADDED_SINCE, ENDED_BEFORE, ENDED_SINCE, HAS_FAILED, IS_UNCLAIMABLE, JOB_TYPE,
     OLDER_THAN_S, STATE, TEXT, WORKERS,
 };
-use crate::queue::sql::{LibraryBuilder, Origin};
 
 /// Conditions that a statement has only on request. Not every role may read the payload.
 #[derive(Clone, Debug, Default)]

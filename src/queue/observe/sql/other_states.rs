@@ -2,14 +2,15 @@
 
 use crate::model::JobState;
 use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::parameters::LIMIT;
+use crate::queue::statement::{Statement, fill};
 
 const WORD: u32 = 64;
 const MAX_WORDS: u32 = 20;
 
 #[derive(Clone, Debug)]
 pub(in crate::queue) struct OtherStatesSource {
-    /// $1 limit of rows.
-    pub statement: String,
+    pub statement: Statement,
     /// Whether it looks at every row. No index can help with that.
     pub is_whole: bool,
 }
@@ -25,11 +26,13 @@ impl LibraryBuilder<'_> {
         let known = self.l.known_rows.clone().unwrap_or_else(|| conditions.join(" or "));
         let word = self.text(Some(self.l.job.status.as_ref().unwrap_or(&"''".to_owned())), WORD);
         let count = |from: String, is_whole| OtherStatesSource {
-            statement: format!(
-                "select o.word, count(*)\n\
-                 from (select {word} from {from} t where ({known}) is not true limit $1) o(word)\n\
-                 group by 1 order by 2 desc, 1 limit {MAX_WORDS}"
-            ),
+            statement: Statement::new(&fill!(
+                "other_states.sql",
+                word = word,
+                from = from,
+                is_known = known,
+                most = MAX_WORDS
+            )),
             is_whole,
         };
         let relation = self.p.relation();
@@ -38,7 +41,7 @@ impl LibraryBuilder<'_> {
         } else {
             String::new()
         };
-        let newest = format!("(select * from {relation} t{order} limit $1)");
+        let newest = format!("(select * from {relation} t{order} limit {LIMIT})");
         if known.is_empty() { Vec::new() } else { vec![count(relation, true), count(newest, false)] }
     }
 }

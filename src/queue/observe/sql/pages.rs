@@ -3,15 +3,28 @@
 use crate::model::JobState;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::parameters::{
+    BLOCKED_PAGES, CANCELLED_PAGES, DONE_PAGES, FAILED_PAGES, LIMIT, Parameter, READY_PAGES, RUNNING_PAGES,
+    SCHEDULED_PAGES,
+};
+use crate::queue::statement::{Statement, fill};
 
 pub(in crate::queue) const EXTENT: &str = include_str!("extent.sql");
 
 /// Rows that one page can have in all partitions together. The planner needs the limit more than the statement does.
 const PAGE_ROWS: u32 = 10_000;
 
-/// The parameter with the pages on which a state's jobs are looked for. It follows those of every statement.
-pub(in crate::queue) fn places_param(state: JobState) -> usize {
-    11 + state as usize
+/// The parameter with the pages on which a state's jobs are looked for.
+pub(in crate::queue) fn pages_of(state: JobState) -> Parameter {
+    match state {
+        JobState::Running => RUNNING_PAGES,
+        JobState::Ready => READY_PAGES,
+        JobState::Scheduled => SCHEDULED_PAGES,
+        JobState::Failed => FAILED_PAGES,
+        JobState::Done => DONE_PAGES,
+        JobState::Cancelled => CANCELLED_PAGES,
+        JobState::Blocked => BLOCKED_PAGES,
+    }
 }
 
 /// The condition for `pages` pages from `pgwake_range.first` on.
@@ -23,21 +36,24 @@ pub(super) fn in_range(pages: &str) -> String {
 }
 
 impl LibraryBuilder<'_> {
-    /// FROM and WHERE for the jobs of a source that are on the pages of [`places_param`].
+    /// FROM and WHERE for the jobs of a source that are on the pages of [`pages_of`].
     pub(super) fn rows_on_pages(&self, state: JobState, source: &RowSource) -> String {
-        let ranges = format!("unnest(${}::int8[]) pgwake_range(first)", places_param(state));
-        let (from, is, page) = (self.from(source), self.is(source), in_range("1"));
+        let pages = match self.running_pages {
+            Some(pages) if state == JobState::Running => pages.to_owned(),
+            _ => pages_of(state).to_string(),
+        };
+        let (from, is, on_page) = (self.from(source), self.is(source), in_range("1"));
         if source.from.is_none() {
-            let columns = "t.*, t.ctid, t.tableoid, t.xmin, t.xmax";
-            return format!(
-                "{ranges}, lateral (select {columns} from {from} where {page} limit {PAGE_ROWS}) t where {is}"
+            return fill!(
+                "pages/of_table.sql",
+                pages = pages,
+                from = from,
+                on_page = on_page,
+                most = PAGE_ROWS,
+                is = is
             );
         }
-        format!(
-            "{from} where t.ctid = any (array(\n    \
-             select p.ctid from {ranges}, lateral (select t.ctid from {from} where {page} and {is} limit {PAGE_ROWS}) p))\n  \
-             and {is}"
-        )
+        fill!("pages/of_join.sql", from = from, pages = pages, on_page = on_page, is = is, most = PAGE_ROWS)
     }
 
     /// The server would convert the present to the table's time zone again for each row.
@@ -46,19 +62,18 @@ impl LibraryBuilder<'_> {
         if self.l.zone.is_some() { sql.replace(&now, &format!("(select {now})")) } else { sql.to_owned() }
     }
 
-    /// The pages of the $1 newest rows by key. Where finished jobs are deleted, workers are at the oldest ones, so
+    /// The pages of the `LIMIT` newest rows by key. Where finished jobs are deleted, workers are at the oldest ones, so
     /// those count, too. `None` unless the key is a number.
-    pub(in crate::queue) fn pages_by_key(&self) -> Option<String> {
+    pub(in crate::queue) fn pages_by_key(&self) -> Option<Statement> {
         let id = &self.l.job.id;
         if !self.description.id.is_whole {
             return None;
         }
         let relation = self.p.relation();
-        let mut ends = vec![format!("(select t.ctid from {relation} t order by {id} desc limit $1)")];
+        let mut ends = vec![format!("(select t.ctid from {relation} t order by {id} desc limit {LIMIT})")];
         if self.l.sources(JobState::Done).is_empty() {
-            ends.push(format!("(select t.ctid from {relation} t order by {id} limit $1)"));
+            ends.push(format!("(select t.ctid from {relation} t order by {id} limit {LIMIT})"));
         }
-        let ends = ends.join(" union all ");
-        Some(format!("select distinct (e.place::text::point)[0]::int8 as page from ({ends}) e(place)"))
+        Some(Statement::new(&fill!("pages/by_key.sql", ends = ends.join(" union all "))))
     }
 }

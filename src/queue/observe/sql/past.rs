@@ -4,9 +4,10 @@ use super::ends::HistorySource;
 use crate::model::{JobState, Recurring, rows_to_read};
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::RecurringSql;
-use crate::queue::sql::{LibraryBuilder, NAME, fill};
+use crate::queue::sql::{LibraryBuilder, NAME};
+use crate::queue::statement::parameters::{BELOW_ID, FURTHER_IDS, LIMIT};
+use crate::queue::statement::{Statement, fill};
 
-const PAST: &str = include_str!("activity/past.sql");
 /// The newest spans of time that a type keeps: the minutes of an hour, the hours of a day, and enough for a usual gap.
 pub(crate) const MOST_BUCKETS: usize = 150;
 /// Rows that one statement returns.
@@ -43,36 +44,31 @@ impl LibraryBuilder<'_> {
         for source in self.l.sources(JobState::Failed).iter().filter(|it| it.from.is_some() || !has_slices)
         {
             let order = self.order_by(source, JobState::Failed, missing);
-            let rows = format!("{}{order} limit $1", self.rows(source));
+            let rows = format!("{}{order} limit {LIMIT}", self.rows(source));
             let outcome = format!("case when not {} then false end", self.is_given_up());
             selects.push(self.select_ends(&outcome, &self.ended(JobState::Failed), &rows));
         }
         selects
     }
 
-    /// The newest $1 entries of a library's log.
+    /// The newest `LIMIT` entries of a library's log.
     pub(in crate::queue) fn ends_in_log(&self, source: &HistorySource) -> Option<String> {
         let select = source.trial.as_ref().filter(|_| source.record.has_successes)?;
         let death = if source.record.tells_deaths { "false" } else { "null" };
-        Some(format!(
-            "(select kind, queue, case outcome when 'succeeded' then true when 'failed' then {death} end, \
-             {now} - ago, {now} - started, {now} - due, false\n   from {} l(job, kind, queue, outcome, ago, due, started))",
-            self.logged(select),
-            now = "date_part('epoch', now())",
-        ))
+        let now = "date_part('epoch', now())";
+        Some(fill!("activity/ends_in_log.sql", death = death, now = now, logged = self.logged(select)))
     }
 
-    pub(in crate::queue) fn sums_of(&self, selects: &[String]) -> String {
-        fill(
-            PAST,
-            &[
-                ("ends", &selects.join("\n  union all\n  ")),
-                ("kind", &self.types.excerpt("r.kind", NAME)),
-                ("queue", &self.types.excerpt("r.queue", NAME)),
-                ("buckets", &MOST_BUCKETS.to_string()),
-                ("rows", &rows_to_read(MOST_SUMS).to_string()),
-            ],
-        )
+    pub(in crate::queue) fn sums_of(&self, selects: &[String]) -> Statement {
+        let sql = fill!(
+            "activity/past.sql",
+            ends = selects.join("\n  union all\n  "),
+            kind = self.types.excerpt("r.kind", NAME),
+            queue = self.types.excerpt("r.queue", NAME),
+            buckets = MOST_BUCKETS,
+            rows = rows_to_read(MOST_SUMS),
+        );
+        Statement::numbered(&[LIMIT], &sql)
     }
 
     /// Without its end, a success counts from its start, or else from its due time.
@@ -107,18 +103,23 @@ impl LibraryBuilder<'_> {
             (None, Some(started)) => format!("({started}) is null"),
             (None, None) => "true".to_owned(),
         };
-        // The sums use each column several times, and mustn't work it out again.
-        format!(
-            "(select {kind}, {queue}, {outcome}, date_part('epoch', {end}), {started}, {added}, {is_due_time}\n   from {rows} offset 0)",
+        fill!(
+            "activity/ends_in_table.sql",
+            queue = queue,
+            outcome = outcome,
+            end = end,
+            is_due_time = is_due_time,
+            rows = rows,
             kind = self.kind(),
             started = seconds(job.started_at.as_ref().filter(|_| job.finished_at.is_some())),
             added = seconds(job.created_at.as_ref().or(Some(&job.run_at))),
         )
     }
 
-    /// For a library whose schedules are only in its jobs: $1 limit of job rows, $2 the id that they're below, $3 further ids.
-    pub(super) fn recurring(&self) -> String {
-        let Some(RecurringSql { select, .. }) = self.l.recurring.first() else { return String::new() };
+    pub(super) fn recurring(&self) -> Statement {
+        let Some(RecurringSql { select, .. }) = self.l.recurring.first() else {
+            return Statement::default();
+        };
         let text =
             |name: &str| format!("{} as {name}", self.types.excerpt(&format!("r.{name}::text"), NAME));
         let time = |name: &str| {
@@ -128,20 +129,15 @@ impl LibraryBuilder<'_> {
             let column = if self.l.job.queue.is_some() { "queue" } else { "type" };
             format!(" and coalesce(r.{column}::text, {queue}) = {queue}")
         });
-        // A name that the profile's rows lack is found in the outer query.
-        let optional = "select null::timestamptz as last_end, null::int8 as last_job, null::bool as has_scheduler, \
-                        'absent'::text as last_result";
-        format!(
-            "select s.* from ({optional}) defaults, lateral (\n\
-             select {texts},\n       {times},\n       r.has_failed::bool as has_failed, r.is_running::bool as is_running,\n       \
-             last_result::text is distinct from 'absent' as knows_its_jobs, last_result::text as result,\n       \
-             case when isfinite(last_end::timestamptz) then last_end::timestamptz end as last_end,\n       \
-             last_job::int8 as job, has_scheduler::bool is false as lacks_scheduler\n\
-             from ({select}) r\nwhere $1::int8 > 0 and $2::int8 is not null and $3::int8[] is not null{is_own}\n\
-             order by (r.next_run::timestamptz < now()) is not true, r.name limit {most}) s",
+        let sql = fill!(
+            "activity/recurring.sql",
+            select = select,
+            is_own = is_own,
             texts = ["name", "queue", "type", "schedule", "zone"].map(text).join(", "),
             times = ["last_run", "next_run", "known_since"].map(time).join(",\n       "),
             most = rows_to_read(Recurring::MOST),
-        )
+        );
+        // A library whose schedules are only in its jobs finds them by these.
+        Statement::numbered(&[LIMIT, BELOW_ID, FURTHER_IDS], &sql)
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::model::JobState;
 use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::{Statement, fill};
 use crate::text::quote_literal;
 
 /// Well-formed UTF-8 without a zero byte, in hexadecimal. See RFC 3629, section 4.
@@ -42,13 +43,10 @@ impl LibraryBuilder<'_> {
         self.argument_places().into_iter().map(as_text).collect()
     }
 
-    /// For each table with jobs, a statement for the start of some payloads. Those with the text $1 or $2 are among them.
-    pub(in crate::queue) fn payload_samples(&self, id: Option<&str>) -> BTreeSet<String> {
+    /// For each table with jobs, a statement for the start of some payloads.
+    pub(in crate::queue) fn payload_samples(&self, id: Option<&str>) -> Vec<Statement> {
         let text = format!("left(concat_ws(chr(10), {}), 4000)", self.searched_texts().join(", "));
         let payload = self.types.excerpt("start", 4000);
-        let selects = ["strpos(start, $1) > 0", "strpos(start, $2) > 0", "true"]
-            .map(|test| format!("(select {payload} as payload from pgwake_sample where {test} limit 100)"))
-            .join("\nunion all ");
         let mut all = BTreeSet::new();
         for source in JobState::ALL.into_iter().flat_map(|state| self.l.sources(state)) {
             let order = match id {
@@ -56,11 +54,15 @@ impl LibraryBuilder<'_> {
                 _ => String::new(),
             };
             let from = self.from(source);
-            all.insert(format!(
-                "with pgwake_sample(start) as (select {text} from {from}{order} limit 5000)\n{selects}"
+            all.insert(fill!(
+                "payload_sample.sql",
+                text = text,
+                from = from,
+                order = order,
+                payload = payload
             ));
         }
-        all
+        all.iter().map(|sql| Statement::new(sql)).collect()
     }
 
     /// The condition that a job has no payload, or one in which a search may miss a field.

@@ -5,10 +5,11 @@ use crate::model::JobState;
 use crate::queue::observe::records::Fact;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::RowSource;
-use crate::queue::sql::filter_params::{
-    CAUSE, ENDED_BEFORE, ENDED_SINCE, ERROR, HAS_FAILED, IS_UNCLAIMABLE, LIMIT, LIVE, OLDER_THAN_S, STATE,
-};
 use crate::queue::sql::{LibraryBuilder, NAME};
+use crate::queue::statement::parameters::{
+    CAUSE, ENDED_BEFORE, ENDED_SINCE, ERROR, HAS_FAILED, IS_UNCLAIMABLE, LIVE, OLDER_THAN_S, STATE,
+};
+use crate::queue::statement::{Statement, fill};
 
 /// The expressions for a job that depend on its state.
 struct OfState {
@@ -32,7 +33,7 @@ impl LibraryBuilder<'_> {
         in_job_table: bool,
         missing: &MissingFigures,
         additions: &Additions,
-    ) -> String {
+    ) -> Statement {
         let mut selects = Vec::new();
         for state in states {
             for source in
@@ -45,7 +46,7 @@ impl LibraryBuilder<'_> {
                 selects.push(self.search_source(*state, source, "", &order, additions));
             }
         }
-        selects.join("\nunion all\n")
+        Statement::new(&selects.join("\nunion all\n"))
     }
 
     /// The jobs in these states among the rows of a slice. With `id`, the highest ids come first.
@@ -55,7 +56,7 @@ impl LibraryBuilder<'_> {
         slice: &str,
         id: Option<&str>,
         additions: &Additions,
-    ) -> String {
+    ) -> Statement {
         let order = id.map_or_else(|| NEWEST_FIRST.to_owned(), |id| format!(" order by {id} desc"));
         let mut selects = vec![self.search_table(states, slice, &order, additions)];
         for state in states {
@@ -71,17 +72,16 @@ impl LibraryBuilder<'_> {
                 ));
             }
         }
-        selects.join("\nunion all\n")
+        Statement::new(&selects.join("\nunion all\n"))
     }
 
-    /// Those of the ids in $1 that at most one row of the job table has.
-    pub(in crate::queue) fn unshared_ids(&self) -> String {
-        format!(
-            "select pgwake_id from unnest($1::text[]) pgwake_id\n\
-             where not exists (select from {} t where {} offset 1)",
-            self.p.relation(),
-            self.by_id("pgwake_id")
-        )
+    /// Those of the `WANTED_IDS` that at most one row of the job table has.
+    pub(in crate::queue) fn unshared_ids(&self) -> Statement {
+        Statement::new(&fill!(
+            "unshared_ids.sql",
+            table = self.p.relation(),
+            has_id = self.by_id("pgwake_id")
+        ))
     }
 
     fn search_source(
@@ -186,11 +186,10 @@ impl LibraryBuilder<'_> {
 
     fn select_found(&self, of: &OfState, rows: &str, order: &str) -> String {
         let job = &self.l.job;
-        format!(
-            "(select b.state, b.id, {kind} as kind, b.due, b.attempts, b.most, b.holder, {error} as error, b.expiries,\n        \
-             b.ended, b.started, date_part('epoch', now() - b.began) as running_s, b.pgwake_recency as recency\n \
-             from (select {word} as state, {listed},\n       {ended} as ended, {started} as started, {began} as began,\n       \
-             coalesce({ended}, {added}, {run_at}) as pgwake_recency\n       from {rows}{order} limit {LIMIT}) b)",
+        fill!(
+            "found_jobs.sql",
+            rows = rows,
+            order = order,
             kind = self.types.excerpt("b.kind", NAME),
             error = self.types.error_excerpt("b.error"),
             word = of.word,

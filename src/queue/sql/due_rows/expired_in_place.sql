@@ -2,7 +2,7 @@ select {columns}
 from {table} t
 where {id} = any (array(
     (select {id} from {table} t
-     where {running} and {until} <= now() and {until} >= to_timestamp({mark}::float8) and {place} <= now(){filter}
+     where {running} and {until} <= now() and {until} >= to_timestamp({MARK}) and {place} <= now(){filter}
      order by {until} limit {most})
     union all
     (select {id} from {table} t

@@ -1,4 +1,4 @@
-select r.* from unnest({types}::text[]) k(job_type) cross join lateral (
+select r.* from unnest({TYPES}) k(job_type) cross join lateral (
   {ready_of_type}
 ) r
 order by r.due, r.id limit {limit}

@@ -1,5 +1,5 @@
 select {columns}
 from {table} t
-where {state} and {due} {until} and {due} {since}{filter}
+where {state} and {due} {compare} {last} and {due} {since}{filter}
 order by {due}, {id}
 limit {limit}{lock}

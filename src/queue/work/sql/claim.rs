@@ -4,24 +4,13 @@
 //! `docs/reference/sql/claim.sql` shows a finished statement.
 
 use crate::queue::sql::{
-    Builder, DUE_NOW, Ids, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Rows, SentRows, nested,
+    Builder, Ids, Listed, MAX_INLINE_PAYLOAD, Manner, PICK, Rows, SentRows, Until, nested,
 };
+use crate::queue::statement::{Statement, fill};
 use crate::text::quote_literal;
 
-/// A claim's other parameters are $2 holder, $3 lease in seconds and $5 token.
-pub(super) const CLAIM: Params = Params {
-    limit: "$1",
-    mark: "$4",
-    ids: "$6",
-    types: "$7",
-    small: "$8",
-    until: DUE_NOW,
-    lock: " for no key update skip locked",
-};
-/// The parameter of a claim that goes by a list of ids.
-pub(super) const LIST: &str = "$9";
-pub(super) const EARLIEST: Params =
-    Params { limit: "1", mark: "$1", ids: "$2", types: "$3", small: "$4", until: "< 'infinity'", lock: "" };
+pub(super) const CLAIM: Manner = Manner { lock: " for no key update skip locked", ..PICK };
+pub(super) const EARLIEST: Manner = Manner { only_first: true, until: Until::Ever, ..PICK };
 
 /// A method of [`Rows`] that chooses jobs.
 pub(super) type Choice = fn(&Rows<'_>, Listed) -> String;
@@ -29,53 +18,49 @@ pub(super) type Choice = fn(&Rows<'_>, Listed) -> String;
 impl Builder<'_> {
     /// Claims waiting jobs and those whose lease expired. Names the suspects among them instead of claiming them. The
     /// suspect that crashed a worker last has the latest expiry and is named last, so it can't keep the others waiting.
-    pub(super) fn claim_due(&self, types: Listed) -> String {
-        self.claim_rows(&self.rows(&self.due_columns(true), &CLAIM).due(types))
+    pub(super) fn claim_due(&self, types: Listed) -> Statement {
+        self.claim_rows(&self.rows(&self.due_columns(true), CLAIM).due(types))
     }
 
-    /// Claims the job whose id is $6, even if it's a suspect.
-    pub(super) fn claim_one(&self) -> String {
-        self.claim_rows(&self.rows(&self.due_columns(false), &CLAIM).by_id())
+    /// Claims the job with `WANTED_ID`, even if it's a suspect.
+    pub(super) fn claim_one(&self) -> Statement {
+        self.claim_rows(&self.rows(&self.due_columns(false), CLAIM).by_id())
     }
 
-    /// Counts the first `$1` jobs that a claim could take, for the `$2` commonest types.
-    pub(super) fn due_types(&self, is_claimable: &str) -> String {
-        let Some(column) = &self.p.columns.job_type else { return String::new() };
-        format!(
-            "select job_type, count(*) as jobs, sum(count(*)) over ()::int8 as all_jobs
-from (select coalesce({}::text, '') as job_type from {} t where {is_claimable} limit $1::int8) due
-group by job_type
-order by jobs desc, job_type
-limit $2::int8",
-            self.p.t(column),
-            self.p.relation()
-        )
+    pub(super) fn due_types(&self, is_claimable: &str) -> Statement {
+        let Some(column) = &self.p.columns.job_type else { return Statement::default() };
+        Statement::new(&fill!(
+            "claim/due_types.sql",
+            job_type = self.p.t(column),
+            table = self.p.relation(),
+            is_claimable = is_claimable,
+        ))
     }
 
-    /// Like [`Builder::claim_due`], among the ids in [`LIST`].
-    pub(super) fn claim_listed(&self, types: Listed) -> String {
+    /// Like [`Builder::claim_due`], among the `WANTED_IDS`.
+    pub(super) fn claim_listed(&self, types: Listed) -> Statement {
         if self.types.ids != Ids::Listed {
-            return String::new();
+            return Statement::default();
         }
-        self.claim_rows(&self.rows(&self.due_columns(true), &CLAIM).among(LIST, types))
+        self.claim_rows(&self.rows(&self.due_columns(true), CLAIM).among(types))
     }
 
     /// A cheaper claim for waiting jobs. It needs no join and no check for leases that expired too often. It checks the
     /// status again, because a child table may be added at any time, and its rows can have the same ctids.
-    pub(super) fn claim_waiting(&self, choose: Choice, types: Listed) -> String {
+    pub(super) fn claim_waiting(&self, choose: Choice, types: Listed) -> Statement {
         let p = self.p;
         if !p.has_index_per_state()
             || self.types.is_partitioned
             || self.types.sent_rows != SentRows::default()
         {
-            return self.claim_rows(&choose(&self.rows(&self.due_columns(true), &CLAIM), types));
+            return self.claim_rows(&choose(&self.rows(&self.due_columns(true), CLAIM), types));
         }
         let columns = format!("t.ctid as at, {} as id, {} as due", p.id(), p.run_at());
-        let sql = format!(
-            include_str!("claim/claim_waiting.sql"),
+        let sql = fill!(
+            "claim/claim_waiting.sql",
             table = p.relation(),
             set_claimed = self.writes().claimed_waiting.join(",\n      "),
-            waiting_rows = nested(&choose(&self.rows(&columns, &CLAIM), types), 4),
+            waiting_rows = nested(&choose(&self.rows(&columns, CLAIM), types), 4),
             status = p.status(),
             ready = quote_literal(&p.states.ready),
             job_columns = self.job_columns(),
@@ -84,7 +69,7 @@ limit $2::int8",
             max_payload = MAX_INLINE_PAYLOAD,
             usual_path = self.usual_path_for_triggers(),
         );
-        sql.trim_end().to_owned()
+        Statement::new(&sql)
     }
 
     /// Claims the rows of a select of [`Builder::due_columns`], or marks them as failed if they have no attempt left.
@@ -95,7 +80,7 @@ limit $2::int8",
     /// Updating by ctid avoids a second lookup in the primary key. It's safe because this statement has the rows locked.
     /// Id and partition are compared too, because a ctid is unique only within its partition. A row that another
     /// transaction changed just before isn't in this snapshot, and waits for the next claim.
-    pub(super) fn claim_rows(&self, due_rows: &str) -> String {
+    pub(super) fn claim_rows(&self, due_rows: &str) -> Statement {
         let mut due_rows = nested(due_rows, 2);
         let mut more_returned = String::new();
         let mut more_selected = String::new();
@@ -103,7 +88,7 @@ limit $2::int8",
         if self.types.sent_rows != SentRows::default() {
             more_returned = format!(",\n    {}", self.returned_rows());
             more_selected = format!(
-                ",\n       case when octet_length(k.whole_row) <= {MAX_INLINE_PAYLOAD} then k.whole_row end, k.row_before"
+                ",\n       case when octet_length(k.whole_row) <= {MAX_INLINE_PAYLOAD} then k.whole_row end as whole_row, k.row_before"
             );
         }
         if self.work.is_some_and(|work| work.own_order.is_some()) {
@@ -111,8 +96,8 @@ limit $2::int8",
             more_returned += ", d.turn";
             order = "\norder by k.turn";
         }
-        let sql = format!(
-            include_str!("claim/claim_due.sql"),
+        let sql = fill!(
+            "claim/claim_due.sql",
             due_rows = due_rows,
             more_returned = more_returned,
             more_selected = more_selected,
@@ -125,7 +110,7 @@ limit $2::int8",
             max_payload = MAX_INLINE_PAYLOAD,
             usual_path = self.usual_path_for_triggers(),
         );
-        sql.trim_end().to_owned()
+        Statement::new(&sql)
     }
 
     fn due_columns(&self, marks_suspects: bool) -> String {
@@ -173,18 +158,19 @@ limit $2::int8",
     }
 
     /// The ids of the jobs that a claim would choose, without locking them.
-    pub(super) fn pick(&self, types: Listed) -> String {
+    pub(super) fn pick(&self, types: Listed) -> Statement {
         let columns = format!("{} as id, {} as due", self.p.id(), self.p.claim_order());
-        format!("select r.id::text from (\n  {}\n) r", nested(&self.rows(&columns, &PICK).due(types), 2))
+        ids_of(&self.rows(&columns, PICK).due(types))
     }
 
     /// Seconds until the next job is due.
-    pub(super) fn earliest(&self, choose: Choice, types: Listed) -> String {
+    pub(super) fn earliest(&self, choose: Choice, types: Listed) -> Statement {
         let columns = format!("{} as id, {} as due", self.p.id(), self.p.due());
-        format!(
-            "select (case when isfinite(r.due) then extract(epoch from r.due - now()) else 0 end)::text\n\
-             from (\n  {}\n) r",
-            nested(&choose(&self.rows(&columns, &EARLIEST), types), 2)
-        )
+        let first = choose(&self.rows(&columns, EARLIEST), types);
+        Statement::new(&fill!("claim/earliest.sql", first = nested(&first, 2)))
     }
+}
+
+pub(super) fn ids_of(rows: &str) -> Statement {
+    Statement::new(&fill!("claim/pick.sql", rows = nested(rows, 2)))
 }

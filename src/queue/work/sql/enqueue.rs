@@ -1,15 +1,15 @@
 //! The statement that adds jobs.
 
-use crate::queue::sql::{Builder, USUAL_PATH};
+use crate::queue::sql::{Builder, usual_path};
+use crate::queue::statement::{Statement, fill};
 use crate::text::quote_ident;
 
 /// A random idempotency key, with the same length as the column default in pgwake's own tables.
 const RANDOM_KEY: &str = "left(translate(encode(uuid_send(gen_random_uuid()), 'base64'), '+/', '-_'), 15)";
 
 impl Builder<'_> {
-    /// $1 types, $2 payloads, $3 keys, $4 due times or null, $5 idempotency keys or null. With a channel, it also sends one
-    /// wake-up.
-    pub(super) fn enqueue(&self, channel: Option<&str>) -> String {
+    /// With a channel, it also sends one wake-up.
+    pub(super) fn enqueue(&self, channel: Option<&str>) -> Statement {
         let p = self.p;
         let c = &p.columns;
         let mut columns = vec![quote_ident(&c.status)];
@@ -41,22 +41,24 @@ impl Builder<'_> {
             columns.push(quote_ident(created));
             values.push("now()".to_owned());
         }
-        let woke = match channel {
-            Some(channel) => format!(
-                ", woke as (\n  select pg_notify({channel}, case when now() <> any ($4::timestamptz[]) then 'ready'\n    \
-                 else concat('ready ', extract(epoch from now())) end) from (select 1 from added limit 1) a\n)\n\
-                 select id from added where case when {USUAL_PATH} then (select count(*) from woke) >= 0 end",
-            ),
-            None => format!("\nselect id from added where {USUAL_PATH}"),
-        };
-        format!(
-            "with added as (\n  insert into {rel} ({columns})\n  select {values}\n  \
-             from unnest($1::text[], $2::text[], $3::text[], $4::timestamptz[], $5::text[]) with ordinality as n(job_type, payload, key, run_at, idempotency_key, place)\n  \
-             order by n.place\n  returning {id}::text as id\n){woke}",
-            rel = p.relation(),
+        let insert = fill!(
+            "enqueue/insert.sql",
+            table = p.relation(),
             columns = columns.join(", "),
             values = values.join(", "),
             id = quote_ident(&c.id),
-        )
+        );
+        let usual_path = usual_path(None);
+        Statement::new(&match channel {
+            Some(channel) => {
+                fill!(
+                    "enqueue/with_wake_up.sql",
+                    insert = insert,
+                    channel = channel,
+                    usual_path = usual_path
+                )
+            }
+            None => fill!("enqueue/quiet.sql", insert = insert, usual_path = usual_path),
+        })
     }
 }

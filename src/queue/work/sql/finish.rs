@@ -1,240 +1,253 @@
 //! Statements that finish, renew or give back claimed jobs. They find each job by primary key and change it only if the
 //! caller still holds the lease.
 
-use crate::queue::profile::JOB_ID;
+use std::fmt::Display;
+
 use crate::queue::sql::Builder;
-
-/// The SQL that follows `unnest(`: ids and tokens. `place` is the 1-based array position.
-const PAIRS: &str = "$1::text[], $2::text[]) with ordinality as f(job, token, place)";
-
-/// Like [`PAIRS`], with errors and delays.
-const FAILURES: &str = "$1::text[], $2::text[], $3::text[], $4::float8[]) with ordinality as f(job, token, error, delay, place)";
+use crate::queue::statement::parameters::{
+    DELAYS_S, ERRORS, REFUNDS, TOKEN, TOKENS, WANTED_ID, WANTED_IDS,
+};
+use crate::queue::statement::{Statement, fill};
 
 /// Tolerance, in seconds, for adjustments to the server's clock since a claim.
 const CLOCK_STEP: u32 = 10;
 /// Payloads are sent in chunks of this many bytes.
-const PART: u32 = 262_144;
+const CHUNK: u32 = 262_144;
+
+/// What a statement does to a job's row.
+#[derive(Clone, Copy)]
+pub(super) enum Write<'a> {
+    /// With the items of the SET list.
+    Update(&'a [String]),
+    Delete,
+}
+
+/// What the row `f` has for each job, beside its id, its token and its place in the batch. Places count from 1.
+#[derive(Clone, Copy)]
+enum Input {
+    Claims,
+    Failures,
+    Refunds,
+}
+
+impl Input {
+    fn sql(self) -> String {
+        let (arrays, names) = match self {
+            Self::Claims => (String::new(), ""),
+            Self::Failures => (format!(", {ERRORS}, {DELAYS_S}"), "error, delay, "),
+            Self::Refunds => (format!(", {REFUNDS}"), "refund, "),
+        };
+        format!("unnest({WANTED_IDS}, {TOKENS}{arrays}) with ordinality as f(job, token, {names}place)")
+    }
+}
+
+/// One use of `finish/fenced.sql`.
+struct Fenced<'a> {
+    write: Write<'a>,
+    input: Input,
+    /// Whether an expired lease counts as lost.
+    needs_live_lease: bool,
+    /// The condition that the job has now failed for good.
+    gave_up: &'a str,
+}
+
+impl<'a> Fenced<'a> {
+    fn of(write: Write<'a>) -> Self {
+        Self { write, input: Input::Claims, needs_live_lease: false, gave_up: "false" }
+    }
+}
 
 impl Builder<'_> {
-    /// Updates or deletes the jobs whose id, token and state show that the caller still holds the lease. Returns each
-    /// changed job's position in the input arrays, and whether the job has now failed permanently. The position is negative
-    /// if the row was locked and yet not changed, as when a trigger skips it.
-    ///
-    /// Rows locked by another session are skipped, which also avoids deadlocks. Waiting for one row that somebody holds
-    /// in an open transaction would let the whole batch's leases expire. For jobs missing from the result,
-    /// [`Builder::still`] distinguishes locked rows from lost leases.
-    pub(super) fn fenced(&self, change: &str, extra: &str, input: &str, gave_up: &str) -> String {
-        let p = self.p;
-        let new_token = if self.goes_by_version() {
-            format!(", {} as token", self.returned_token())
-        } else {
-            String::new()
-        };
-        format!(
-            "with held as materialized (\n  \
-               select {place}, {id} as id, f.*\n  \
-               from unnest({input} join {rel} t on {is_leased}{extra}\n  \
-               {lock} of t skip locked\n\
-             ), did as (\n  \
-               {change} held f\n  where {at}\n  returning f.place::text as place, ({gave_up}) as gave_up{new_token}\n\
-             )\n\
-             select * from did where {usual_path}\n\
-             union all select (-f.place)::text, false{no_token} from held f where f.place::text not in (select place from did)",
-            no_token = if new_token.is_empty() { "" } else { ", null" },
-            // A handler may have inserted a row with a foreign key to its job. That lock conflicts only with a delete.
-            lock = if change.starts_with("delete") { "for update" } else { "for no key update" },
-            usual_path = self.usual_path_for_triggers(),
-            place = self.place(),
-            at = self.is_at("f"),
-            rel = p.relation(),
-            id = self.id(),
-            is_leased = self.is_leased("f.job", "f.token"),
-        )
+    pub(super) fn finish(&self, write: Write<'_>) -> Statement {
+        self.fenced(Fenced::of(write))
     }
 
-    /// Whether the job is running, and its lease has this token.
-    fn is_leased(&self, id: &str, token: &str) -> String {
-        let p = self.p;
-        let (running, id_type) = (self.is_running_by_key(), &self.types.id);
-        if let Some(work) = self.work {
-            let running = if work.locks_rows { "true" } else { &running };
-            return format!(
-                "{} and {} = {token} and {running}",
-                work.by_id.replace(JOB_ID, id),
-                self.claim_token()
-            );
-        }
-        format!("{} = {id}::{id_type} and {} = {token} and {running}", p.id(), p.claim_token())
-    }
-
-    /// Like [`Builder::finish`], but waits for locked rows. It locks each row once instead of twice, which saves a quarter of
-    /// the work. The caller sets a very short lock timeout and then falls back to the other statement. If a row changes while
-    /// it waits, the server checks the conditions again. Manual: "Read Committed Isolation Level".
-    ///
-    /// Returning one row per job would cost more than checking the tokens, so the result is a single row: `all`, or an
-    /// array with the input positions of the changed jobs. A position is negative if a trigger has kept the job open.
-    pub(super) fn finish_at_once(&self, change: &str) -> String {
-        let (mut place, mut changed) = ("f.place".to_owned(), "");
-        if self.p.is_hand_written() && !change.starts_with("delete") {
+    pub(super) fn finish_at_once(&self, write: Write<'_>) -> Statement {
+        let (mut is_kept_open, mut kept_open, mut finished) = (String::new(), "", "did");
+        if self.p.is_hand_written() && matches!(write, Write::Update(_)) {
             // A trigger may well schedule a recurring job again.
             let is_due = match self.work {
                 Some(work) => work.is_ready.clone(),
                 None => format!("{} and {} <= now()", self.p.is_ready(), self.p.run_at()),
             };
-            place = format!(
-                "case when {} or {is_due} then -f.place else f.place end as place",
-                self.is_running_by_key()
-            );
-            changed = " where place > 0";
+            is_kept_open = format!(", ({} or {is_due}) is true as is_kept_open", self.is_running_by_key());
+            kept_open = ", array(select place from did where is_kept_open)::text as kept_open";
+            finished = "did where not is_kept_open";
         }
-        format!(
-            "with did as (\n  \
-               {change} unnest({PAIRS}\n  where {is_leased}\n  \
-               returning {place}\n\
-             )\n\
-             select case when (select count(*) from did{changed}) = cardinality($1::text[]) then 'all' else array(select place from did)::text end\n\
-             where {usual_path}",
+        Statement::new(&fill!(
+            "finish/at_once.sql",
+            write = self.write(write),
+            input = Input::Claims.sql(),
+            is_leased = self.is_in_batch(false),
+            is_kept_open = is_kept_open,
+            finished = finished,
+            kept_open = kept_open,
             usual_path = self.usual_path_for_triggers(),
-            is_leased = self.is_leased("f.job", "f.token"),
-        )
+        ))
     }
 
-    /// $1 ids, $2 tokens. Returns the array positions of the jobs that are still leased with their token. With `alive`,
-    /// expired leases are excluded.
-    pub(super) fn still(&self, alive: bool) -> String {
-        let alive = if alive { self.is_alive() } else { String::new() };
-        let (relation, is_leased) = (self.p.relation(), self.is_leased("f.job", "f.token"));
-        format!("select f.place::text\nfrom unnest({PAIRS} join {relation} t on {is_leased}{alive}")
+    pub(super) fn still(&self, needs_live_lease: bool) -> Statement {
+        Statement::new(&fill!(
+            "finish/still.sql",
+            input = Input::Claims.sql(),
+            table = self.p.relation(),
+            is_leased = self.is_in_batch(needs_live_lease),
+        ))
     }
 
-    /// Finishes jobs. `change` is a delete for queues that keep no history, or an update.
-    pub(super) fn finish(&self, change: &str) -> String {
-        self.fenced(change, "", PAIRS, "false")
-    }
-
-    pub(super) fn update(&self, set: &[String]) -> String {
-        format!("update {} t set {}\nfrom", self.p.relation(), set.join(", "))
-    }
-
-    pub(super) fn failed(&self) -> String {
+    pub(super) fn failed(&self) -> Statement {
         self.end_attempt(&self.writes().failed)
     }
 
-    /// $1 ids, $2 tokens, $3 reasons, $4 delays in seconds. The attempt doesn't count.
-    pub(super) fn defer(&self) -> String {
+    /// The attempt doesn't count.
+    pub(super) fn defer(&self) -> Statement {
         self.end_attempt(&self.writes().deferred)
     }
 
+    pub(super) fn give_back(&self) -> Statement {
+        self.fenced(Fenced {
+            input: Input::Refunds,
+            ..Fenced::of(Write::Update(&self.writes().given_back))
+        })
+    }
+
+    /// With nothing to write, a renewal only checks that the jobs are still the worker's.
+    pub(super) fn renew(&self) -> Statement {
+        match self.writes().renewed.as_slice() {
+            [] => self.still(false),
+            set => self.fenced(Fenced { needs_live_lease: true, ..Fenced::of(Write::Update(set)) }),
+        }
+    }
+
+    /// Gives back the jobs of a claim whose answer got lost. `WANTED_IDS` are those that the worker knows it holds.
+    pub(super) fn undo_claim(&self) -> Statement {
+        let (p, c) = (self.p, &self.p.columns);
+        let Some(until) = &c.locked_until else { return Statement::default() };
+        let is_own = match (&c.lease_token, &c.locked_by) {
+            (Some(token), _) => format!("{}::text = {TOKEN}", p.t(token)),
+            (None, Some(holder)) => {
+                fill!("finish/is_unknown_lease.sql", holder = p.t(holder), id = p.id(), token = p.token())
+            }
+            (None, None) => return Statement::default(),
+        };
+        self.give_back_where(&fill!(
+            "finish/is_taken.sql",
+            until = p.t(until),
+            clock_step = CLOCK_STEP,
+            is_own = is_own
+        ))
+    }
+
+    /// Gives back the running jobs that meet a condition, and counts them.
+    pub(super) fn give_back_where(&self, is_taken: &str) -> Statement {
+        Statement::new(&fill!(
+            "finish/undo_claim.sql",
+            place = self.place(),
+            id = self.id(),
+            table = self.p.relation(),
+            is_running = self.work.map_or_else(|| self.p.is_running(), |work| work.is_running.clone()),
+            is_taken = is_taken,
+            write = self.write(Write::Update(&self.writes().unclaimed)),
+            is_same_row = self.is_at("f"),
+            usual_path = self.usual_path_for_triggers(),
+        ))
+    }
+
+    pub(super) fn payload(&self) -> Statement {
+        let Some(payload) = &self.p.columns.payload else { return Statement::default() };
+        self.in_chunks(&format!("textsend({}::text)", self.p.t(payload)), TOKEN)
+    }
+
+    /// Returns bytes of the job with `WANTED_ID`, in ordered chunks.
+    pub(super) fn in_chunks(&self, bytes: &str, token: impl Display) -> Statement {
+        Statement::new(&fill!(
+            "finish/chunks.sql",
+            chunk = CHUNK,
+            bytes = bytes,
+            table = self.p.relation(),
+            is_leased = self.is_leased(WANTED_ID, token),
+        ))
+    }
+
     /// With nothing to write, it only checks that the jobs are still the worker's.
-    fn end_attempt(&self, set: &[String]) -> String {
+    fn end_attempt(&self, set: &[String]) -> Statement {
         if set.is_empty() {
-            return self.still(false).replacen(PAIRS, FAILURES, 1);
+            return self.still(false);
         }
         let is_failed = self.work.map_or_else(|| self.p.is_failed(), |work| work.is_failed.clone());
-        self.fenced(&self.update(set), "", FAILURES, &is_failed)
+        self.fenced(Fenced {
+            input: Input::Failures,
+            gave_up: &is_failed,
+            ..Fenced::of(Write::Update(set))
+        })
+    }
+
+    fn fenced(&self, fenced: Fenced<'_>) -> Statement {
+        let (mut new_token, mut no_token) = (String::new(), "");
+        if self.goes_by_version() {
+            new_token = format!(", {} as token", self.returned_token());
+            no_token = ", null";
+        }
+        // A handler may have inserted a row with a foreign key to its job. That lock conflicts only with a delete.
+        let lock = match fenced.write {
+            Write::Update(_) => "for no key update",
+            Write::Delete => "for update",
+        };
+        Statement::new(&fill!(
+            "finish/fenced.sql",
+            place = self.place(),
+            id = self.id(),
+            input = fenced.input.sql(),
+            table = self.p.relation(),
+            is_leased = self.is_in_batch(fenced.needs_live_lease),
+            lock = lock,
+            write = self.write(fenced.write),
+            is_same_row = self.is_at("f"),
+            gave_up = fenced.gave_up,
+            new_token = new_token,
+            no_token = no_token,
+            usual_path = self.usual_path_for_triggers(),
+        ))
+    }
+
+    /// The start of the change. The rows `f` follow it.
+    fn write(&self, write: Write<'_>) -> String {
+        let table = self.p.relation();
+        match write {
+            Write::Update(set) => format!("update {table} t set {}\n  from", set.join(", ")),
+            Write::Delete => format!("delete from {table} t using"),
+        }
+    }
+
+    /// Whether the job has the claim `f`.
+    fn is_in_batch(&self, needs_live_lease: bool) -> String {
+        let is_leased = self.is_leased("f.job", "f.token");
+        match self.is_alive() {
+            Some(is_alive) if needs_live_lease => format!("{is_leased} and {is_alive}"),
+            _ => is_leased,
+        }
+    }
+
+    /// Whether the job is running, and its lease has this token.
+    fn is_leased(&self, id: impl Display, token: impl Display) -> String {
+        let has_id = match self.work {
+            Some(work) => work.has_id(id),
+            None => format!("{} = {id}::{}", self.p.id(), self.types.id),
+        };
+        let locks_rows = self.work.is_some_and(|work| work.locks_rows);
+        let is_running = if locks_rows { "true".to_owned() } else { self.is_running_by_key() };
+        format!("{has_id} and {} = {token} and {is_running}", self.claim_token())
     }
 
     fn is_running_by_key(&self) -> String {
         self.work.map_or_else(|| self.p.is_running_by_key(), |work| work.is_running_by_key.clone())
     }
 
-    pub(super) fn give_back(&self) -> String {
-        self.fenced(
-            &self.update(&self.writes().given_back),
-            "",
-            "$1::text[], $2::text[], $3::int[]) with ordinality as f(job, token, refund, place)",
-            "false",
-        )
-    }
-
-    /// $1 holder, $2 token, $3 and $4 ids and tokens of the jobs the worker knows it holds, $5 seconds since the claim
-    /// was sent, $6 lease in seconds.
-    ///
-    /// Tokens aren't indexed, so the leases are found by their expiry, which is roughly known. Without a token column,
-    /// any job that is leased to the worker but not listed in $3 and $4 is attributed to the lost claim.
-    pub(super) fn undo_claim(&self) -> String {
-        let (p, c) = (self.p, &self.p.columns);
-        let Some(until) = c.locked_until.as_ref().map(|until| p.t(until)) else { return String::new() };
-        let taken = match (&c.lease_token, &c.locked_by) {
-            (Some(token), _) => format!("{}::text = $2", p.t(token)),
-            (None, Some(holder)) => format!(
-                "{}::text = $1 and not exists (select from unnest($3::text[], $4::text[]) k(id, token)\n      \
-                 where k.id = {}::text and k.token = {})",
-                p.t(holder),
-                p.id(),
-                p.token()
-            ),
-            (None, None) => return String::new(),
-        };
-        let is_taken = format!(
-            "{until} <= now() + make_interval(secs => $6)\n    \
-             and {until} >= now() + make_interval(secs => $6 - $5 - {CLOCK_STEP}) and {taken}"
-        );
-        self.give_back_where(&is_taken)
-    }
-
-    /// Gives back the running jobs that meet a condition, and counts them.
-    pub(super) fn give_back_where(&self, is_taken: &str) -> String {
-        let p = self.p;
-        format!(
-            "with held as materialized (\n  \
-               select {place}, {id} as id\n  from {rel} t\n  \
-               where {running} and {is_taken}\n  \
-               for no key update of t\n\
-             ), did as (\n  {update} held f\n  where {at}\n  returning 1\n)\n\
-             select count(*)::text from did where {usual_path}",
-            usual_path = self.usual_path_for_triggers(),
-            place = self.place(),
-            id = self.id(),
-            rel = p.relation(),
-            running = self.work.map_or_else(|| p.is_running(), |work| work.is_running.clone()),
-            update = self.update(&self.writes().unclaimed),
-            at = self.is_at("f"),
-        )
-    }
-
-    /// $1 id, $2 token. Returns the payload in ordered chunks. Each row also has the total size in bytes.
-    pub(super) fn payload(&self) -> String {
-        let Some(payload) = &self.p.columns.payload else { return String::new() };
-        self.in_chunks(&format!("textsend({}::text)", self.p.t(payload)), "$2")
-    }
-
-    pub(super) fn in_chunks(&self, bytes: &str, token: &str) -> String {
-        // Without OFFSET 0 the payload would be read and converted again for each chunk.
-        format!(
-            "select octet_length(p.bytes), substring(p.bytes from n for {PART})\n\
-             from (select {bytes} as bytes from {rel} t\n      \
-                   where {is_leased} offset 0) p,\n     \
-                  lateral generate_series(1, greatest(octet_length(p.bytes), 1), {PART}) n",
-            rel = self.p.relation(),
-            is_leased = self.is_leased("$1::text", token),
-        )
-    }
-
-    pub(super) fn is_alive(&self) -> String {
-        if let Some(work) = self.work {
-            return work
-                .lease_end
-                .as_ref()
-                .map_or_else(String::new, |end| format!(" and not {}", end.is_over));
-        }
-        self.p
-            .columns
-            .locked_until
-            .as_ref()
-            .map_or_else(String::new, |u| format!(" and {} > now()", self.p.t(u)))
-    }
-
-    /// With nothing to write, a renewal only checks that the jobs are still the worker's.
-    pub(super) fn renew(&self) -> String {
-        match self.writes().renewed.as_slice() {
-            [] => prepared_apart(&self.still(false)),
-            set => self.fenced(&self.update(set), &self.is_alive(), PAIRS, "false"),
+    /// `None` if leases don't end.
+    fn is_alive(&self) -> Option<String> {
+        match self.work {
+            Some(work) => Some(format!("not {}", work.lease_end.as_ref()?.is_over)),
+            None => Some(format!("{} > now()", self.p.t(self.p.columns.locked_until.as_ref()?))),
         }
     }
-}
-
-/// A session knows its prepared statements by their text, so the same one with other parameters needs another text.
-pub(super) fn prepared_apart(sql: &str) -> String {
-    format!("{sql} /* with other parameters */")
 }

@@ -2,23 +2,24 @@
 //!
 //! A claim starts at the first job or goes by a list of ids. It ignores the mark, because a due time may be null or missing.
 
-use super::claim::{CLAIM, EARLIEST, LIST};
-use super::finish::prepared_apart;
-use crate::queue::profile::{JOB_ID, WorkSql};
-use crate::queue::sql::{Builder, Ids, Listed, MAX_INLINE_PAYLOAD, PICK, Params, Statements, nested};
+use super::claim::{CLAIM, EARLIEST, ids_of};
+use super::finish::Write;
+use crate::queue::profile::WorkSql;
+use crate::queue::sql::{Builder, Ids, Listed, MAX_INLINE_PAYLOAD, Manner, PICK, Statements, nested};
+use crate::queue::statement::parameters::{WANTED_ID, WANTED_IDS};
+use crate::queue::statement::{Statement, fill};
 
 /// Where a claim looks for its jobs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Among {
     AllRows,
-    /// The ids in [`LIST`], in that order.
+    /// The `WANTED_IDS`, in that order.
     ListedIds,
 }
 
 impl Builder<'_> {
     pub(in crate::queue) fn with_layout_work(&self, work: &WorkSql, others: Statements) -> Statements {
-        let remove = format!("delete from {} t using", self.p.relation());
-        let done = if work.deletes_done { remove.clone() } else { self.update(&work.writes.done) };
+        let done = if work.deletes_done { Write::Delete } else { Write::Update(&work.writes.done) };
         let shared = Statements {
             payload: self.payload(),
             due_types: self.due_types(&is_claimable(work)),
@@ -32,15 +33,15 @@ impl Builder<'_> {
             earliest_types: self.layout_earliest(work, Listed::Only),
             earliest_waiting: self.layout_earliest(work, Listed::AllBut),
             earliest_waiting_types: self.layout_earliest(work, Listed::Only),
-            done: self.finish(&done),
-            done_at_once: self.finish_at_once(&done),
+            done: self.finish(done),
+            done_at_once: self.finish_at_once(done),
             failed: self.failed(),
             defer: self.defer(),
             renew: self.renew(),
             still: self.still(false),
             still_alive: self.still(true),
-            remove: self.finish(&remove),
-            remove_at_once: self.finish_at_once(&remove),
+            remove: self.finish(Write::Delete),
+            remove_at_once: self.finish_at_once(Write::Delete),
             ..others
         };
         if work.locks_rows {
@@ -48,15 +49,15 @@ impl Builder<'_> {
             let claim_types = self.lock_row(work, Listed::Only, Among::AllRows);
             return Statements { claim, claim_types, ..shared };
         }
-        let is_it = format!("{} and {}", is_claimable(work), work.by_id.replace(JOB_ID, CLAIM.ids));
-        let one = self.layout_rows(work, &CLAIM, &is_it, "false", Among::AllRows);
+        let is_it = format!("{} and {}", is_claimable(work), work.has_id(WANTED_ID));
+        let one = self.layout_rows(work, CLAIM, &is_it, "false", Among::AllRows);
         let waiting = self.layout_claim(work, &work.is_ready, Listed::AllBut, Among::AllRows);
         let waiting_types = self.layout_claim(work, &work.is_ready, Listed::Only, Among::AllRows);
         Statements {
             claim: self.layout_claim(work, &is_claimable(work), Listed::AllBut, Among::AllRows),
             claim_types: self.layout_claim(work, &is_claimable(work), Listed::Only, Among::AllRows),
-            claim_due_at: prepared_apart(&waiting),
-            claim_due_at_types: prepared_apart(&waiting_types),
+            claim_due_at: waiting.clone(),
+            claim_due_at_types: waiting_types.clone(),
             claim_waiting: waiting,
             claim_waiting_types: waiting_types,
             claim_one: self.claim_rows(&one),
@@ -66,34 +67,38 @@ impl Builder<'_> {
         }
     }
 
-    /// Locks one job, and returns it as a claim does. A last column has the id of the job that it wanted, even if another
-    /// session has that. Waiting for the lock instead would put a timeout into the server's log, again and again.
-    fn lock_row(&self, work: &WorkSql, types: Listed, among: Among) -> String {
-        let is_wanted = format!("{}{}", work.is_ready, self.rows("", &CLAIM).filter(types));
-        let at = Params { limit: "1", lock: if self.types.keeps_order { "" } else { CLAIM.lock }, ..CLAIM };
-        format!(
-            include_str!("claim/lock_row.sql"),
-            due_rows = nested(&self.layout_rows(work, &at, &is_wanted, "false", among), 2),
+    /// Locks one job, and returns it as a claim does. It also names the job that it wanted, because waiting for
+    /// the lock would put a timeout into the server's log, again and again.
+    fn lock_row(&self, work: &WorkSql, types: Listed, among: Among) -> Statement {
+        let is_wanted = format!("{}{}", work.is_ready, self.rows("", CLAIM).filter(types));
+        let at = Manner {
+            only_first: true,
+            lock: if self.types.keeps_order { "" } else { CLAIM.lock },
+            ..CLAIM
+        };
+        Statement::new(&fill!(
+            "claim/lock_row.sql",
+            due_rows = nested(&self.layout_rows(work, at, &is_wanted, "false", among), 2),
             max_payload = MAX_INLINE_PAYLOAD,
             job_columns = self.job_columns(),
             rows = self.returned_rows(),
             table = self.p.relation(),
             is_same_row = self.is_at("d"),
-            is_ready = format_args!("coalesce({}, false)", work.is_ready),
-        )
+            is_ready = format!("coalesce({}, false)", work.is_ready),
+        ))
     }
 
-    fn layout_claim(&self, work: &WorkSql, state: &str, types: Listed, among: Among) -> String {
-        let is_wanted = format!("{state}{}", self.rows("", &CLAIM).filter(types));
+    fn layout_claim(&self, work: &WorkSql, state: &str, types: Listed, among: Among) -> Statement {
+        let is_wanted = format!("{state}{}", self.rows("", CLAIM).filter(types));
         let suspect =
             if work.lease_end.is_some() { self.p.is_suspect_when_expired() } else { "false".to_owned() };
-        let rows = self.layout_rows(work, &CLAIM, &is_wanted, &format!("({suspect}) is true"), among);
+        let rows = self.layout_rows(work, CLAIM, &is_wanted, &format!("({suspect}) is true"), among);
         self.claim_rows(&rows)
     }
 
-    fn layout_claim_listed(&self, work: &WorkSql, types: Listed) -> String {
+    fn layout_claim_listed(&self, work: &WorkSql, types: Listed) -> Statement {
         if self.types.ids != Ids::Listed {
-            return String::new();
+            return Statement::default();
         }
         if work.locks_rows {
             return self.lock_row(work, types, Among::ListedIds);
@@ -101,18 +106,15 @@ impl Builder<'_> {
         self.layout_claim(work, &is_claimable(work), types, Among::ListedIds)
     }
 
-    fn layout_pick(&self, work: &WorkSql, types: Listed) -> String {
-        let is_wanted = is_claimable(work) + &self.rows("", &PICK).filter(types);
-        format!(
-            "select r.id::text from (\n{}) r",
-            self.layout_rows(work, &PICK, &is_wanted, "false", Among::AllRows)
-        )
+    fn layout_pick(&self, work: &WorkSql, types: Listed) -> Statement {
+        let is_wanted = is_claimable(work) + &self.rows("", PICK).filter(types);
+        ids_of(&self.layout_rows(work, PICK, &is_wanted, "false", Among::AllRows))
     }
 
     fn layout_rows(
         &self,
         work: &WorkSql,
-        at: &Params,
+        at: Manner,
         is_wanted: &str,
         suspect: &str,
         among: Among,
@@ -121,19 +123,15 @@ impl Builder<'_> {
         let mut is_wanted = is_wanted.to_owned();
         let mut order = work.own_order.as_deref().unwrap_or(&work.due_order);
         if among == Among::ListedIds {
-            table = format!(
-                "unnest({LIST}::text[]) with ordinality as listed(pgwake_id, pgwake_turn), {table}"
-            );
+            table =
+                format!("unnest({WANTED_IDS}) with ordinality as listed(pgwake_id, pgwake_turn), {table}");
             // `coalesce` keeps the planner from choosing an index of waiting rows over the key's.
-            is_wanted = format!(
-                "{} and coalesce({is_wanted}, false)",
-                work.by_id.replace(JOB_ID, "listed.pgwake_id")
-            );
+            is_wanted = format!("{} and coalesce({is_wanted}, false)", work.has_id("listed.pgwake_id"));
             order = "listed.pgwake_turn";
         }
         let expired = format!("({}) is true", is_expired(work));
-        format!(
-            include_str!("claim/layout_rows.sql"),
+        fill!(
+            "claim/layout_rows.sql",
             place = self.place(),
             id = work.id,
             due = work.due,
@@ -145,28 +143,28 @@ impl Builder<'_> {
             table = table,
             is_wanted = is_wanted,
             order = order,
-            limit = at.limit,
+            limit = at.limit(),
             lock = at.lock,
         )
     }
 
-    fn layout_earliest(&self, work: &WorkSql, types: Listed) -> String {
-        format!(
-            include_str!("claim/layout_earliest.sql"),
+    fn layout_earliest(&self, work: &WorkSql, types: Listed) -> Statement {
+        Statement::new(&fill!(
+            "claim/layout_earliest.sql",
             table = self.p.relation(),
-            filter = self.rows("", &EARLIEST).filter(types),
+            filter = self.rows("", EARLIEST).filter(types),
             is_ready = work.is_ready,
             is_later = work.is_later,
             due = work.due,
             order = work.due_order,
             lease_end = work.lease_end.as_ref().map_or("null", |end| &end.time),
             is_leased = work.lease_end.as_ref().map_or("false", |end| &end.is_leased),
-        )
+        ))
     }
 
-    fn layout_undo_claim(&self, work: &WorkSql) -> String {
+    fn layout_undo_claim(&self, work: &WorkSql) -> Statement {
         let is_own = work.is_own.as_deref().unwrap_or("false");
-        self.give_back_where(&format!("{is_own} and {}::text <> all ($3::text[])", work.id))
+        self.give_back_where(&format!("{is_own} and {}::text <> all ({WANTED_IDS})", work.id))
     }
 }
 

@@ -8,16 +8,17 @@ mod prune;
 mod whole_rows;
 
 use crate::queue::profile::WorkWrites;
-use crate::queue::sql::{Builder, DUE_NOW, Listed, Statements};
+use crate::queue::sql::{Builder, Listed, Statements};
+use crate::queue::statement::{Statement, fill};
 use crate::text::quote_literal;
 use claim::Choice;
+use finish::Write;
 
 impl Builder<'_> {
     /// Adds the statements of pgwake's own workers and producers.
     pub(in crate::queue) fn with_work(&self, others: Statements) -> Statements {
         let p = self.p;
-        let (done, remove) =
-            (self.update(&self.writes().done), format!("delete from {} t using", p.relation()));
+        let done = Write::Update(&self.writes().done);
         let due: Choice = |rows, types| rows.due(types);
         let waiting: Choice = |rows, types| rows.waiting(types);
         let waiting_at: Choice = |rows, types| rows.waiting_at(types);
@@ -37,45 +38,33 @@ impl Builder<'_> {
             row_excerpt: self.row_excerpt(),
             pick: self.pick(Listed::AllBut),
             pick_types: self.pick(Listed::Only),
-            due_types: self.due_types(&format!("{} and {} {DUE_NOW}", self.p.live(), self.p.due())),
+            due_types: self.due_types(&format!("{} and {} <= now()", self.p.live(), self.p.due())),
             earliest: self.earliest(due, Listed::AllBut),
             earliest_types: self.earliest(due, Listed::Only),
             earliest_waiting: self.earliest(waiting, Listed::AllBut),
             earliest_waiting_types: self.earliest(waiting, Listed::Only),
-            done: self.finish(&done),
-            done_at_once: self.finish_at_once(&done),
+            done: self.finish(done),
+            done_at_once: self.finish_at_once(done),
             failed: self.failed(),
             defer: self.defer(),
             give_back: self.give_back(),
             renew: self.renew(),
             still: self.still(false),
             still_alive: self.still(true),
-            remove: self.finish(&remove),
-            remove_at_once: self.finish_at_once(&remove),
+            remove: self.finish(Write::Delete),
+            remove_at_once: self.finish_at_once(Write::Delete),
             prune: self.prune(false),
             prune_after: self.prune(true),
             enqueue: self.enqueue(p.wake_channel_sql().as_deref()),
             enqueue_quiet: self.enqueue(None),
-            tally: format!("select {}::text, count(*) from {} t group by 1", p.status(), p.relation()),
-            mark_scratch: format!(
-                "insert into pgwake.scratch (relation)\nselect $1 where not exists (select from {})\n\
-                 on conflict (relation) do update set relation = excluded.relation\nreturning 1",
-                p.relation()
-            ),
+            tally: Statement::new(&fill!("tally.sql", status = p.status(), table = p.relation())),
+            mark_scratch: Statement::new(&fill!("mark_scratch.sql", table = p.relation())),
             ..others
         }
     }
 
-    /// Like [`USUAL_PATH`], but switches the search_path only if an update or delete may fire a trigger that needs it.
-    /// Switching makes the server replan the statement on every execution.
     fn usual_path_for_triggers(&self) -> String {
-        format!(
-            "(select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c\n    \
-             where c.oid = {}::regclass and (c.relkind = 'p' or c.relhassubclass or exists (\n      \
-             select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0\n      \
-             and g.tgname <> 'pgwake_plain_sql'))) is not null",
-            quote_literal(&self.p.relation())
-        )
+        fill!("usual_path.sql", table_name = quote_literal(&self.p.relation()))
     }
 
     /// What ties a worker's statements to its claim.

@@ -1,7 +1,8 @@
 //! Selects a job's whole row as JSON: for its command, and to show what a worker has changed.
 
-use crate::queue::profile::JOB_ID;
 use crate::queue::sql::{Builder, MAX_INLINE_PAYLOAD};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{TOKEN, WANTED_ID};
 
 /// Characters of a value that are shown.
 const SHOWN: u32 = 200;
@@ -27,24 +28,24 @@ impl Builder<'_> {
     }
 
     /// Like [`Builder::payload`].
-    pub(super) fn whole_row(&self) -> String {
+    pub(super) fn whole_row(&self) -> Statement {
         if !self.types.sent_rows.claimed {
-            return String::new();
+            return Statement::default();
         }
         // A heartbeat may have changed the row's version while the payload was fetched.
-        let token = if self.goes_by_version() { self.claim_token() } else { "$2".to_owned() };
+        let token = if self.goes_by_version() { self.claim_token() } else { TOKEN.to_string() };
         self.in_chunks(&self.as_bytes("row_to_json(t.*)::text"), &token)
     }
 
-    /// $1 id.
-    pub(super) fn row_excerpt(&self) -> String {
+    pub(super) fn row_excerpt(&self) -> Statement {
         if !self.types.sent_rows.before {
-            return String::new();
+            return Statement::default();
         }
-        self.excerpt_where(&match self.work {
-            Some(work) => work.by_id.replace(JOB_ID, "$1"),
-            None => format!("{} = $1::{}", self.p.id(), self.types.id),
-        })
+        let has_id = match self.work {
+            Some(work) => work.has_id(WANTED_ID),
+            None => format!("{} = {WANTED_ID}::{}", self.p.id(), self.types.id),
+        };
+        Statement::new(&self.excerpt_where(&has_id))
     }
 
     /// Selects a list of names and values, as JSON in hexadecimal.
@@ -53,7 +54,7 @@ impl Builder<'_> {
             "json_agg(json_build_object('column', c.key, 'json', left(c.value::text, {SHOWN})))::text"
         );
         format!(
-            "select encode({}, 'hex') from {} t, json_each(row_to_json(t.*)) c where {is_it}",
+            "select encode({}, 'hex') as excerpt from {} t, json_each(row_to_json(t.*)) c where {is_it}",
             self.as_bytes(&json),
             self.p.relation()
         )

@@ -1,6 +1,4 @@
--- Times are seconds before now. $1 limit of rows from the record, $2 limit of types, $3 limit of failed jobs, $4 the age
--- from which recorded ends are already known, $5 the types that have limits of their own, $6 limit of waiting jobs
--- among which retries are looked for.
+-- How the newest attempts ended, by type. Times are seconds before now.
 with logged as materialized (
   select {number} as number, s.* from (
   {logged}
@@ -22,9 +20,9 @@ with logged as materialized (
          array_agg(attempts) filter (where is_new) as attempts,
          -- Failing types come first. The newest success under each limit is listed, too.
          row_number() over by_urgency as place,
-         row_number() over by_urgency <= $2
+         row_number() over by_urgency <= {MOST_RESULTS}
            or row_number() over (partition by {limits} order by min(ago) filter (where outcome = 'succeeded')) = 1 as is_listed
-  from ends, lateral (select ago <= $4::float8 or outcome not in ('succeeded', 'failed', 'retried')) n(is_new)
+  from ends, lateral (select ago <= {NEWER_THAN_S} or outcome not in ('succeeded', 'failed', 'retried')) n(is_new)
   group by kind
   window by_urgency as (order by min(coalesce(ago, due, 0)) filter (where outcome <> 'succeeded'), count(*) desc, kind)
 ), types as (

@@ -1,8 +1,8 @@
 -- Sums up finished jobs by type and time: by the minute in the last hour, and by the hour before it. Times are seconds since
--- 1970. $1 limit of rows outside a slice, $2 the time up to which ends count, $3 and $4 the bounds of a slice.
+-- 1970.
 with sums as (
   select kind, queue,
-         case when at > $2::float8 - 3900 then floor(at / 60) * 60 else floor(at / 3600) * 3600 end as start,
+         case when at > {ENDED_BY} - 3900 then floor(at / 60) * 60 else floor(at / 3600) * 3600 end as start,
          count(*) filter (where has_succeeded) as successes, count(*) filter (where not has_succeeded) as deaths,
          min(at) filter (where has_succeeded) as first_success, max(at) filter (where has_succeeded) as last_success,
          min(at) filter (where not has_succeeded) as first_death, max(at) filter (where not has_succeeded) as last_death,
@@ -13,7 +13,7 @@ with sums as (
   from (
   {ends}
   ) e(kind, queue, has_succeeded, at, started, added, is_due_time)
-  where (at <= $2::float8 and at > 0 or at is null) and has_succeeded is not null
+  where (at <= {ENDED_BY} and at > 0 or at is null) and has_succeeded is not null
   group by 1, 2, 3
 ), ranked as (
   select s.*, row_number() over (partition by kind order by start desc) as place,

@@ -1,10 +1,10 @@
 with pgwake_newest as (
   select {wanted} as is_wanted, {due_ago} as due_ago, {done} as is_done,
          case when {wanted} or {done} then {ended_ago} end as ended_ago
-  from {table} t {newest} limit $1
+  from {table} t {newest} limit {LIMIT}
 ), pgwake_span as (
   -- A success among these rows shows that the table keeps them.
-  select least($2, coalesce(min(ended_ago), $3)) as span from pgwake_newest where is_done
+  select least({SPAN_S}, coalesce(min(ended_ago), {CERTAIN_SPAN_S})) as span from pgwake_newest where is_done
 ), pgwake_waits as (
   -- The part of each wait that no earlier one covers.
   select ended_ago,
@@ -12,7 +12,7 @@ with pgwake_newest as (
   from pgwake_newest, pgwake_span where is_wanted and ended_ago between 0 and span and due_ago > ended_ago
 )
 select count(*) as jobs,
-       (select count(*) = $1 and coalesce(max(due_ago) < max(span), true) from pgwake_newest, pgwake_span) as more,
+       (select count(*) = {LIMIT} and coalesce(max(due_ago) < max(span), true) from pgwake_newest, pgwake_span) as more,
        count(distinct floor(ended_ago / 60)) as minutes,
        coalesce(sum(greatest(own, 0)), 0)::float8 as due_for,
        coalesce(min(ended_ago), 0)::float8 as last_ago

@@ -12,6 +12,8 @@ use crate::queue::observe::sql::errors::SHORT;
 use crate::queue::observe::sql::pages::in_range;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::{LibraryBuilder, NAME, Types};
+use crate::queue::statement::fill;
+use crate::queue::statement::parameters::{OPEN_RANGE, RANGE_PAGES, RANGE_STARTS, ROW_LIMITS, THINNING};
 
 /// Stands for a text that's sent as bytes from a SQL_ASCII database.
 const SENT_TEXT: &str = "sent";
@@ -40,8 +42,13 @@ const COLUMNS: [(&str, &str); 21] = [
     ("last_page", "int8"),
 ];
 const CLOCK: &str = "date_part('epoch', clock_timestamp())";
-/// The pages of a range. No table has as many as the last one may.
-const RANGE_LENGTH: &str = "case when pgwake_range.first = $8 then 4000000000 - $8 else $7 end";
+
+/// The condition for the pages of a range. No table has as many as the last one may.
+fn in_own_range() -> String {
+    in_range(&format!(
+        "case when pgwake_range.first = {OPEN_RANGE} then 4000000000 - {OPEN_RANGE} else {RANGE_PAGES} end"
+    ))
+}
 
 /// The rows before the first branch: the statement's `now()`, and the time when it began to read.
 pub(super) fn first_clock(types: &Types) -> String {
@@ -145,13 +152,13 @@ impl Branch<'_> {
         self.add_failures(&mut levels);
         let has_errors = self.add_errors(&mut levels);
         self.add_bytes(&mut levels, has_errors);
-        let mut ranges = "";
+        let mut ranges = String::new();
         if self.is_by_pages() {
             levels.add_value("place", "t.ctid");
             levels.add_sum("first_page", "(min(r.place)::text::point)[0]::int8");
             levels.add_sum("last_page", "(max(r.place)::text::point)[0]::int8");
             levels.results.insert("start", "pgwake_range.first".to_owned());
-            ranges = "unnest($6::int8[]) pgwake_range(first), lateral ";
+            ranges = format!("unnest({RANGE_STARTS}) pgwake_range(first), lateral ");
         }
         let mut group_by = String::new();
         if !levels.keys.is_empty() {
@@ -167,10 +174,13 @@ impl Branch<'_> {
             rows = format!("select r.*, {error} as error from ({rows}) r offset 0");
         }
         let results = COLUMNS.map(|(name, _)| levels.results.get(name).map_or("null", String::as_str));
-        let select = format!(
-            "select {},null\nfrom {ranges}(\n  select {}\n  from ({rows}) r{group_by}\n) g where g.jobs > 0",
-            results.join(","),
-            [levels.keys, levels.sums].concat().join(", "),
+        let select = fill!(
+            "branch.sql",
+            results = results.join(","),
+            ranges = ranges,
+            keys_and_sums = [levels.keys, levels.sums].concat().join(", "),
+            rows = rows,
+            group_by = group_by,
         );
         if self.is_by_pages() { self.builder.with_one_now(&select) } else { select }
     }
@@ -195,7 +205,7 @@ impl Branch<'_> {
         let builder = self.builder;
         let Member { wanted, source } = self.members[0];
         let (from, is, also) = (builder.from(source), builder.is(source), self.further_conditions());
-        let limit = format!("limit ($5::int8[])[{}]", wanted.state as usize + 1);
+        let limit = format!("limit ({ROW_LIMITS})[{}]", wanted.state as usize + 1);
         match wanted.rows {
             Rows::UpTo(_) => {
                 // The order makes the planner take the index that has only these jobs.
@@ -215,17 +225,17 @@ impl Branch<'_> {
                 format!("{from} where {is}{also} order by {} {limit}", order.join(", "))
             }
             Rows::OnPages if source.from.is_some() => {
-                format!("{from} where {} and {is}{also} offset 0", in_range(RANGE_LENGTH))
+                format!("{from} where {} and {is}{also} offset 0", in_own_range())
             }
             Rows::OnPages if wanted.state == JobState::Done && self.states().len() > 1 => {
-                format!("{from} where {}{also} offset 0", in_range(RANGE_LENGTH))
+                format!("{from} where {}{also} offset 0", in_own_range())
             }
             Rows::OnPages => {
                 let any: Vec<String> =
                     self.members.iter().map(|member| builder.is(member.source)).collect();
                 // With `coalesce`, no index matches the condition.
                 let any = format!("coalesce({}, false)", any.join(" or "));
-                format!("{from} where {} and {any}{also} offset 0", in_range(RANGE_LENGTH))
+                format!("{from} where {} and {any}{also} offset 0", in_own_range())
             }
         }
     }
@@ -240,7 +250,7 @@ impl Branch<'_> {
             let is_given_up = self.by_source(|it| self.is_given_up(it));
             let one_in = is_given_up
                 .map_or_else(|| "1".to_owned(), |is| format!("case when {is} then 2 else 1 end"));
-            also += &format!(" and {} % ($9::int8[])[{one_in}] = 0", self.row_hash());
+            also += &format!(" and {} % ({THINNING})[{one_in}] = 0", self.row_hash());
         }
         also
     }

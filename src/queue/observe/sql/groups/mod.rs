@@ -1,20 +1,16 @@
 //! The one statement that counts jobs. See `statement.sql`.
-//!
-//! Parameters: $1 limit of leases, $2 mark for leases, $3 mark for ready jobs, $4 first leases, $5 row limits by state,
-//! $6 first page of each range, $7 pages in a range, $8 the range without an end, $9 thinning, $10 named types.
 
 mod branch;
 
 use self::branch::{Branch, Member};
-use super::{limits_of_type, places_param};
+use super::limits_of_type;
 use crate::model::JobState;
 use crate::queue::observe::question::{Detail, LeaseLimits, Question, Rows, Wanted};
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::PausesSql;
-use crate::queue::sql::{ID, LibraryBuilder, NAME, fill};
-
-const STATEMENT: &str = include_str!("statement.sql");
-const LEASES: &str = include_str!("leases.sql");
+use crate::queue::sql::{ID, LibraryBuilder, NAME};
+use crate::queue::statement::parameters::MARK;
+use crate::queue::statement::{Statement, fill};
 
 /// With errors, a branch has a row for each [`crate::model::TimeSpan`].
 const SPANS: &str = ",
@@ -38,7 +34,7 @@ const LONGEST_WAITS: u32 = 5;
 /// A statement, and the states that each of its branches reads.
 #[derive(Debug)]
 pub(in crate::queue) struct GroupsSql {
-    pub sql: String,
+    pub statement: Statement,
     pub branches: Vec<Vec<JobState>>,
 }
 
@@ -49,8 +45,6 @@ pub(in crate::queue) struct GroupsOf<'a> {
     pub pauses: Option<&'a PausesSql>,
     pub has_pages: bool,
     pub has_marks: bool,
-    /// The statement for the leases.
-    pub leases: &'a str,
 }
 
 impl LibraryBuilder<'_> {
@@ -62,39 +56,37 @@ impl LibraryBuilder<'_> {
             selects.push(branch::clock());
             branches.push(branch.states());
         }
-        let lists_leases = question.leases.is_some() && !of.leases.is_empty();
-        let leases = if lists_leases { leases_of_groups(of.leases) } else { String::new() };
+        let leases =
+            if question.leases.is_some() { self.leases_of_groups(of.missing) } else { String::new() };
         let has_errors = question.wanted.iter().any(|wanted| wanted.detail == Detail::Errors);
         let most_types = if has_errors { MOST_ERRORS } else { MOST_TYPES };
         let most_ranges = if has_errors { 0 } else { MOST_RANGES };
         let mut same_limits = "part, state, is_paused".to_owned();
         if !question.named_types.is_empty() {
-            same_limits += &format!(", {}", limits_of_type("$10"));
+            same_limits += &format!(", {}", limits_of_type());
         }
-        let sql = fill(
-            STATEMENT,
-            &[
-                ("branches", &selects.join("\nunion all\n")),
-                ("lease_columns", if lists_leases { "l.*, " } else { "" }),
-                ("type_name", &self.types.excerpt("g.kind", NAME)),
-                ("queue", &self.types.excerpt("min(queue)", NAME)),
-                ("example_id", &self.types.excerpt("g.example[2]", ID)),
-                ("leases", &leases),
-                ("spans", if has_errors { SPANS } else { "" }),
-                ("span_columns", if has_errors { SPAN_COLUMNS } else { "" }),
-                ("ranges", if has_errors { "greatest(count(distinct start), 1)" } else { "count(*)" }),
-                ("size", if has_errors { "jobs desc, kind, error" } else { "type_jobs desc, kind" }),
-                ("same_limits", &same_limits),
-                ("longest_waits", &(if has_errors { 0 } else { LONGEST_WAITS }).to_string()),
-                ("most_types", &most_types.to_string()),
-                ("most_ranges", &most_ranges.to_string()),
-            ],
+        let sql = fill!(
+            "statement.sql",
+            branches = selects.join("\nunion all\n"),
+            lease_columns = if leases.is_empty() { "" } else { "l.*, " },
+            type_name = self.types.excerpt("g.kind", NAME),
+            queue = self.types.excerpt("min(queue)", NAME),
+            example_id = self.types.excerpt("g.example[2]", ID),
+            leases = leases,
+            spans = if has_errors { SPANS } else { "" },
+            span_columns = if has_errors { SPAN_COLUMNS } else { "" },
+            ranges = if has_errors { "greatest(count(distinct start), 1)" } else { "count(*)" },
+            size = if has_errors { "jobs desc, kind, error" } else { "type_jobs desc, kind" },
+            same_limits = same_limits,
+            longest_waits = if has_errors { 0 } else { LONGEST_WAITS },
+            most_types = most_types,
+            most_ranges = most_ranges,
         );
-        GroupsSql { sql, branches }
+        GroupsSql { statement: Statement::new(&sql), branches }
     }
 
     /// The statement of a pass while all states that have an index are small, for those who want to see it.
-    pub(super) fn usual_groups(&self, missing: &MissingFigures, leases: &str, has_marks: bool) -> String {
+    pub(super) fn usual_groups(&self, missing: &MissingFigures, has_marks: bool) -> Statement {
         let mut question = Question::default();
         for state in JobState::OPEN_OR_FAILED {
             if !missing.lacks_state(state) && !missing.placed().contains(&state) {
@@ -103,7 +95,7 @@ impl LibraryBuilder<'_> {
         }
         question.leases =
             question.of_state(JobState::Running).map(|_| LeaseLimits { most: 0, first: None });
-        self.groups(&question, GroupsOf { missing, pauses: None, has_pages: false, has_marks, leases }).sql
+        self.groups(&question, GroupsOf { missing, pauses: None, has_pages: false, has_marks }).statement
     }
 
     fn branches<'a>(&'a self, question: &'a Question, of: GroupsOf<'a>) -> Vec<Branch<'a>> {
@@ -128,8 +120,8 @@ impl LibraryBuilder<'_> {
                 }
                 let marks = match wanted.state {
                     _ if !of.has_marks || wanted.rows == Rows::OnPages => vec![String::new()],
-                    JobState::Ready => vec![self.since_mark(&self.l.job.run_at, "$3")],
-                    JobState::Running => self.leased_since("$2"),
+                    JobState::Ready => vec![self.since_mark(&self.l.job.run_at, MARK)],
+                    JobState::Running => self.leased_since(),
                     _ => vec![String::new()],
                 };
                 branches.extend(marks.into_iter().map(|from_mark| branch(vec![member], from_mark)));
@@ -142,14 +134,19 @@ impl LibraryBuilder<'_> {
         }
         branches
     }
-}
 
-/// Without an index, the leases are on the pages on which this very statement has found running jobs.
-fn leases_of_groups(leases: &str) -> String {
-    let running = (JobState::Running as usize).to_string();
-    let pages = format!(
-        "array(select distinct generate_series(first_page, last_page) from pgwake_groups where state = {running})"
-    );
-    let leases = leases.replace(&format!("${}::int8[]", places_param(JobState::Running)), &pages);
-    fill(LEASES, &[("leases", &leases), ("running", &running), ("few", &FEW_LEASES.to_string())])
+    /// The join with the leases. Empty if they can't be listed.
+    fn leases_of_groups(&self, missing: &MissingFigures) -> String {
+        let running = JobState::Running as usize;
+        // Without an index, the leases are on the pages on which this very statement has found running jobs.
+        let pages = format!(
+            "array(select distinct generate_series(first_page, last_page) from pgwake_groups where state = {running})"
+        );
+        let lists = LibraryBuilder { placed: missing.placed(), running_pages: Some(&pages), ..*self };
+        let leases = lists.leases(missing);
+        if leases.is_empty() {
+            return leases;
+        }
+        format!("\n{}", fill!("leases.sql", leases = leases, running = running, few = FEW_LEASES))
+    }
 }

@@ -31,5 +31,5 @@ from (
     window of_type as (partition by part, state, kind)
   ) g
 ) g{leases}
-where g.rank is null or g.rank <= case g.part when 'type' then {most_types} when 'range' then {most_ranges} else greatest($1, 8) end
+where g.rank is null or g.rank <= case g.part when 'type' then {most_types} when 'range' then {most_ranges} else greatest({LIMIT}, 8) end
    or g.part = 'type' and g.rank_by_wait <= {longest_waits}

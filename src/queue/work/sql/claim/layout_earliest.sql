@@ -1,4 +1,4 @@
-select extract(epoch from r.due - now())::text
+select extract(epoch from r.due - now())::text as seconds
 from (
   (select now() as due from {table} t where {is_ready}{filter} limit 1)
   union all (select {due} from {table} t where {is_later}{filter} order by {order} limit 1)

@@ -1,11 +1,13 @@
 with due as materialized (
   {due_rows}
 )
-select k.id, k.token, k.job_type, case when octet_length(k.payload) <= {max_payload} then k.payload end, k.key,
-       k.attempts, k.max_attempts, null, false, d.timed, date_part('epoch', d.due), k.idempotency_key, 0,
-       date_part('epoch', clock_timestamp() - statement_timestamp()),
-       not k.small or octet_length(k.payload) > {max_payload}, null,
-       case when octet_length(k.whole_row) <= {max_payload} then k.whole_row end, k.row_before, d.id::text
+select k.id, k.token, k.job_type, case when octet_length(k.payload) <= {max_payload} then k.payload end as payload, k.key,
+       k.attempts, k.max_attempts, d.timed, date_part('epoch', d.due) as due, k.idempotency_key,
+       date_part('epoch', clock_timestamp() - statement_timestamp()) as took,
+       not k.small or octet_length(k.payload) > {max_payload} as is_payload_missing,
+       case when octet_length(k.whole_row) <= {max_payload} then k.whole_row end as whole_row, k.row_before,
+       -- It's there even if another session has the job.
+       d.id::text as wanted_id
 from due d left join lateral (
   select {job_columns},
     {rows}

@@ -1,0 +1,192 @@
+//! The statement that carries out an action, and the one that foresees what it would do.
+
+use crate::model::JobAction;
+use crate::queue::profile::{ActionCase, ActionSql, RowSource};
+use crate::queue::sql::{ID, LibraryBuilder};
+use crate::queue::statement::parameters::{
+    HOW, LIVE, OPERATOR, PLACES, Parameter, QUEUE_NAME, REASON, VERSIONS, WAKE,
+};
+use crate::queue::statement::{Statement, fill};
+use crate::text::quote_literal;
+
+/// A profile's actions know them by their numbers, such as `$6` and `$7` for a note on who did it, and why.
+pub(super) const OF_ACTIONS: [Parameter; 8] =
+    [PLACES, VERSIONS, LIVE, WAKE, HOW, OPERATOR, REASON, QUEUE_NAME];
+
+/// The index of the first condition that is true, or null.
+fn first_true<'a>(conditions: impl Iterator<Item = &'a String>) -> String {
+    let cases: Vec<String> =
+        conditions.enumerate().map(|(at, sql)| format!("when ({sql}) then {at}")).collect();
+    if cases.is_empty() { "null::int".to_owned() } else { format!("case {} end", cases.join(" ")) }
+}
+
+fn fates(action: &ActionSql) -> String {
+    let in_the_way = match action.names_other_jobs() {
+        true => ", array(select pgwake_in_the_way from pgwake_found) as in_the_way",
+        false => "",
+    };
+    fill!("change/fates.sql", in_the_way = in_the_way)
+}
+
+/// The CTE `pgwake_found`, from a SELECT for each table. A union can't lock rows, so each gets a CTE of its own.
+fn found(selects: &[String]) -> String {
+    if let [only] = selects {
+        return format!("pgwake_found as materialized (\n  {only}\n)");
+    }
+    let (mut ctes, mut all) = (String::new(), Vec::new());
+    for (at, select) in selects.iter().enumerate() {
+        ctes += &format!("pgwake_found_{at} as materialized (\n  {select}\n), ");
+        all.push(format!("select * from pgwake_found_{at}"));
+    }
+    format!("{ctes}pgwake_found as materialized (\n  {}\n)", all.join(" union all "))
+}
+
+impl LibraryBuilder<'_> {
+    /// A plain update also returns `returning`, and the columns in `more` follow the usual ones.
+    pub(super) fn change(&self, case: ActionCase, returning: &str, more: &str) -> Statement {
+        let (action, sql) = (case.action(), self.l.case(case));
+        let mut further = String::new();
+        if action == JobAction::Release {
+            further += &format!(" and ({LIVE} or {})", self.is_expired());
+        }
+        let locked = sql.locks.as_ref().map_or_else(|| "t".to_owned(), |other| format!("t, {other}"));
+        further += &format!("\n  for update of {locked} skip locked");
+        let columns = format!("{},\n         {}", self.target_columns(), self.matched_rules(sql));
+        let shown = self.shown_rows(case, &columns, &further);
+        if shown.is_empty() {
+            return Statement::default();
+        }
+        let change = fill!(
+            "change/change.sql",
+            found = found(&shown),
+            freed = self.apply(sql, returning),
+            noted = self.note(case, sql),
+            woke = self.wake_ups(action),
+            fates = fates(sql),
+            more = more,
+            path = self.library_path(),
+        );
+        Statement::numbered(&OF_ACTIONS, &change)
+    }
+
+    pub(super) fn foresee(&self, case: ActionCase) -> Statement {
+        let sql = self.l.case(case);
+        let shown = self.shown_rows(case, &self.matched_rules(sql), "");
+        if shown.is_empty() {
+            return Statement::default();
+        }
+        Statement::numbered(
+            &[PLACES, VERSIONS],
+            &fill!("change/foresee.sql", found = found(&shown), fates = fates(sql)),
+        )
+    }
+
+    /// A SELECT of the jobs with these `VERSIONS`, for each table that holds such jobs. Empty if the case isn't offered.
+    fn shown_rows(&self, case: ActionCase, columns: &str, further: &str) -> Vec<String> {
+        let mut tables: Vec<RowSource> = Vec::new();
+        for source in self.l.case_sources(case).filter(|_| self.l.case(case).is_offered()) {
+            let condition = format!("({})", source.condition);
+            match tables.iter_mut().find(|table| table.from == source.from) {
+                Some(table) => table.condition += &format!(" or {condition}"),
+                None => tables.push(RowSource { condition, ..source.clone() }),
+            }
+        }
+        let mut selects = Vec::new();
+        for table in &tables {
+            selects.push(fill!(
+                "change/shown_rows.sql",
+                columns = columns,
+                from = self.from(table),
+                version = self.version(),
+                is_in_state = self.is(table),
+                further = further,
+            ));
+        }
+        selects
+    }
+
+    /// The columns for `change/fates.sql`.
+    fn matched_rules(&self, action: &ActionSql) -> String {
+        let skip = first_true(action.skip.iter().map(|rule| &rule.when));
+        let outcome = first_true(action.outcomes.iter().map(|rule| &rule.when));
+        let mut columns = format!(
+            "{} as pgwake_version, {skip} as pgwake_skip, {outcome} as pgwake_outcome",
+            self.version()
+        );
+        if action.names_other_jobs() {
+            columns += ", case";
+            for rule in &action.skip {
+                let job = format!("({})::text", rule.job.as_deref().unwrap_or("null"));
+                columns += &format!(
+                    " when ({}) then {}",
+                    rule.when,
+                    self.types.excerpt(&format!("coalesce({job}, '')"), ID)
+                );
+            }
+            columns += " else '' end as pgwake_in_the_way";
+        }
+        columns
+    }
+
+    /// The CTEs that change the jobs. `freed` returns one row per changed job, with `returning` if it's a plain update.
+    pub(super) fn apply(&self, action: &ActionSql, returning: &str) -> String {
+        match (&action.set, &action.with_list) {
+            (Some(set), _) => {
+                fill!("change/update.sql", table = self.p.relation(), set = set, returning = returning)
+            }
+            (None, Some(list)) => list.trim().to_owned(),
+            (None, None) => "freed as (select g.pgwake_id as id from target g where false)".to_owned(),
+        }
+    }
+
+    /// A CTE that records the changes, after a comma. Empty if there's no audit table.
+    pub(super) fn note(&self, case: ActionCase, sql: &ActionSql) -> String {
+        let is_changed = match sql.set {
+            Some(_) => "g.pgwake_id in (select id from freed)",
+            None => "exists (select from freed)",
+        };
+        let noted = match case.action() {
+            JobAction::Release if self.types.audit => {
+                fill!("change/note_release.sql", is_changed = is_changed)
+            }
+            action if action != JobAction::Release && self.types.audit_actions => fill!(
+                "change/note_action.sql",
+                action = quote_literal(action.word()),
+                state_was = quote_literal(case.states().next().map_or("", |state| self.p.word(state))),
+                is_changed = is_changed,
+            ),
+            _ => return String::new(),
+        };
+        format!(", {noted}")
+    }
+
+    pub(super) fn wake_ups(&self, action: JobAction) -> String {
+        let channel = self.l.wake_on.clone().or_else(|| self.p.wake_channel_sql());
+        // In a library without queue names, each job type may have its own workers.
+        let is_by_type = self.p.library.is_some() && self.l.job.queue.is_none();
+        let queue = match is_by_type && self.l.manual_wake_payload().is_none() {
+            true => "g.pgwake_kind",
+            false => "g.pgwake_queue",
+        };
+        match (channel, &self.l.wake) {
+            (Some(channel), Some(payload)) if action.wakes() => {
+                fill!("change/wake_ups.sql", channel = channel, payload = payload, queue = queue)
+            }
+            _ => "woke as (select 1 where false)".to_owned(),
+        }
+    }
+
+    pub(super) fn target_columns(&self) -> String {
+        fill!(
+            "change/target_columns.sql",
+            id = self.id(),
+            token = self.token(),
+            holder = self.l.lease.holder,
+            until = self.l.to_timestamptz(&self.l.lease.until),
+            due = self.finite(Some(&self.l.job.run_at)),
+            attempts = Self::whole(self.l.job.attempts.as_ref()),
+            kind = self.kind(),
+            queue = self.queue(),
+        )
+    }
+}

@@ -1,0 +1,2 @@
+with {found}
+select {fates}

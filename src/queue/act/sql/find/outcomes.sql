@@ -1,0 +1,6 @@
+select count(*) filter (where j.state in ('failed', 'cancelled') or j.state = 'scheduled' and j.due > now()) as failed,
+       count(*) filter (where j.state in ('ready', 'running', 'blocked') or j.state = 'scheduled' and j.due <= now()) as waiting
+from unnest({WANTED_IDS}) wanted(id)
+cross join lateral (
+{job}
+) j

@@ -1,0 +1,232 @@
+//! Statements that save what a give-up changes, find its rows again, and put it back.
+
+use super::VERSION;
+use super::change::OF_ACTIONS;
+use crate::model::{JobAction, JobState};
+use crate::queue::act::saved::{SavedColumn, UndoPlan};
+use crate::queue::profile::{ActionCase, ActionSql, RowSource, UndoSql};
+use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::parameters::SAVED_JOBS;
+use crate::queue::statement::{Statement, fill};
+use crate::text::{quote_ident, quote_literal};
+
+/// Several rows may have one id, unless it's a real key.
+const MOST_CANDIDATES: u32 = 10_000;
+
+/// A way from a saved job to its row.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::queue::act) enum Lookup {
+    Place,
+    /// By the key's columns, or else by the id.
+    Key,
+}
+
+/// The pieces of `undo/restore.sql` that depend on whether the give-up has moved the jobs, or updated them.
+struct WayBack {
+    action: ActionSql,
+    locked: String,
+    returning: String,
+    /// The rows that count the changes, and those that have the numbers of the restored jobs.
+    changed: &'static str,
+    restored: &'static str,
+}
+
+impl WayBack {
+    fn by_moving(undo: &UndoSql) -> Self {
+        Self {
+            action: ActionSql { with_list: Some(undo.with_list.clone()), ..ActionSql::default() },
+            locked: undo.locks.as_ref().map_or_else(|| "t".to_owned(), |other| format!("t, {other}")),
+            returning: String::new(),
+            changed: "freed",
+            restored: "target",
+        }
+    }
+}
+
+impl LibraryBuilder<'_> {
+    /// The profile's own way back, unless its give-up only updates the job's row.
+    fn moving_undo(&self) -> Option<&UndoSql> {
+        self.l.undo.as_ref().filter(|_| self.l.give_up.set.is_none())
+    }
+
+    /// A text of a SQL_ASCII database may not be valid UTF-8, so it's saved in hexadecimal.
+    fn to_saved(self, text: &str) -> String {
+        match self.types.is_sql_ascii {
+            true => format!("encode(convert_to({text}, 'SQL_ASCII'), 'hex')"),
+            false => text.to_owned(),
+        }
+    }
+
+    fn as_written(self, saved: &str) -> String {
+        match self.types.is_sql_ascii {
+            true => format!("convert_from(decode({saved}, 'hex'), 'SQL_ASCII')"),
+            false => format!("({saved})"),
+        }
+    }
+
+    /// The give-up of [`LibraryBuilder::change`], which also returns what its undo needs.
+    pub(in crate::queue::act) fn give_up_saving(&self, case: ActionCase, plan: &UndoPlan) -> Statement {
+        let was = match self.moving_undo() {
+            Some(undo) => undo.save.clone(),
+            None => {
+                let pair = |column: &SavedColumn| {
+                    format!("{}, {}", quote_literal(&column.name), self.saved_value(column))
+                };
+                format!("json_build_object({})", Vec::from_iter(plan.written.iter().map(pair)).join(", "))
+            }
+        };
+        let id = self.l.case(case).id_after.as_deref().unwrap_or("t.pgwake_id");
+        let id = self.to_saved(&format!("({id})::text"));
+        let (jobs, returning) = if self.l.case(case).set.is_some() {
+            let key: Vec<String> = plan.key.iter().map(|column| self.saved_value(column)).collect();
+            (
+                fill!("undo/updated_jobs.sql", id = id, was = was),
+                fill!("undo/updated_row.sql", key = key.join(", ")),
+            )
+        } else {
+            (fill!("undo/moved_jobs.sql", id = id, was = was), String::new())
+        };
+        let batch =
+            fill!("undo/saved_batch.sql", were_running = case == ActionCase::GiveUpRunning, jobs = jobs);
+        self.change(case, &returning, &format!(",\n       {batch}"))
+    }
+
+    fn saved_value(&self, column: &SavedColumn) -> String {
+        let name = quote_ident(&column.name);
+        // As text, a time would depend on the session's DateStyle.
+        let text = if column.is_time {
+            format!("to_json(t.{name}) #>> '{{}}'")
+        } else {
+            format!("t.{name}::text")
+        };
+        self.to_saved(&text)
+    }
+
+    /// Where given-up jobs are.
+    fn given_up_source(&self) -> RowSource {
+        let moved_to = self.moving_undo().and(self.l.sources(JobState::Failed).first());
+        moved_to.cloned().unwrap_or_default()
+    }
+
+    /// The row that a give-up has written. It may be in a table beside the job's.
+    fn written_row(&self) -> &str {
+        self.moving_undo().and_then(|undo| undo.locks.as_deref()).unwrap_or("t")
+    }
+
+    fn given_up_version(&self) -> String {
+        format!("{VERSION} || ' ' || {}.xmin::text", self.written_row())
+    }
+
+    /// `None` if the profile has no state for such jobs.
+    fn is_still_given_up(&self) -> Option<String> {
+        let mut conditions = Vec::new();
+        for source in
+            [JobState::Failed, JobState::Cancelled].iter().flat_map(|state| self.l.sources(*state))
+        {
+            if source.from == self.given_up_source().from {
+                conditions.push(self.is(source));
+            }
+        }
+        (!conditions.is_empty()).then(|| format!("coalesce({}, false)", conditions.join(" or ")))
+    }
+
+    /// The hash of a `RowMark`. It doesn't depend on the session's time zone.
+    fn values_hash(&self, plan: &UndoPlan) -> String {
+        let mut values = Vec::new();
+        for column in &plan.compared {
+            let name = quote_ident(&column.name);
+            values.push(if column.is_time { exactly(&format!("t.{name}")) } else { format!("t.{name}") });
+        }
+        if self.moving_undo().is_some() {
+            let error = self.l.job.error.as_deref().unwrap_or("null");
+            let ended = self.ended(JobState::Failed);
+            values.extend([self.id(), format!("({error})::text"), exactly(&ended)]);
+        }
+        format!("left(md5(row({})::text), 20)", values.join(", "))
+    }
+
+    pub(in crate::queue::act) fn candidates(&self, plan: &UndoPlan, lookup: Lookup) -> Statement {
+        // Without the fence, the planner may read a table whose key has no index once, instead of once for each job.
+        let fence = if lookup == Lookup::Key && !plan.key.is_empty() { "" } else { " offset 0" };
+        Statement::new(&fill!(
+            "undo/candidates.sql",
+            written_row = self.written_row(),
+            values_hash = self.values_hash(plan),
+            is_given_up = self.is_still_given_up().unwrap_or_else(|| "true".to_owned()),
+            version = self.given_up_version(),
+            from = self.from(&self.given_up_source()),
+            is_job = self.is_saved_job(plan, lookup),
+            fence = fence,
+            most = MOST_CANDIDATES,
+        ))
+    }
+
+    /// The condition that the row `t` may be that of `pgwake_job`.
+    fn is_saved_job(&self, plan: &UndoPlan, lookup: Lookup) -> String {
+        if lookup == Lookup::Place {
+            return "t.ctid = (pgwake_job #>> '{left,place}')::tid and t.tableoid = (pgwake_job #>> '{left,table}')::oid"
+                .to_owned();
+        }
+        if plan.key.is_empty() {
+            return self.by_id_in(&self.given_up_source(), self.as_written("pgwake_job ->> 'id'"));
+        }
+        let mut conditions = Vec::new();
+        for (at, column) in plan.key.iter().enumerate() {
+            let value = self.as_written(&format!("pgwake_job -> 'key' ->> {at}"));
+            conditions.push(format!("t.{} = {value}::{}", quote_ident(&column.name), column.type_name));
+        }
+        conditions.join(" and ")
+    }
+
+    pub(in crate::queue::act) fn restore(&self, plan: &UndoPlan) -> Statement {
+        let way = match self.moving_undo() {
+            Some(undo) => WayBack::by_moving(undo),
+            None => self.way_back_by_update(plan),
+        };
+        let restore = fill!(
+            "undo/restore.sql",
+            columns = self.target_columns(),
+            from = self.from(&self.given_up_source()),
+            version = self.given_up_version(),
+            locked = way.locked,
+            freed = self.apply(&way.action, &way.returning),
+            noted = self.note(ActionCase::Retry, &way.action),
+            woke = self.wake_ups(JobAction::Retry),
+            changed = way.changed,
+            restored = way.restored,
+            path = self.library_path(),
+        );
+        let mut parameters = OF_ACTIONS;
+        parameters[0] = SAVED_JOBS;
+        Statement::numbered(&parameters, &restore)
+    }
+
+    fn way_back_by_update(&self, plan: &UndoPlan) -> WayBack {
+        let items: Vec<String> = plan.written.iter().map(|column| self.restoring(column)).collect();
+        // A trigger may skip the update, or keep the state.
+        let is_kept = self.is_still_given_up().unwrap_or_else(|| "false".to_owned());
+        WayBack {
+            action: ActionSql { set: Some(items.join(",\n    ")), ..ActionSql::default() },
+            locked: "t".to_owned(),
+            returning: format!(", g.pgwake_n, {is_kept} as is_kept"),
+            changed: "freed where not is_kept",
+            restored: "freed where not is_kept",
+        }
+    }
+
+    /// A column that wasn't saved stays, as after a change of the profile.
+    fn restoring(&self, column: &SavedColumn) -> String {
+        let name = quote_ident(&column.name);
+        let key = quote_literal(&column.name);
+        let value = self.as_written(&format!("g.pgwake_was ->> {key}"));
+        format!(
+            "{name} = case when g.pgwake_was ? {key} then {value}::{} else t.{name} end",
+            column.type_name
+        )
+    }
+}
+
+/// A time as bytes, which no setting changes.
+fn exactly(time: &str) -> String {
+    format!("encode(float8send(date_part('epoch', {time})), 'hex')")
+}

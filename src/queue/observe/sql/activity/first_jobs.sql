@@ -1,0 +1,8 @@
+select case when length(f.id) <= {longest_id} then f.id end as id, f.attempts,
+       date_part('epoch', now()) - date_part('epoch', {now} - f.due) as due,
+       {took}
+from (
+  {sources}
+) f(id, due, attempts)
+order by f.due
+limit {LIMIT}

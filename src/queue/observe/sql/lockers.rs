@@ -1,0 +1,60 @@
+//! The statements that find the transactions that have jobs' rows locked.
+
+use crate::model::JobState;
+use crate::postgres::raw_text;
+use crate::queue::plans::MissingFigures;
+use crate::queue::sql::{ID, LibraryBuilder, NAME};
+use crate::queue::statement::parameters::{LIMIT, WANTED_ID};
+use crate::queue::statement::{Statement, fill};
+
+impl LibraryBuilder<'_> {
+    pub(super) fn job_lockers(&self) -> Statement {
+        lockers_of(&format!(
+            "select t.xmax as x from {} t where {}",
+            self.p.relation(),
+            self.by_id(WANTED_ID)
+        ))
+    }
+
+    /// Finds the transactions that have locked any of the first `LIMIT` ready jobs.
+    pub(super) fn locked_rows(&self, missing: &MissingFigures) -> Statement {
+        let sources = self.l.sources(JobState::Ready).iter().filter(|source| source.from.is_none());
+        let mut job = String::new();
+        if self.l.holds_by_lock {
+            let (id, kind) = (self.types.excerpt(&self.id(), ID), self.types.excerpt(&self.kind(), NAME));
+            job = format!(", coalesce({id}, '') as job_id, coalesce({kind}, '') as job_kind");
+        }
+        let first = |source| {
+            let (rows, order) = (self.rows(source), self.order_by(source, JobState::Ready, missing));
+            format!("(select t.xmax as x{job} from {rows}{order} limit {LIMIT})")
+        };
+        let firsts: Vec<String> = sources.map(first).collect();
+        if firsts.is_empty() || missing.lacks_state(JobState::Ready) {
+            return Statement::default();
+        }
+        let due = firsts.join("\n  union all ");
+        if self.l.holds_by_lock { holders_of(&due) } else { lockers_of(&due) }
+    }
+}
+
+/// `due` selects the rows' `xmax` as `x`.
+pub(super) fn lockers_of(due: &str) -> Statement {
+    lockers_with(due, "", "")
+}
+
+/// Also returns each transaction's jobs. `due` selects `x`, `job_id` and `job_kind`.
+fn holders_of(due: &str) -> Statement {
+    let columns = fill!("lockers/holder_columns.sql", role_name = raw_text("a.usename::text", NAME));
+    lockers_with(due, &fill!("lockers/held_jobs.sql"), &columns)
+}
+
+fn lockers_with(due: &str, sums: &str, columns: &str) -> Statement {
+    Statement::new(&fill!(
+        "lockers/lockers.sql",
+        due = due,
+        sums = sums,
+        prepared = raw_text("p.gid", NAME),
+        application = raw_text("coalesce(a.application_name, p.owner::text)", NAME),
+        columns = columns,
+    ))
+}

@@ -1,0 +1,3 @@
+,
+       h.ids, h.kinds, coalesce(a.xact_start, p.prepared) as since, a.backend_start, {role_name} as role_name,
+       coalesce(a.query_start < now() - interval '15 s', false) as is_silent

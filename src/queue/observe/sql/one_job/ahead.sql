@@ -1,0 +1,3 @@
+select count(*) as jobs from (select * from (
+{earlier}
+) a limit {LIMIT}) capped

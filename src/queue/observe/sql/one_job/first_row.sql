@@ -1,0 +1,3 @@
+select * from (
+{selects}
+) one limit 1

@@ -1,0 +1,131 @@
+//! Puts pieces of SQL into a skeleton.
+
+use std::fmt::{Display, Write};
+
+use super::parameters::Parameter;
+
+/// `fill!("claim.sql", table = relation)` is the SQL of that file, without its comments. It only compiles if the file
+/// has exactly these pieces, and otherwise only parameters. Nothing is replaced inside a piece, which may be a profile's.
+macro_rules! fill {
+    ($file:literal $(, $name:ident = $piece:expr)* $(,)?) => {{
+        const SKELETON: &str = include_str!($file);
+        const _: () = assert!(
+            $crate::queue::statement::fits(SKELETON, &[$(stringify!($name)),*]),
+            concat!($file, " has an unknown placeholder, or lacks a piece")
+        );
+        $crate::queue::statement::fill_in(SKELETON, &[$((stringify!($name), &$piece)),*])
+    }};
+}
+pub(in crate::queue) use fill;
+
+pub(in crate::queue) fn fill_in(skeleton: &str, pieces: &[(&str, &dyn Display)]) -> String {
+    let mut sql = String::new();
+    for line in skeleton.lines() {
+        if line.trim_ascii_start().starts_with("--") {
+            continue;
+        }
+        if !sql.is_empty() {
+            sql.push('\n');
+        }
+        let mut rest = line;
+        while let Some(at) = rest.find('{') {
+            sql += &rest[..at];
+            rest = &rest[at..];
+            let Some(name) = placeholder(rest.as_bytes()) else {
+                sql.push('{');
+                rest = &rest[1..];
+                continue;
+            };
+            if let Some((_, piece)) = pieces.iter().find(|(known, _)| known.as_bytes() == name) {
+                let _ = write!(sql, "{piece}");
+            } else if let Some(parameter) = parameter_named(name) {
+                let _ = write!(sql, "{parameter}");
+            }
+            rest = &rest[name.len() + "{}".len()..];
+        }
+        sql += rest;
+    }
+    sql
+}
+
+/// Whether each placeholder is a piece or a parameter, and each piece has a placeholder.
+pub(in crate::queue) const fn fits(skeleton: &str, pieces: &[&str]) -> bool {
+    let mut used = 0_u64;
+    let mut rest = skeleton.as_bytes();
+    while let [first, after @ ..] = rest {
+        if *first == b'{'
+            && let Some(name) = placeholder(rest)
+        {
+            match position(name, pieces) {
+                Some(at) => used |= 1 << at,
+                None if parameter_named(name).is_some() => {}
+                None => return false,
+            }
+        }
+        rest = after;
+    }
+    used.count_ones() as usize == pieces.len()
+}
+
+/// The name in the `{name}` at the start. Other braces are SQL's own, as in `'{a,b}'`.
+const fn placeholder(sql: &[u8]) -> Option<&[u8]> {
+    let [b'{', inside @ ..] = sql else { return None };
+    let mut length = 0;
+    while length < inside.len() && (inside[length].is_ascii_alphabetic() || inside[length] == b'_') {
+        length += 1;
+    }
+    match inside.split_at(length) {
+        (name @ [_, ..], [b'}', ..]) => Some(name),
+        _ => None,
+    }
+}
+
+const fn parameter_named(name: &[u8]) -> Option<Parameter> {
+    match position(name, Parameter::NAMES) {
+        Some(at) => Parameter::at(at),
+        None => None,
+    }
+}
+
+/// The standard library can't search at compile time.
+const fn position(name: &[u8], names: &[&str]) -> Option<usize> {
+    let mut at = 0;
+    while at < names.len() {
+        let known = names[at].as_bytes();
+        let mut same = 0;
+        while known.len() == name.len() && same < name.len() && known[same] == name[same] {
+            same += 1;
+        }
+        if same == name.len() {
+            return Some(at);
+        }
+        at += 1;
+    }
+    None
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::queue::statement::parameters::LIMIT;
+
+    const SKELETON: &str =
+        "-- Why.\nselect '{}', '{a,b}', {columns}\n  -- Why not.\nfrom {table} limit {LIMIT}\n";
+
+    #[test]
+    fn a_piece_stays_as_it_is_and_comments_go() {
+        let sql = fill_in(SKELETON, &[("columns", &"'{table}\n-- {LIMIT}'"), ("table", &"jobs")]);
+        assert_eq!(
+            sql,
+            format!("select '{{}}', '{{a,b}}', '{{table}}\n-- {{LIMIT}}'\nfrom jobs limit {LIMIT}")
+        );
+    }
+
+    #[test]
+    fn a_skeleton_fits_only_its_own_pieces() {
+        assert!(fits(SKELETON, &["table", "columns"]));
+        assert!(!fits(SKELETON, &["table"]));
+        assert!(!fits(SKELETON, &["table", "columns", "order"]));
+        assert!(!fits("limit {LIMITS}", &[]));
+    }
+}

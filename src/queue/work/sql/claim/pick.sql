@@ -1,0 +1,3 @@
+select r.id::text as id from (
+  {rows}
+) r

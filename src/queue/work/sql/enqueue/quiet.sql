@@ -1,0 +1,4 @@
+with added as (
+  {insert}
+)
+select id from added where {usual_path}
