@@ -201,7 +201,7 @@ impl Queue {
         if self.channel().is_none() {
             return Some("this queue has no wake-up channel".to_owned());
         }
-        let payload = self.inner.library.manual_wake_payload();
+        let payload = &self.inner.description.wake_payload;
         let library = self.profile().library_name().filter(|_| payload.is_none())?;
         Some(format!(
             "{library} workers expect a wake-up to name a job or a queue, so pgwake can't send one"

@@ -2,7 +2,6 @@
 
 use crate::queue::Queue;
 use crate::queue::profile::ActionCase;
-use crate::text::assigned_columns;
 
 pub(crate) struct Changes {
     /// The parts of the statements that write, or that decide what's written.
@@ -19,15 +18,14 @@ impl Queue {
         let mut parts = Vec::new();
         let mut columns = self.profile().changed_columns();
         let mut has_only_columns = self.profile().library.is_none() && !self.profile().is_hand_written();
-        for action in
-            ActionCase::ALL.map(|case| self.case(case)).into_iter().filter(|action| action.is_offered())
-        {
+        for case in ActionCase::ALL.into_iter().filter(|case| self.case(*case).is_offered()) {
+            let action = self.case(case);
             // Every action locks its jobs.
             parts.push(format!("update {}", self.profile().relation()));
             parts.extend(action.set.clone());
             parts.extend(action.with_list.as_deref().map(locking));
             parts.extend(action.skip.iter().map(|rule| rule.when.clone()));
-            columns.extend(assigned_columns(action.set.as_deref().unwrap_or_default()));
+            columns.extend_from_slice(&self.inner.description.action(case).columns);
             has_only_columns &= action.set.is_some();
         }
         parts.extend(library.undo.iter().map(|undo| locking(&undo.with_list)));

@@ -16,7 +16,7 @@ use crate::queue::profile::ActionCase;
 use crate::queue::sql::IdForm;
 use crate::queue::statement::Named;
 use crate::queue::statement::parameters::{SAVED_JOBS, VERSIONS};
-use crate::text::{assigned_columns, clean, columns_of_row, quote_ident};
+use crate::text::clean;
 
 /// $1 the table.
 const COLUMNS: &str = "\
@@ -66,16 +66,7 @@ impl Queue {
     }
 
     fn writes_time(&self, case: ActionCase) -> bool {
-        let action = self.case(case);
-        let sql = action
-            .set
-            .as_ref()
-            .or(action.with_list.as_ref())
-            .map(|sql| sql.to_lowercase())
-            .unwrap_or_default();
-        ["now()", "current_timestamp", "localtimestamp", "clock_timestamp()"]
-            .iter()
-            .any(|clock| sql.contains(clock))
+        self.inner.description.action(case).writes_time
     }
 
     pub(crate) async fn identity(&self, session: &Session) -> Result<TableIdentity, Error> {
@@ -113,7 +104,7 @@ impl Queue {
         }
         let mut written = Vec::new();
         for case in ActionCase::ALL.into_iter().filter(|case| case.action() == JobAction::GiveUp) {
-            written.extend(assigned_columns(self.case(case).set.as_deref().unwrap_or_default()));
+            written.extend_from_slice(&self.inner.description.action(case).columns);
         }
         let columns = saved.cloned().unwrap_or_else(|| self.undo_columns(&all, &written));
         let named = |names: &[String]| -> Vec<SavedColumn> {
@@ -146,24 +137,18 @@ impl Queue {
     }
 
     fn undo_columns(&self, all: &[SavedColumn], written: &[String]) -> UndoColumns {
-        let job = &self.inner.library.job;
-        let is_read_by = |column: &SavedColumn, sql: &str| {
-            columns_of_row(sql)
-                .iter()
-                .any(|name| *name == column.name || *name == quote_ident(&column.name))
-        };
+        let read = &self.inner.description.columns;
         // A library's `by_id` knows its indexes. And an id may be worked out from a payload, which no file may hold.
         let is_plain_key = self.inner.description.id.form == IdForm::Key;
         let has_key_columns = self.profile().is_of_application() && is_plain_key;
-        // A worker's result changes the first three, even if it writes the same state. A newer job may take the last.
-        let results = [&job.attempts, &job.error, &job.finished_at, &job.key];
         let mut columns = UndoColumns::default();
         for column in all {
-            let is_key = is_read_by(column, &job.id);
+            let is_key = read.of_id.contains(&column.name);
             if is_key && has_key_columns {
                 columns.key.push(column.name.clone());
             }
-            let is_result = results.iter().copied().flatten().any(|sql| is_read_by(column, sql));
+            // A newer job may take the key.
+            let is_result = read.of_result.contains(&column.name) || read.of_key.contains(&column.name);
             if is_key || is_result || written.contains(&column.name) || self.has_no_key() {
                 columns.compared.push(column.name.clone());
             }

@@ -28,12 +28,6 @@ pub(super) struct Column {
 }
 
 impl Column {
-    /// Whether this SQL names it.
-    pub(super) fn is_in(&self, sql: &str) -> bool {
-        let ends_name = |rest: &str| !rest.starts_with(|c: char| c.is_alphanumeric() || c == '_');
-        sql.replace('"', "").split(&format!("t.{}", self.name)).skip(1).any(ends_name)
-    }
-
     /// Its text in a row `t` that may lack it. A subquery can pass on the job table's row as JSON, in `pgwake_row`.
     pub(super) fn text_elsewhere(&self) -> String {
         let name = quote_literal(&self.name);

@@ -111,7 +111,7 @@ impl LibraryBuilder<'_> {
     fn has_place_for(&self, fact: Fact) -> bool {
         let job = &self.l.job;
         match fact {
-            Fact::Jobs(state) => self.l.sources(state).iter().any(|source| source.condition != "false"),
+            Fact::Jobs(state) => self.description.sources.has_state(state),
             Fact::Failures => {
                 self.has_place_for(Fact::Jobs(JobState::Failed)) && self.l.deletes_failed.is_none()
             }
@@ -173,9 +173,10 @@ impl LibraryBuilder<'_> {
             Fact::Error
                 if matches!(state, JobState::Ready | JobState::Scheduled) && self.p.library.is_some() =>
             {
-                let may_have_failed = match job.has_failed.as_deref()? {
-                    "false" => format!("({}) > 0", job.attempts.as_ref()?),
-                    _ => self.has_failed_in(state)?,
+                job.has_failed.as_ref()?;
+                let may_have_failed = match self.description.denies_failed_attempts {
+                    true => format!("({}) > 0", job.attempts.as_ref()?),
+                    false => self.has_failed_in(state)?,
                 };
                 Some(format!("{may_have_failed} and {}", self.where_null(job.error.as_ref()?)?))
             }

@@ -2,7 +2,7 @@
 
 use tokio_postgres::types::Type;
 
-use crate::model::{JobState, SlowClaims};
+use crate::model::SlowClaims;
 use crate::postgres::{Error, Param, Session, column, raw_text};
 use crate::queue::Queue;
 use crate::queue::statement::fill;
@@ -31,12 +31,7 @@ impl Queue {
             names.extend(profile.library_name().map(str::to_owned));
             names.extend(Some(profile.schema.clone()).filter(|schema| schema != "public"));
         }
-        for source in self.inner.library.sources(JobState::Ready) {
-            let first_table = source.from.as_deref().and_then(|from| from.split_whitespace().next());
-            names.extend(
-                first_table.and_then(|name| Some(name.rsplit_once('.')?.1.trim_matches('"').to_owned())),
-            );
-        }
+        names.extend_from_slice(&self.inner.description.sources.tables_of_ready_jobs);
         names
     }
 }

@@ -47,8 +47,9 @@ impl Queue {
             to.keep_states(states);
         }
         let mut columns = self.columns_to_choose_by(session).await?;
-        let payload = self.builder().searched_texts().concat();
-        let is_denied = columns.iter().any(|column| !column.is_readable && column.is_in(&payload));
+        let of_payload = &self.inner.description.columns.of_payload;
+        let is_denied =
+            columns.iter().any(|column| !column.is_readable && of_payload.contains(&column.name));
         let reads_payload = !is_denied && self.lack_of(Fact::Payload).is_none();
         columns.retain(|column| column.is_readable);
         for term in &terms {
@@ -128,9 +129,9 @@ impl Writer<'_> {
             singular(word),
         );
         // Attempts and the like would match every small number.
-        let known = self.queue.inner.sql.job_with_payload.text();
-        let key = self.queue.inner.library.job.key.as_deref().unwrap_or_default();
-        for column in self.columns.iter().filter(|it| it.is_plain && (!it.is_in(known) || it.is_in(key))) {
+        let read = &self.queue.inner.description.columns;
+        let is_searched = |name: &String| !read.of_page.contains(name) || read.of_key.contains(name);
+        for column in self.columns.iter().filter(|it| it.is_plain && is_searched(&it.name)) {
             let test = self.equals(&format!("t.{}", quote_ident(&column.name)), &value);
             self.ways.in_job_table.push(test);
         }
@@ -256,9 +257,9 @@ impl Writer<'_> {
         self.in_payload(&Sought::field(&[], name, &value));
         let Some((path, field)) = name.rsplit_once('.') else { return };
         let parents: Vec<&str> = path.split('.').collect();
-        let payload = self.queue.builder().searched_texts().concat();
+        let of_payload = &self.queue.inner.description.columns.of_payload;
         let starts_at_root = is_one_of(parents[0], "payload $")
-            || self.columns.iter().any(|it| it.name == parents[0] && it.is_in(&payload));
+            || self.columns.iter().any(|it| it.name == parents[0] && of_payload.contains(&it.name));
         self.in_payload(&Sought::field(&parents[usize::from(starts_at_root)..], field, &value));
     }
 

@@ -50,7 +50,7 @@ impl<'a> LibraryBuilder<'a> {
 
     /// Whether the source's rows are those of the job table.
     pub(in crate::queue) fn is_in_job_table(&self, source: &RowSource) -> bool {
-        self.description.origin(source) != Origin::Elsewhere
+        self.description.sources.origin(source) != Origin::Elsewhere
     }
 
     /// The condition for the source's rows, limited to the chosen queue.

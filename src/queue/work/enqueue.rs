@@ -40,8 +40,7 @@ impl Queue {
 
     /// Sends one wake-up. `false` if that isn't possible: see [`Queue::wake_refusal`].
     pub async fn wake(&self, session: &Session) -> Result<bool, Error> {
-        let (Some(channel), Some(payload)) = (self.channel(), self.inner.library.manual_wake_payload())
-        else {
+        let (Some(channel), Some(payload)) = (self.channel(), &self.inner.description.wake_payload) else {
             return Ok(false);
         };
         let sql = format!("select pg_notify($1, ({payload})::text)");

@@ -164,7 +164,7 @@ impl LibraryBuilder<'_> {
         let channel = self.l.wake_on.clone().or_else(|| self.p.wake_channel_sql());
         // In a library without queue names, each job type may have its own workers.
         let is_by_type = self.p.library.is_some() && self.l.job.queue.is_none();
-        let queue = match is_by_type && self.l.manual_wake_payload().is_none() {
+        let queue = match is_by_type && self.description.wake_payload.is_none() {
             true => "g.pgwake_kind",
             false => "g.pgwake_queue",
         };

@@ -19,9 +19,8 @@ impl LibraryBuilder<'_> {
         let (shown, table) = (self.shown_job(), self.p.relation());
         let mut in_other_tables = String::new();
         for source in JobState::ALL.iter().flat_map(|state| self.l.sources(*state)) {
-            let from = self.from(source);
-            if !from.contains(&table) {
-                let has_id = self.by_id_in(source, id);
+            if !self.description.sources.has_job_table(source) {
+                let (from, has_id) = (self.from(source), self.by_id_in(source, id));
                 in_other_tables += &format!(
                     "\n(select {shown}, false as is_shared from {from} where {has_id} limit 1)\nunion all"
                 );

@@ -82,7 +82,7 @@ impl LibraryBuilder<'_> {
         let (kind, holder) = (self.kind(), &self.l.lease.holder);
         let (only, id, error) = (self.kind_alone(), self.id(), self.error());
         let added = self.finite(self.l.job.created_at.as_ref());
-        let has_all_columns = self.description.origin(source) == Origin::JobTable;
+        let has_all_columns = self.description.sources.origin(source) == Origin::JobTable;
         let columns = if has_all_columns { &additions.in_job_table } else { &additions.elsewhere };
         let has_text = format!("strpos(lower(concat_ws(' ', {kind}, ({error})::text)), lower({TEXT})) > 0");
         let mut tests = vec![

@@ -56,10 +56,10 @@ impl LibraryBuilder<'_> {
         fill!("pages/of_join.sql", from = from, pages = pages, on_page = on_page, is = is, most = PAGE_ROWS)
     }
 
-    /// The server would convert the present to the table's time zone again for each row.
-    pub(super) fn with_one_now(&self, sql: &str) -> String {
-        let now = self.l.now();
-        if self.l.zone.is_some() { sql.replace(&now, &format!("(select {now})")) } else { sql.to_owned() }
+    /// The builder for a read of whole pages.
+    pub(super) fn for_pages(&self) -> Self {
+        let one_now = self.description.one_now.as_ref();
+        Self { l: one_now.map_or(self.l, |one_now| &one_now.library), ..*self }
     }
 
     /// The pages of the `LIMIT` newest rows by key. Where finished jobs are deleted, workers are at the oldest ones, so

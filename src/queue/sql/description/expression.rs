@@ -1,6 +1,8 @@
-//! Whether an expression over the row `t` is nothing but a column.
+//! What one expression over the row `t` is made of.
 
-use crate::text::quote_ident;
+use std::collections::BTreeSet;
+
+use crate::text::{columns_of_row, quote_ident};
 
 /// What follows `t.`, without quotes. It names no column if the expression goes on, so look it up in the catalog.
 pub(in crate::queue) fn column_name(sql: &str) -> Option<&str> {
@@ -22,4 +24,23 @@ pub(super) fn bytes_behind<'a>(sql: &'a str, columns: &[String]) -> Option<&'a s
     let converted = sql.strip_prefix("convert_from(").and_then(|rest| rest.strip_suffix(", 'UTF8')"));
     let column = converted.unwrap_or(sql);
     is_one_of(column, columns).then_some(column)
+}
+
+/// The names of the columns of the row `t` that these expressions read.
+pub(super) fn columns_read<'a>(expressions: impl IntoIterator<Item = &'a String>) -> BTreeSet<String> {
+    let mut names = BTreeSet::new();
+    for sql in expressions {
+        for spelling in columns_of_row(sql) {
+            names.insert(match spelling.strip_prefix('"').and_then(|name| name.strip_suffix('"')) {
+                Some(quoted) => quoted.replace("\"\"", "\""),
+                None => spelling.to_owned(),
+            });
+        }
+    }
+    names
+}
+
+/// A profile says with this that no row meets a condition.
+pub(super) fn is_never(condition: &str) -> bool {
+    condition == "false"
 }

@@ -1,24 +1,33 @@
 //! What a profile's expressions say about its table. They're examined here, once, when the queue is opened.
 
+mod action;
+mod columns;
 mod expression;
 mod id;
 mod job_type;
+mod one_now;
+mod sources;
 
-use std::collections::BTreeMap;
-
-use self::expression::{bytes_behind, is_one_of, is_sortable_column};
+use self::action::Action;
+use self::columns::Columns;
+use self::expression::{bytes_behind, is_never, is_one_of, is_sortable_column};
 use self::id::JobId;
 use self::job_type::JobType;
+use self::one_now::OneNow;
+use self::sources::Sources;
 use super::Types;
-use crate::queue::profile::{Library, Profile, RowSource};
+use crate::queue::profile::{ActionCase, Library, Profile};
 
 pub(in crate::queue) use self::expression::column_name;
 pub(in crate::queue) use self::id::Form as IdForm;
+pub(in crate::queue) use self::sources::Origin;
 
 #[derive(Clone, Debug)]
 pub(in crate::queue) struct Description {
     pub id: JobId,
     pub job_type: JobType,
+    pub columns: Columns,
+    pub sources: Sources,
     /// The payload's column, if that has bytes. A profile's own `convert_from` would fail on a binary value.
     pub payload_bytes: Option<String>,
     /// The name of the payload's column.
@@ -33,32 +42,14 @@ pub(in crate::queue) struct Description {
     pub has_schedules_in_old_jobs: bool,
     /// For each of the profile's histories: whether it tells a job's last failure from one that is retried.
     pub histories_tell_deaths: Vec<bool>,
-    /// By the FROM list of a row source.
-    origins: BTreeMap<String, Origin>,
+    /// Whether the profile says that no waiting job shows a failed attempt.
+    pub denies_failed_attempts: bool,
+    /// The payload of a wake-up that is sent by hand. `None` if workers expect it to name a job or a queue.
+    pub wake_payload: Option<String>,
+    pub one_now: Option<OneNow>,
+    /// In the order of [`ActionCase::ALL`].
+    actions: [Action; ActionCase::ALL.len()],
     not_null: Vec<String>,
-}
-
-/// What `t` is in a row source.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::queue) enum Origin {
-    /// The job table itself, perhaps joined with others.
-    JobTable,
-    /// A subquery on the job table, which may pass on only some of its columns.
-    Subquery,
-    Elsewhere,
-}
-
-impl Origin {
-    fn of(from: &str, relation: &str) -> Self {
-        let ends_alias = |rest: &str| !rest.starts_with(|c: char| c.is_alphanumeric() || c == '_');
-        if !from.split(&format!("{relation} t")).skip(1).any(ends_alias) {
-            Self::Elsewhere
-        } else if from.trim_start().starts_with('(') {
-            Self::Subquery
-        } else {
-            Self::JobTable
-        }
-    }
 }
 
 impl Description {
@@ -77,14 +68,6 @@ impl Description {
         for history in &library.history {
             histories_tell_deaths.push(!history.has_retries || history.select.contains("'retried'"));
         }
-        let relation = profile.relation();
-        let mut origins = BTreeMap::new();
-        let moved = library.mover.iter().flat_map(|mover| &mover.rows);
-        for source in library.states.values().flatten().chain(moved) {
-            if let Some(from) = &source.from {
-                origins.insert(from.clone(), Origin::of(from, &relation));
-            }
-        }
         let payload = job.payload.as_deref();
         let recurring = library.recurring.first();
         Self {
@@ -99,34 +82,21 @@ impl Description {
             job_type,
             sortable_times,
             histories_tell_deaths,
-            origins,
+            columns: Columns::of(library),
+            sources: Sources::of(library, &profile.relation()),
+            denies_failed_attempts: job.has_failed.as_deref().is_some_and(is_never),
+            wake_payload: library.manual_wake_payload().map(str::to_owned),
+            one_now: OneNow::of(library),
+            actions: ActionCase::ALL.map(|case| Action::of(library.case(case))),
         }
     }
 
-    pub(in crate::queue) fn origin(&self, source: &RowSource) -> Origin {
-        let Some(from) = &source.from else { return Origin::JobTable };
-        self.origins.get(from).copied().unwrap_or(Origin::Elsewhere)
+    pub(in crate::queue) fn action(&self, case: ActionCase) -> &Action {
+        &self.actions[case as usize]
     }
 
     /// Whether an expression is nothing but a column that is never null.
     pub(in crate::queue) fn is_never_null(&self, sql: &str) -> bool {
         is_one_of(sql, &self.not_null)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_row_source_is_in_the_job_table_only_if_t_is_its_alias() {
-        for (from, origin) in [
-            ("app.jobs t", Origin::JobTable),
-            ("app.runs r join app.jobs t on t.id = r.job", Origin::JobTable),
-            (" (select t.id from app.jobs t) t", Origin::Subquery),
-            ("app.failed t join app.jobs t2 on t2.id = t.job", Origin::Elsewhere),
-        ] {
-            assert_eq!(Origin::of(from, "app.jobs"), origin, "{from}");
-        }
     }
 }

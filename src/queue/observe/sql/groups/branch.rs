@@ -82,7 +82,7 @@ impl Member<'_> {
 }
 
 pub(super) struct Branch<'a> {
-    pub builder: &'a LibraryBuilder<'a>,
+    pub builder: LibraryBuilder<'a>,
     pub question: &'a Question,
     pub of: GroupsOf<'a>,
     /// Several only if they're read by the pages of the job table.
@@ -174,15 +174,21 @@ impl Branch<'_> {
             rows = format!("select r.*, {error} as error from ({rows}) r offset 0");
         }
         let results = COLUMNS.map(|(name, _)| levels.results.get(name).map_or("null", String::as_str));
-        let select = fill!(
+        fill!(
             "branch.sql",
             results = results.join(","),
             ranges = ranges,
             keys_and_sums = [levels.keys, levels.sums].concat().join(", "),
             rows = rows,
             group_by = group_by,
-        );
-        if self.is_by_pages() { self.builder.with_one_now(&select) } else { select }
+        )
+    }
+
+    fn now(&self) -> String {
+        match &self.builder.description.one_now {
+            Some(one_now) if self.is_by_pages() => one_now.now.clone(),
+            _ => self.builder.l.now(),
+        }
     }
 
     /// One expression for the rows of all members. It's null for those that have none.
@@ -214,7 +220,7 @@ impl Branch<'_> {
                 format!("{from} where {is}{also}{order} {limit}")
             }
             Rows::First(_) => {
-                let lists = LibraryBuilder { placed: self.of.missing.placed(), ..*builder };
+                let lists = LibraryBuilder { placed: self.of.missing.placed(), ..builder };
                 let order = lists.order_by(source, wanted.state, self.of.missing);
                 format!("{}{also}{order} {limit}", lists.rows(source))
             }
@@ -321,7 +327,7 @@ impl Branch<'_> {
         let id = &builder.l.job.id;
         // Such a due time may take a lookup, so only the first job has to give it.
         let is_by_id = |it: Member<'_>| {
-            let is_ordered_by_id = it.source.order.as_ref().is_some_and(|order| order.ends_with(id));
+            let is_ordered_by_id = builder.description.sources.is_ordered_by_id(it.source);
             waits(it) && is_ordered_by_id && it.source.from.is_none() && builder.description.id.is_whole
         };
         let mut firsts = Vec::new();
@@ -361,7 +367,7 @@ impl Branch<'_> {
         let least = if self.question.scan.is_some() { Detail::Types } else { Detail::Count };
         if let Some(until) = builder.l.lease_end().and_then(|until| of_running(until, least)) {
             levels.add_value("until", &until);
-            levels.add_sum("expired", &format!("count(*) filter (where r.until <= {})", builder.l.now()));
+            levels.add_sum("expired", &format!("count(*) filter (where r.until <= {})", self.now()));
             add_first(levels, "first_expiry", "r.until");
         }
         if let Some(started) = builder.run_start().and_then(|start| of_running(start, Detail::Types)) {

@@ -99,19 +99,16 @@ impl LibraryBuilder<'_> {
     }
 
     fn branches<'a>(&'a self, question: &'a Question, of: GroupsOf<'a>) -> Vec<Branch<'a>> {
-        let branch = |members: Vec<Member<'a>>, from_mark: String| Branch {
-            builder: self,
-            question,
-            of,
-            members,
-            from_mark,
-        };
+        let branch = |builder, members, from_mark| Branch { builder, question, of, members, from_mark };
         let mut branches = Vec::new();
         let mut in_job_table = Vec::new();
         for wanted in &question.wanted {
-            for source in self.l.sources(wanted.state) {
+            let builder = if wanted.rows == Rows::OnPages { self.for_pages() } else { *self };
+            for (as_stated, source) in
+                self.l.sources(wanted.state).iter().zip(builder.l.sources(wanted.state))
+            {
                 let member = Member { wanted: *wanted, source };
-                if question.scan.as_ref().is_some_and(|scan| !scan.has(source)) {
+                if question.scan.as_ref().is_some_and(|scan| !scan.has(as_stated)) {
                     continue;
                 }
                 if wanted.rows == Rows::OnPages && source.from.is_none() {
@@ -124,13 +121,14 @@ impl LibraryBuilder<'_> {
                     JobState::Running => self.leased_since(),
                     _ => vec![String::new()],
                 };
-                branches.extend(marks.into_iter().map(|from_mark| branch(vec![member], from_mark)));
+                branches
+                    .extend(marks.into_iter().map(|from_mark| branch(builder, vec![member], from_mark)));
             }
         }
         if !in_job_table.is_empty() {
             // Most rows of a large table are done, so that condition comes first.
             in_job_table.sort_by_key(|member| member.wanted.state != JobState::Done);
-            branches.push(branch(in_job_table, String::new()));
+            branches.push(branch(self.for_pages(), in_job_table, String::new()));
         }
         branches
     }
