@@ -3,16 +3,12 @@
 use tokio_postgres::Row;
 
 use super::activity_plan::{ActivityPlan, Choice, ROWS};
-use super::records::Fact;
 use crate::model::{
-    Attempts, Blocked, HeldBack, Hindrance, JobAction, JobState, Mover, Obstacle, OnFailure, Overdue,
-    Repeater, Repeats, Unclaimable, Unrecorded, Ways,
+    Attempts, Blocked, HeldBack, Hindrance, JobState, Obstacle, Overdue, Repeater, Repeats, Unclaimable,
 };
 use crate::postgres::{Error, Session, clean_column, column, text_column};
-use crate::queue::profile::ActionCase;
 use crate::queue::statement::parameters::{LIMIT, MOST_RESULTS, WANTED_ID};
 use crate::queue::{Queue, shown_id};
-use crate::text::clean;
 use crate::text::error::headline;
 
 const MAX_GROUPS: i64 = 100;
@@ -20,59 +16,6 @@ const MAX_GROUPS: i64 = 100;
 const NAMED: i64 = 5;
 
 impl Queue {
-    /// How the queue works, without the user's limits.
-    pub(crate) fn ways(&self) -> Ways {
-        let library = &self.inner.library;
-        let mover = library.mover.as_ref();
-        let is_refused = |action: &JobAction| !library.action(*action).is_offered();
-        let is_foreign = self.profile().library.is_some() || self.profile().schema != "pgwake";
-        let on_failure = library.rescue.as_ref().and_then(|rescue| rescue.on_failure);
-        Ways {
-            library: self.profile().library_name().map(str::to_owned),
-            is_foreign,
-            is_hand_written: self.profile().is_hand_written(),
-            always_wakes: library.always_wakes,
-            retry_adds_row: library.retry_adds_row || on_failure == Some(OnFailure::Replaces),
-            lacks_attempts: !self.profile().is_guessed()
-                && self.profile().library.is_some()
-                && library.job.attempts.is_none()
-                && library.job.error.is_none()
-                && self.inner.sql.activity.history.is_empty(),
-            arrivals_lag: self.arrivals_lag(),
-            rescue: library.rescue.clone().map(|mut rescue| {
-                rescue.name = rescue.name.as_deref().map(clean);
-                rescue.setting = rescue.setting.as_deref().map(clean);
-                rescue
-            }),
-            mover: mover.map(|mover| Mover { name: clean(&mover.name), role: mover.role.clone() }),
-            has_job_heartbeats: library.job.heartbeat_at.is_some(),
-            doubt: self.inner.completed.doubt.map(|doubt| doubt.reason().to_owned()),
-            holds_by_lock: self.holds_by_lock(),
-            lacks_lease_ends: self.lack_of(Fact::LeaseEnd).is_some(),
-            lease_assumption: self.profile().lease_assumption(),
-            zone_assumption: self.inner.completed.assumed_zone.unconfirmed_remark(),
-            ready_assumption: self.inner.completed.ready_assumption.clone(),
-            lacks_due_times: self.lacks_due_times(),
-            may_disconnect: is_foreign && !library.keeps_connection,
-            unrecorded: Unrecorded {
-                types: self.lack_of(Fact::Type).is_some(),
-                attempts: library.job.attempts.is_none(),
-                errors: self.lack_of(Fact::Error).is_some(),
-                times: library.job.started_at.is_none() || !library.states.contains_key(&JobState::Done),
-                failed_jobs: !library.states.contains_key(&JobState::Failed),
-                scheduled_jobs: !library.states.contains_key(&JobState::Scheduled),
-            },
-            lack_of_failures: self.lack_of(Fact::Failures).map(clean),
-            lack_of_schedules: self.lack_of(Fact::Schedules).map(clean),
-            refused: JobAction::ALL.into_iter().filter(is_refused).collect(),
-            refuses_running_give_up: !library.case(ActionCase::GiveUpRunning).is_offered(),
-            run_now_moves: mover.is_some_and(|mover| mover.run_now_moves),
-            refuses_pause: self.pauses_table().is_none() || self.pause_refusal(true).is_some(),
-            refuses_wake_up: self.wake_refusal().is_some(),
-            limits: Vec::new(),
-        }
-    }
-
     pub(crate) async fn held_back(
         &self,
         session: &Session,

@@ -133,6 +133,11 @@ impl End {
 }
 
 impl Queue {
+    /// Whether neither a job's row nor a record of ends shows a failed attempt.
+    pub(super) fn may_take_failures_for_successes(&self) -> bool {
+        self.inner.description.habits.has_silent_failures && self.inner.sql.activity.history.is_empty()
+    }
+
     /// `None` if the table says nothing about how attempts end.
     pub(crate) async fn ends(
         &self,

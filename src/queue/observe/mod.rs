@@ -50,6 +50,7 @@ mod terms;
 mod timings;
 mod unjudged;
 mod unserved;
+mod ways;
 mod worker_history;
 
 pub(crate) use activity_plan::ActivityPlan;

@@ -62,6 +62,10 @@ impl Queue {
         Ok(format!("{} order by 1 limit {}", all.join(" union all "), Pause::MOST + 1))
     }
 
+    pub(super) fn offers_pause(&self) -> bool {
+        self.pauses_table().is_some() && self.pause_refusal(true).is_none()
+    }
+
     /// Why pgwake doesn't pause (`on`) or resume this library's jobs, although it reads its pauses.
     pub(crate) fn pause_refusal(&self, on: bool) -> Option<String> {
         let sql = self.inner.pauses.as_ref()?;

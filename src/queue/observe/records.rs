@@ -24,10 +24,14 @@ pub(crate) enum Fact {
     Due,
     LeaseEnd,
     Ended,
+    Attempts,
+    Heartbeat,
+    /// How long a done job waited and ran.
+    RunTime,
 }
 
 impl Fact {
-    const OF_A_JOB: [Self; 8] = [
+    const OF_A_JOB: [Self; 11] = [
         Self::Type,
         Self::Error,
         Self::Payload,
@@ -36,6 +40,9 @@ impl Fact {
         Self::Due,
         Self::LeaseEnd,
         Self::Ended,
+        Self::Attempts,
+        Self::Heartbeat,
+        Self::RunTime,
     ];
 
     /// Says that it isn't recorded for `jobs`, such as `3 done jobs`.
@@ -53,6 +60,9 @@ impl Fact {
             Self::Due => format!("when {jobs} became due"),
             Self::LeaseEnd => format!("when the lease ends for {jobs}"),
             Self::Ended => format!("when {jobs} ended"),
+            Self::Attempts => format!("the attempts of {jobs}"),
+            Self::Heartbeat => format!("the heartbeat of {jobs}"),
+            Self::RunTime => format!("how long {jobs} ran"),
         };
         format!("this table doesn't record {what}")
     }
@@ -125,6 +135,9 @@ impl LibraryBuilder<'_> {
             Fact::Due => self.l.due_time().is_some(),
             Fact::LeaseEnd => self.l.lease_end().is_some(),
             Fact::Ended => self.dates_failures() || job.cancelled_at.is_some(),
+            Fact::Attempts => job.attempts.is_some(),
+            Fact::Heartbeat => job.heartbeat_at.is_some(),
+            Fact::RunTime => job.started_at.is_some() && self.has_place_for(Fact::Jobs(JobState::Done)),
         }
     }
 

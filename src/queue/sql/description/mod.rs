@@ -3,6 +3,7 @@
 mod action;
 mod columns;
 mod expression;
+mod habits;
 mod id;
 mod job_type;
 mod one_now;
@@ -11,6 +12,7 @@ mod sources;
 use self::action::Action;
 use self::columns::Columns;
 use self::expression::{bytes_behind, is_never, is_one_of, is_sortable_column};
+use self::habits::Habits;
 use self::id::JobId;
 use self::job_type::JobType;
 use self::one_now::OneNow;
@@ -28,6 +30,7 @@ pub(in crate::queue) struct Description {
     pub job_type: JobType,
     pub columns: Columns,
     pub sources: Sources,
+    pub habits: Habits,
     /// The payload's column, if that has bytes. A profile's own `convert_from` would fail on a binary value.
     pub payload_bytes: Option<String>,
     /// The name of the payload's column.
@@ -83,6 +86,7 @@ impl Description {
             sortable_times,
             histories_tell_deaths,
             columns: Columns::of(library),
+            habits: Habits::of(profile, library),
             sources: Sources::of(library, &profile.relation()),
             denies_failed_attempts: job.has_failed.as_deref().is_some_and(is_never),
             wake_payload: library.manual_wake_payload().map(str::to_owned),

@@ -1,0 +1,50 @@
+//! Hands on what is known about a queue to those that judge it. It decides nothing itself.
+
+use super::records::Fact;
+use crate::model::{JobState, Unrecorded, Ways};
+use crate::queue::Queue;
+use crate::text::clean;
+
+impl Queue {
+    /// How the queue works, without the user's limits.
+    pub(crate) fn ways(&self) -> Ways {
+        let (habits, completed) = (&self.inner.description.habits, &self.inner.completed);
+        let lacks = |fact: Fact| self.lack_of(fact).is_some();
+        Ways {
+            library: self.profile().library_name().map(str::to_owned),
+            is_foreign: habits.is_foreign,
+            is_hand_written: self.profile().is_hand_written(),
+            always_wakes: self.inner.library.always_wakes,
+            retry_adds_row: habits.retry_adds_row,
+            lacks_attempts: self.may_take_failures_for_successes(),
+            arrivals_lag: self.arrivals_lag(),
+            rescue: habits.rescue.clone(),
+            mover: habits.mover.clone(),
+            has_job_heartbeats: !lacks(Fact::Heartbeat),
+            doubt: completed.doubt.map(|doubt| doubt.reason().to_owned()),
+            holds_by_lock: self.holds_by_lock(),
+            lacks_lease_ends: lacks(Fact::LeaseEnd),
+            lease_assumption: self.profile().lease_assumption(),
+            zone_assumption: completed.assumed_zone.unconfirmed_remark(),
+            ready_assumption: completed.ready_assumption.clone(),
+            lacks_due_times: self.lacks_due_times(),
+            may_disconnect: habits.may_disconnect,
+            unrecorded: Unrecorded {
+                types: lacks(Fact::Type),
+                attempts: lacks(Fact::Attempts),
+                errors: lacks(Fact::Error),
+                times: lacks(Fact::RunTime),
+                failed_jobs: lacks(Fact::Jobs(JobState::Failed)),
+                scheduled_jobs: lacks(Fact::Jobs(JobState::Scheduled)),
+            },
+            lack_of_failures: self.lack_of(Fact::Failures).map(clean),
+            lack_of_schedules: self.lack_of(Fact::Schedules).map(clean),
+            refused: habits.refused.clone(),
+            refuses_running_give_up: habits.refuses_running_give_up,
+            run_now_moves: habits.run_now_moves,
+            refuses_pause: !self.offers_pause(),
+            refuses_wake_up: self.wake_refusal().is_some(),
+            limits: Vec::new(),
+        }
+    }
+}

@@ -1,0 +1,47 @@
+//! How a library behaves, by its profile.
+
+use crate::model::{JobAction, Mover, OnFailure, Rescue};
+use crate::queue::profile::{ActionCase, Library, Profile};
+use crate::text::clean;
+
+/// [`crate::model::Ways`] explains those that it has, too.
+#[derive(Clone, Debug)]
+pub(in crate::queue) struct Habits {
+    pub is_foreign: bool,
+    pub may_disconnect: bool,
+    pub retry_adds_row: bool,
+    /// Whether no row of a library shows that an attempt has failed.
+    pub has_silent_failures: bool,
+    pub rescue: Option<Rescue>,
+    pub mover: Option<Mover>,
+    pub run_now_moves: bool,
+    pub refused: Vec<JobAction>,
+    pub refuses_running_give_up: bool,
+}
+
+impl Habits {
+    pub(super) fn of(profile: &Profile, library: &Library) -> Self {
+        let (job, mover) = (&library.job, library.mover.as_ref());
+        let is_foreign = profile.library.is_some() || profile.schema != "pgwake";
+        let is_known_library = profile.library.is_some() && !profile.is_guessed();
+        let mut rescue = library.rescue.clone();
+        if let Some(rescue) = &mut rescue {
+            rescue.name = rescue.name.as_deref().map(clean);
+            rescue.setting = rescue.setting.as_deref().map(clean);
+        }
+        let on_failure = rescue.as_ref().and_then(|rescue| rescue.on_failure);
+        let mut refused = JobAction::ALL.to_vec();
+        refused.retain(|action| !library.action(*action).is_offered());
+        Self {
+            is_foreign,
+            may_disconnect: is_foreign && !library.keeps_connection,
+            retry_adds_row: library.retry_adds_row || on_failure == Some(OnFailure::Replaces),
+            has_silent_failures: is_known_library && job.attempts.is_none() && job.error.is_none(),
+            rescue,
+            mover: mover.map(|mover| Mover { name: clean(&mover.name), role: mover.role.clone() }),
+            run_now_moves: mover.is_some_and(|mover| mover.run_now_moves),
+            refused,
+            refuses_running_give_up: !library.case(ActionCase::GiveUpRunning).is_offered(),
+        }
+    }
+}
