@@ -3,7 +3,8 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::model::{JobState, OtherStates, Reading, Sample, Trouble};
+use crate::model::{Counts, JobState, OtherStates, Reading, Sample, Trouble};
+use crate::queue::SUBCOUNTS;
 
 /// Rates are means over a few seconds, so a row that went missing stays in them for that long.
 const STAYS_IN_RATES: TimeDelta = TimeDelta::seconds(6);
@@ -54,36 +55,39 @@ pub(super) fn doubt_counts(sample: &mut Sample, always: &[JobState]) {
     let why = Trouble::NotApplicable(format!("some rows are in an unknown state: {}", others.describe()));
     let may_be =
         |state| always.contains(&state) || others.words.iter().any(|other| other.may_be == Some(state));
-    let counts = &mut sample.counts;
     let mut doubtful = Vec::new();
     if may_be(JobState::Ready) {
-        doubtful.extend([&mut counts.ready, &mut counts.scheduled]);
+        doubtful.extend([JobState::Ready, JobState::Scheduled]);
         match sample.vitals.oldest_ready.current().copied() {
             Some(None) => sample.vitals.oldest_ready = Reading::unknown(why.clone()),
             Some(waited) => sample.vitals.oldest_ready = Reading::at_least(waited, sample.taken_at),
             None => {}
         }
     }
-    if may_be(JobState::Running) {
-        doubtful.extend([&mut counts.running, &mut counts.expired]);
-    }
-    doubtful.extend(may_be(JobState::Failed).then_some(&mut counts.failed));
-    for count in doubtful {
-        match count.current().copied() {
-            Some(0) => *count = Reading::unknown(why.clone()),
-            Some(jobs) => *count = Reading::at_least(jobs, sample.taken_at),
-            None => {}
+    doubtful.extend([JobState::Running, JobState::Failed].into_iter().filter(|state| may_be(*state)));
+    let taken_at = sample.taken_at;
+    change_counts(&mut sample.counts, &doubtful, |count| match count.current().copied() {
+        Some(0) => *count = Reading::unknown(why.clone()),
+        Some(jobs) => *count = Reading::at_least(jobs, taken_at),
+        None => {}
+    });
+}
+
+/// Changes the counts of these states, and their subcounts.
+fn change_counts(counts: &mut Counts, states: &[JobState], change: impl Fn(&mut Reading<u64>)) {
+    for state in states {
+        if let Some(count) = counts.of_mut(*state) {
+            change(count);
         }
+    }
+    for subcount in SUBCOUNTS.iter().filter(|subcount| states.contains(&subcount.state)) {
+        change((subcount.reading)(counts));
     }
 }
 
 /// Makes the figures unknown, because the jobs may be in other tables.
 pub(super) fn forget_jobs(sample: &mut Sample, why: &Trouble) {
-    let c = &mut sample.counts;
-    let usual = [&mut c.ready, &mut c.scheduled, &mut c.running, &mut c.expired, &mut c.failed];
-    for count in usual.into_iter().chain(&mut c.blocked).chain(&mut c.cancelled) {
-        *count = Reading::unknown(why.clone());
-    }
+    change_counts(&mut sample.counts, &JobState::ALL, |count| *count = Reading::unknown(why.clone()));
     for rate in [&mut sample.flow.arrived, &mut sample.flow.done, &mut sample.flow.failed] {
         *rate = Reading::unknown(why.clone());
     }

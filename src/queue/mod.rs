@@ -47,8 +47,8 @@ pub(crate) use observe::{
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};
 pub(crate) use observe::{
-    EndSums, Fact, JobRange, MOST_BUCKETS, PastPart, PastSource, ReportedReconnect, Search, SearchLimits,
-    StoredSchedule, Times, ZONE_AGES, zone_offsets,
+    EndSums, Fact, JobRange, MOST_BUCKETS, PastPart, PastSource, ReportedReconnect, SUBCOUNTS, Search,
+    SearchLimits, StoredSchedule, Subcounts, Times, ZONE_AGES, zone_offsets,
 };
 #[cfg(test)]
 pub(crate) use observe::{Errors, IdGap, Kind, OpenJob, Record, TypeSums};

@@ -71,7 +71,7 @@ impl Queue {
 
 fn merge(group: &mut Group, other: Group) {
     group.jobs += other.jobs;
-    group.expired += other.expired;
+    group.subcounts.add(other.subcounts);
     group.version += other.version;
     group.ranges += other.ranges;
     group.waited_s = group.waited_s.into_iter().chain(other.waited_s).max_by(f64::total_cmp);

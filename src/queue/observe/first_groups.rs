@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::question::{Detail, Question, Rows, Wanted};
+use super::subcounts::EXPIRED;
 use super::sums::{Share, sum_by_cause, sum_by_type};
 use crate::model::{ByType, Causes, JobState, as_age};
 use crate::postgres::{Error, Session};
@@ -57,7 +58,8 @@ impl Queue {
         let found = self.groups(session, &question).await?;
         let capped = |jobs: u64| (jobs.min(cap), jobs > cap);
         let count = |state: JobState| question.of_state(state).map(|_| capped(found.jobs(state)));
-        let (expired, has_more) = capped(found.of(JobState::Running).map(|group| group.expired).sum());
+        let (expired, has_more) =
+            capped(found.of(JobState::Running).map(|group| group.subcounts.of(&EXPIRED)).sum());
         let has_more = has_more || !is_by_expiry && found.is_cut(&question, JobState::Running);
         let running = count(JobState::Running);
         Ok(CappedCounts {

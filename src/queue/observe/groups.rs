@@ -8,6 +8,7 @@ use tokio_postgres::Row;
 use super::question::{Detail, Question};
 use super::read::lease;
 use super::sql::{GroupsOf, GroupsSql};
+use super::subcounts::{EXPIRED, Subcounts};
 use crate::model::{Holder, JobState, Lease, TimeSpan};
 use crate::postgres::{Error, Session, column, text_column};
 use crate::queue::plans::AS_MONITOR;
@@ -43,7 +44,7 @@ pub(crate) struct Class {
 pub(crate) struct Group {
     pub class: Class,
     pub jobs: u64,
-    pub expired: u64,
+    pub subcounts: Subcounts,
     /// Seconds since the first job became due. It's negative for scheduled jobs.
     pub waited_s: Option<f64>,
     /// Of failures: it differs if any of their rows has changed, come or gone.
@@ -255,7 +256,7 @@ fn rest_of(mut total: Group, listed: &[Group]) -> Option<Group> {
     for group in listed.iter().filter(|group| flags(&group.class) == flags(&total.class)) {
         total.jobs = total.jobs.saturating_sub(group.jobs);
         total.bytes = total.bytes.saturating_sub(group.bytes);
-        total.expired = total.expired.saturating_sub(group.expired);
+        total.subcounts.subtract(group.subcounts);
     }
     (total.jobs > 0).then_some(total)
 }
@@ -312,7 +313,7 @@ fn read_group(row: &Row, question: &Question, now: f64) -> Result<Group, Error> 
     Ok(Group {
         class,
         jobs: number(row, "jobs")?,
-        expired: number(row, "expired")?,
+        subcounts: Subcounts::read(|key| number(row, key))?,
         waited_s: first_due(row)?.map(|due| now - due),
         version: column::<Option<i64>>(row, "version")?.unwrap_or(0),
         ranges: number(row, "ranges")?,
@@ -335,7 +336,7 @@ fn read_holder(row: &Row) -> Result<Holder, Error> {
     Ok(Holder {
         name: clean(&text_column(row, "held_by")?.unwrap_or_default()),
         held: number(row, "jobs")?,
-        expired: number(row, "expired")?,
+        expired: number(row, EXPIRED.key)?,
         oldest_since: column(row, "first_start")?,
         next_expiry: column(row, "first_expiry")?,
         ..Holder::default()

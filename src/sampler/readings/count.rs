@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use crate::model::{JobState, Quality, Reading};
-use crate::queue::{Class, Detail, Group};
+use crate::queue::{Class, Detail, Group, Subcounts};
 
 #[derive(Clone, Debug)]
 pub(super) struct Count {
@@ -23,7 +23,7 @@ impl Count {
         let group = Group {
             class,
             jobs,
-            expired: 0,
+            subcounts: Subcounts::default(),
             waited_s: None,
             version: 0,
             ranges: 0,

@@ -7,6 +7,7 @@ use chrono::{DateTime, Utc};
 use crate::model::{
     Counts, Holder, JobGroups, JobState, Lease, Pause, Quality, Reading, Surveyed, Trouble,
 };
+use crate::queue::SUBCOUNTS;
 
 /// Only `pauses` and `groups` have values of earlier passes in place of those that couldn't be read.
 #[derive(Default)]
@@ -45,7 +46,9 @@ impl JobFigures {
             let counted = self.survey.as_ref().and_then(|survey| survey.counted.get(&state));
             self.counts.of_mut(state).into_iter().for_each(|count| to_bound(count, counted));
         }
-        to_bound(&mut self.counts.expired, None);
+        for subcount in SUBCOUNTS {
+            to_bound((subcount.reading)(&mut self.counts), None);
+        }
         self.counts.given_up.iter_mut().for_each(|count| to_bound(count, None));
         self.counts.paused.iter_mut().for_each(|count| to_bound(count, None));
         match self.oldest.current() {
@@ -63,6 +66,11 @@ impl JobFigures {
                 *count = count.clone().or_last(last);
             }
         }
-        Counts { expired: counts.expired.clone().or_last(&last.expired), ..counts }
+        let mut last = last.clone();
+        for subcount in SUBCOUNTS {
+            let count = (subcount.reading)(&mut counts);
+            *count = count.clone().or_last((subcount.reading)(&mut last));
+        }
+        counts
     }
 }

@@ -20,7 +20,7 @@ use super::totals::{State, causes};
 use crate::config::Sampling;
 use crate::model::{ByType, JobGroups, JobState, Limits, Pause, Quality, Reading, Trouble, as_age};
 use crate::postgres::{Error, Session};
-use crate::queue::{Groups, LeaseLimits, Part, Places, Question, Queue, Rows};
+use crate::queue::{Groups, LeaseLimits, Part, Places, Question, Queue, Rows, SUBCOUNTS};
 use crate::sampler::answers::reading;
 
 /// A pass looks for locked jobs on this many pages.
@@ -314,11 +314,14 @@ impl Readings {
         let paused =
             ready.map(|count| count.sum(|group| if group.class.is_paused { group.jobs } else { 0 }));
         counts.paused = paused.filter(|jobs| jobs.current() > Some(&0));
-        counts.expired = match (missing.unrecorded(Part::Expired), self.count_of(JobState::Running)) {
-            (Some(why), _) => Reading::unknown(why),
-            (None, Some(count)) => count.sum(|group| group.expired),
-            (None, None) => counts.running.clone(),
-        };
+        for subcount in SUBCOUNTS {
+            *(subcount.reading)(counts) =
+                match (missing.unrecorded(subcount.figure), self.count_of(subcount.state)) {
+                    (Some(why), _) => Reading::unknown(why),
+                    (None, Some(count)) => count.sum(|group| group.subcounts.of(subcount)),
+                    (None, None) => counts.of(subcount.state).cloned().unwrap_or_default(),
+                };
+        }
     }
 
     /// Adds the age of the oldest ready job, and the time until the next is due.
@@ -410,7 +413,9 @@ impl Readings {
         for state in JobState::OPEN_OR_FAILED {
             counts.of_mut(state).into_iter().for_each(|total| *total = Reading::unknown(why.clone()));
         }
-        counts.expired = Reading::unknown(why.clone());
+        for subcount in SUBCOUNTS {
+            *(subcount.reading)(counts) = Reading::unknown(why.clone());
+        }
         figures.oldest = Reading::unknown(why_not(Part::Oldest));
         figures.next = Reading::unknown(why_not(Part::Next));
         figures.leases = Reading::unknown(why_not(Part::Leases));

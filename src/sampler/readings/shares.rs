@@ -204,7 +204,7 @@ mod tests {
                 has_failed: true,
             },
             jobs,
-            expired: 0,
+            subcounts: crate::queue::Subcounts::default(),
             waited_s: None,
             version: jobs.cast_signed(),
             ranges: 1,

@@ -10,6 +10,7 @@ use crate::model::{JobState, TimeSpan};
 use crate::queue::observe::question::{Detail, Question, Rows, Wanted};
 use crate::queue::observe::sql::errors::SHORT;
 use crate::queue::observe::sql::pages::in_range;
+use crate::queue::observe::subcounts::SUBCOUNTS;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::{LibraryBuilder, NAME, Types};
 use crate::queue::statement::fill;
@@ -17,8 +18,8 @@ use crate::queue::statement::parameters::{OPEN_RANGE, RANGE_PAGES, RANGE_STARTS,
 
 /// Stands for a text that's sent as bytes from a SQL_ASCII database.
 const SENT_TEXT: &str = "sent";
-/// The columns of each branch, and their types. The server's clock follows them.
-const COLUMNS: [(&str, &str); 21] = [
+/// The columns of each branch up to the subcounts, and their types.
+const FIRST_COLUMNS: &[(&str, &str)] = &[
     ("state", "int4"),
     ("start", "int8"),
     ("kind", "text"),
@@ -29,7 +30,9 @@ const COLUMNS: [(&str, &str); 21] = [
     ("has_failed", "bool"),
     ("error", SENT_TEXT),
     ("jobs", "int8"),
-    ("expired", "int8"),
+];
+/// Those after the subcounts. The server's clock follows them.
+const LAST_COLUMNS: &[(&str, &str)] = &[
     ("version", "int8"),
     ("bytes", "int8"),
     ("first_due", "timestamptz"),
@@ -43,6 +46,13 @@ const COLUMNS: [(&str, &str); 21] = [
 ];
 const CLOCK: &str = "date_part('epoch', clock_timestamp())";
 
+fn columns() -> Vec<(&'static str, &'static str)> {
+    let mut all = FIRST_COLUMNS.to_vec();
+    all.extend(SUBCOUNTS.iter().map(|subcount| (subcount.key, "int8")));
+    all.extend(LAST_COLUMNS);
+    all
+}
+
 /// The condition for the pages of a range. No table has as many as the last one may.
 fn in_own_range() -> String {
     in_range(&format!(
@@ -52,21 +62,21 @@ fn in_own_range() -> String {
 
 /// The rows before the first branch: the statement's `now()`, and the time when it began to read.
 pub(super) fn first_clock(types: &Types) -> String {
-    let mut columns = Vec::new();
-    for (name, of_type) in COLUMNS {
+    let mut nulls = Vec::new();
+    for (name, of_type) in columns() {
         let null = if of_type == SENT_TEXT {
             types.sendable("null::text".to_owned())
         } else {
             format!("null::{of_type}")
         };
-        columns.push(format!("{null} as {name}"));
+        nulls.push(format!("{null} as {name}"));
     }
-    format!("select {},\n  unnest(array[date_part('epoch', now()), {CLOCK}]) as clock", columns.join(", "))
+    format!("select {},\n  unnest(array[date_part('epoch', now()), {CLOCK}]) as clock", nulls.join(", "))
 }
 
 /// The row after a branch. The server runs the branches in their order.
 pub(super) fn clock() -> String {
-    format!("select {}{CLOCK}", "null,".repeat(COLUMNS.len()))
+    format!("select {}{CLOCK}", "null,".repeat(columns().len()))
 }
 
 #[derive(Clone, Copy)]
@@ -98,13 +108,17 @@ struct Levels {
     /// Over the row `r`.
     keys: Vec<String>,
     sums: Vec<String>,
-    /// Over the group `g`, by their names in [`COLUMNS`].
+    /// Over the group `g`, by their names in [`columns`].
     results: HashMap<&'static str, String>,
 }
 
 impl Levels {
+    /// Several sums may ask for the same one.
     fn add_value(&mut self, name: &str, of_row: &str) {
-        self.of_row.push(format!("{of_row} as {name}"));
+        let value = format!("{of_row} as {name}");
+        if !self.of_row.contains(&value) {
+            self.of_row.push(value);
+        }
     }
 
     fn add_key(&mut self, name: &str, of_row: &str) {
@@ -148,6 +162,7 @@ impl Branch<'_> {
         self.add_types(&mut levels);
         self.add_pauses(&mut levels);
         self.add_due_times(&mut levels);
+        self.add_subcounts(&mut levels);
         self.add_leases(&mut levels);
         self.add_failures(&mut levels);
         let has_errors = self.add_errors(&mut levels);
@@ -173,7 +188,10 @@ impl Branch<'_> {
             let error = format!("case when octet_length(r.whole) > {SHORT} then {long} else {short} end");
             rows = format!("select r.*, {error} as error from ({rows}) r offset 0");
         }
-        let results = COLUMNS.map(|(name, _)| levels.results.get(name).map_or("null", String::as_str));
+        let mut results = Vec::new();
+        for (name, _) in columns() {
+            results.push(levels.results.get(name).map_or("null", String::as_str));
+        }
         fill!(
             "branch.sql",
             results = results.join(","),
@@ -354,20 +372,38 @@ impl Branch<'_> {
         }
     }
 
+    /// A sweep only looks for the pages of the jobs.
+    fn least_detail_for_sums(&self) -> Detail {
+        if self.question.scan.is_some() { Detail::Types } else { Detail::Count }
+    }
+
+    /// `None` if the branch doesn't read this state, or with less detail.
+    fn in_state(&self, state: JobState, least: Detail, sql: &str) -> Option<String> {
+        self.by_source(|it| it.is(state, least).then(|| format!("({sql})")))
+    }
+
+    fn add_subcounts(&self, levels: &mut Levels) {
+        for subcount in SUBCOUNTS {
+            if let Some(value) = (subcount.value)(self.builder.l)
+                && let Some(value) = self.in_state(subcount.state, self.least_detail_for_sums(), value)
+            {
+                levels.add_value(subcount.value_name, &value);
+                let counts = (subcount.counts)(&format!("r.{}", subcount.value_name), &self.now());
+                levels.add_sum(subcount.key, &format!("count(*) filter (where {counts})"));
+            }
+        }
+    }
+
     fn add_leases(&self, levels: &mut Levels) {
         let builder = self.builder;
-        let of_running = |sql: &str, least: Detail| {
-            self.by_source(|it| it.is(JobState::Running, least).then(|| format!("({sql})")))
-        };
+        let of_running = |sql: &str, least: Detail| self.in_state(JobState::Running, least, sql);
         let add_first = |levels: &mut Levels, name: &'static str, time: &str| {
             levels.add_sum(name, &format!("min({time}) filter (where {})", LibraryBuilder::is_shown(time)));
             levels.results.insert(name, builder.l.to_timestamptz(&format!("g.{name}")));
         };
-        // A sweep only looks for the pages of the leases.
-        let least = if self.question.scan.is_some() { Detail::Types } else { Detail::Count };
+        let least = self.least_detail_for_sums();
         if let Some(until) = builder.l.lease_end().and_then(|until| of_running(until, least)) {
             levels.add_value("until", &until);
-            levels.add_sum("expired", &format!("count(*) filter (where r.until <= {})", self.now()));
             add_first(levels, "first_expiry", "r.until");
         }
         if let Some(started) = builder.run_start().and_then(|start| of_running(start, Detail::Types)) {

@@ -6,6 +6,7 @@ use self::branch::{Branch, Member};
 use super::limits_of_type;
 use crate::model::JobState;
 use crate::queue::observe::question::{Detail, LeaseLimits, Question, Rows, Wanted};
+use crate::queue::observe::subcounts::SUBCOUNTS;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::PausesSql;
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
@@ -65,8 +66,15 @@ impl LibraryBuilder<'_> {
         if !question.named_types.is_empty() {
             same_limits += &format!(", {}", limits_of_type());
         }
+        let (mut subcounts, mut subcount_sums) = (Vec::new(), Vec::new());
+        for key in SUBCOUNTS.iter().map(|subcount| subcount.key) {
+            subcounts.push(format!("g.{key}"));
+            subcount_sums.push(format!("sum({key})::int8 as {key}"));
+        }
         let sql = fill!(
             "statement.sql",
+            subcounts = subcounts.join(", "),
+            subcount_sums = subcount_sums.join(", "),
             branches = selects.join("\nunion all\n"),
             lease_columns = if leases.is_empty() { "" } else { "l.*, " },
             type_name = self.types.excerpt("g.kind", NAME),
