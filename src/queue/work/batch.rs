@@ -14,7 +14,7 @@ pub(super) struct Batch<'a> {
 }
 
 /// A claim whose row a statement has changed.
-pub(super) struct Changed<'a> {
+pub(super) struct ChangedRow<'a> {
     pub claim: &'a IdAndToken,
     /// Whether the job has now failed for good.
     pub gave_up: bool,

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use tokio_postgres::types::Type;
 
-use super::batch::{Batch, Changed, IdAndToken};
+use super::batch::{Batch, ChangedRow, IdAndToken};
 use super::finished::Finished;
 use crate::model::{ErrorDetails, Trouble};
 use crate::postgres::{Arg, Error, Fields, Session, sqlstate};
@@ -189,7 +189,7 @@ impl Queue {
         };
         let mut changed = Vec::new();
         for claim in batch.claims_in(lines.first(), "finished") {
-            changed.push(Changed { claim, gave_up: false, new_token: None });
+            changed.push(ChangedRow { claim, gave_up: false, new_token: None });
         }
         let mut finished = sort_outcomes(session, still, &batch, &changed).await?;
         for (id, _) in batch.claims_in(lines.first(), "kept_open") {
@@ -222,7 +222,7 @@ impl Queue {
                 skipped.push(claim);
             } else {
                 let new_token = line.text_in("token").map(str::to_owned);
-                changed.push(Changed { claim, gave_up: line.is_true_in("gave_up"), new_token });
+                changed.push(ChangedRow { claim, gave_up: line.is_true_in("gave_up"), new_token });
             }
         }
         let mut finished = sort_outcomes(session, still, &batch, &changed).await?;
@@ -238,7 +238,7 @@ async fn sort_outcomes(
     session: &Session,
     still: &Statement,
     batch: &Batch<'_>,
-    changed: &[Changed<'_>],
+    changed: &[ChangedRow<'_>],
 ) -> Result<Finished, Error> {
     let mut finished = Finished::default();
     finished.record(changed);

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use super::batch::Changed;
+use super::batch::ChangedRow;
 use crate::model::ErrorDetails;
 
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -35,8 +35,8 @@ impl Finished {
         self
     }
 
-    pub(super) fn record(&mut self, changed: &[Changed<'_>]) {
-        for Changed { claim: (id, _), gave_up, new_token } in changed {
+    pub(super) fn record(&mut self, changed: &[ChangedRow<'_>]) {
+        for ChangedRow { claim: (id, _), gave_up, new_token } in changed {
             self.recorded.push(id.clone());
             if *gave_up {
                 self.gave_up.push(id.clone());
