@@ -68,6 +68,8 @@ async fn a_good_job_without_its_advisory_lock_is_abandoned() {
     let scene = Scene::new(fixture("good-job"), held).await;
     let job = expect(&scene, id, "worker-gone", "has lost its lock");
     assert!(job.to_string().contains("job release"), "{job:#}");
+    sql(&scene.client, "update good_jobs set lock_type = null").await;
+    expect(&scene, id, "worker-gone", "has lost its lock");
     let lock =
         format!("select pg_advisory_lock(('x' || left(md5('good_jobs-{id}'), 16))::bit(64)::bigint)");
     sql(&scene.client, &lock).await;
