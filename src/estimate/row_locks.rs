@@ -12,8 +12,7 @@ use chrono::{DateTime, Utc};
 use super::leases::group_by_holder;
 use super::times::seconds_between;
 use crate::model::{
-    JobState, Lease, LockedRows, Reading, RowLocker, RowLocks, Sample, Trouble, locker_name,
-    worker_of_session,
+    JobState, Lease, LockedRows, Reading, RowLocker, RowLocks, Sample, Trouble, worker_of_session,
 };
 
 /// Tolerance for two measurements of one job's age, in seconds.
@@ -115,7 +114,7 @@ fn leases(sample: &Sample) -> Reading<Vec<Lease>> {
 fn holder_name(locker: &RowLocker) -> String {
     match worker_of_session(&locker.application) {
         Some(name) => name.to_owned(),
-        None => locker_name(locker.pid, locker.prepared.as_ref(), &locker.application),
+        None => locker.name(),
     }
 }
 

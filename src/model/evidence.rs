@@ -72,6 +72,10 @@ pub struct RowLocker {
     pub seconds: Option<f64>,
     /// Locked rows, among those that were checked.
     pub rows: u64,
+    /// The rows don't say who has locked them, and this transaction is one of those that can have. Each row counts for
+    /// the likeliest one only.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_probable: bool,
     /// Only where row locks are the leases.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub held: Option<HeldRows>,
@@ -102,6 +106,12 @@ pub struct HeldJob {
 impl RowLocker {
     pub(crate) const LONGEST_CLAIM_S: f64 = LASTS;
 
+    /// `pid 71 (relay)`, or `probably pid 71 (relay)`.
+    pub(crate) fn name(&self) -> String {
+        let name = locker_name(self.pid, self.prepared.as_ref(), &self.application);
+        if self.is_probable { format!("probably {name}") } else { name }
+    }
+
     /// Whether pgwake's worker runs a job under this lock. While it's alive, it runs a statement each second, and keeps the
     /// job's time limit.
     pub(crate) fn is_own_job(&self) -> bool {
@@ -110,7 +120,7 @@ impl RowLocker {
     }
 }
 
-/// Sessions that have locked the first due rows. Rows locked by several transactions at once aren't detected.
+/// Sessions that have locked the first due rows.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct LockedRows {

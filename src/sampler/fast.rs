@@ -326,6 +326,9 @@ fn collect_evidence(
         table_locks: server.tables.map(|all| all[queue_index].clone()),
         row_security: server.row_security.map(|all| all[queue_index]),
         locked_rows: match locked {
+            Some(Ok(rows)) if rows.by.iter().any(|locker| locker.is_probable) => {
+                Reading::estimate(rows, now)
+            }
             Some(answer) => reading(answer, now),
             None => locks_not_asked(),
         },

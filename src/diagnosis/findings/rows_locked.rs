@@ -2,7 +2,7 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, case_of_all_waiting, finding};
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::diagnosis::rule::summary::offer_to_end;
+use crate::diagnosis::rule::summary::{Summary, offer_to_end};
 use crate::model::constants::FEW_LOCKED_ROWS;
 use crate::model::{LockedRows, RowLocker, Trouble, locker_name};
 use crate::text::ago;
@@ -20,7 +20,7 @@ finding! {
     stops_claims: StopsClaims::Cause,
     may_be_lockout: false,
     folds: Folds::Under(|cause| *cause == super::table_locked::FINDING),
-    rows: Rows::By(offer_to_end),
+    rows: Rows::By(rows),
     leads_to: LeadsTo::Sessions,
     remedies: &[Remedy::EndSession],
 }
@@ -41,15 +41,35 @@ fn judge(facts: Facts<'_>) -> Judged {
     {
         return Judged::good("probably by workers");
     }
-    let name = locker_name(locker.pid, locker.prepared.as_ref(), &locker.application);
+    let name = locker.name();
+    let others = other_suspects(rows, locker);
     let rows = match rows.seen {
         seen if seen == locker.rows => format!("the first {seen} jobs"),
         seen => format!("{} of the first {seen} jobs", locker.rows),
     };
     let since = locker.seconds.map_or_else(String::new, |s| format!(" {}", ago(s)));
-    let text = format!("{name} locked {rows}{since} · {}", facts.waiting());
+    let text = format!("{name} locked {rows}{since}{others} · {}", facts.waiting());
     let culprit = Culprit::of_locker(locker.pid, locker.prepared.as_ref());
     Judged { case: case_of_all_waiting(facts), ..Judged::bad(name) }.blaming(culprit).because(text)
+}
+
+/// ` · or else pid 72 (report)`.
+fn other_suspects(rows: &LockedRows, locker: &RowLocker) -> String {
+    let mut names = Vec::new();
+    for other in rows.by.iter().filter(|other| locker.is_probable && other.is_probable && *other != locker)
+    {
+        names.push(locker_name(other.pid, other.prepared.as_ref(), &other.application));
+    }
+    if names.is_empty() { String::new() } else { format!(" · or else {}", names.join(", ")) }
+}
+
+/// No key is offered for a session that may be innocent.
+fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
+    let is_blamed = |locker: &&RowLocker| locker.pid.map(Culprit::Session).as_ref() == row.culprits.first();
+    if facts.sample.row_lockers().filter(is_blamed).any(|locker| locker.is_probable) {
+        return vec![row];
+    }
+    offer_to_end(facts, row)
 }
 
 fn main_locker<'a>(facts: Facts<'_>, rows: &'a LockedRows) -> Option<&'a RowLocker> {

@@ -5,7 +5,7 @@ use super::series::{Heard, Trend};
 use crate::config::Thresholds;
 use crate::model::{
     Backlog, Lease, NotifyLock, Pause, Reading, RowLocker, Sample, Session, SessionMark, TableLock,
-    Trouble, WorkerRow, locker_name,
+    Trouble, WorkerRow,
 };
 use crate::text::{age, rate};
 
@@ -188,7 +188,7 @@ impl<'a> Facts<'a> {
 
 /// `pid 71 (psql), idle in transaction for 4m12s`.
 pub(in crate::diagnosis) fn describe_locker(locker: &RowLocker) -> String {
-    let name = locker_name(locker.pid, locker.prepared.as_ref(), &locker.application);
+    let name = locker.name();
     let state = locker.state.as_ref().map_or_else(String::new, |state| format!(", {state}"));
     let lasted = locker.seconds.map_or_else(String::new, |s| format!(" for {}", age(s)));
     format!("{name}{state}{lasted}")

@@ -180,6 +180,7 @@ pub(super) fn read_lockers(rows: &[Row]) -> Result<LockedRows, Error> {
             application: clean_column(r, "application")?.unwrap_or_default(),
             state: clean_column(r, "state")?,
             seconds: column(r, "seconds")?,
+            is_probable: column(r, "is_probable")?,
             held: read_held(r)?,
         });
     }

@@ -111,6 +111,7 @@ impl Connections {
 
 fn describe(locker: &RowLocker) -> String {
     match (locker.pid, &locker.prepared) {
+        _ if locker.is_probable => locker.name(),
         (Some(pid), _) if locker.application.is_empty() => format!("session {pid}"),
         (Some(pid), _) => format!("session {pid} ({})", locker.application),
         (None, Some(name)) => format!("the prepared transaction {name}"),

@@ -10,7 +10,7 @@ use crate::queue::statement::{Statement, fill};
 impl LibraryBuilder<'_> {
     pub(super) fn job_lockers(&self) -> Statement {
         lockers_of(&format!(
-            "select t.xmax as x from {} t where {}",
+            "select t.xmax as x, t.tableoid as rel from {} t where {}",
             self.p.relation(),
             self.by_id(WANTED_ID)
         ))
@@ -26,7 +26,7 @@ impl LibraryBuilder<'_> {
         }
         let first = |source| {
             let (rows, order) = (self.rows(source), self.order_by(source, JobState::Ready, missing));
-            format!("(select t.xmax as x{job} from {rows}{order} limit {LIMIT})")
+            format!("(select t.xmax as x, t.tableoid as rel{job} from {rows}{order} limit {LIMIT})")
         };
         let firsts: Vec<String> = sources.map(first).collect();
         if firsts.is_empty() || missing.lacks_state(JobState::Ready) {
@@ -37,12 +37,12 @@ impl LibraryBuilder<'_> {
     }
 }
 
-/// `due` selects the rows' `xmax` as `x`.
+/// `due` selects the rows' `xmax` as `x`, and their `tableoid` as `rel`.
 pub(super) fn lockers_of(due: &str) -> Statement {
     lockers_with(due, "", "")
 }
 
-/// Also returns each transaction's jobs. `due` selects `x`, `job_id` and `job_kind`.
+/// Also returns each transaction's jobs. `due` also selects `job_id` and `job_kind`.
 fn holders_of(due: &str) -> Statement {
     let columns = fill!("lockers/holder_columns.sql", role_name = raw_text("a.usename::text", NAME));
     lockers_with(due, &fill!("lockers/held_jobs.sql"), &columns)

@@ -22,10 +22,11 @@ impl Builder<'_> {
     /// Finds the transactions that have locked the first due jobs.
     fn locked_rows(&self) -> Statement {
         let p = self.p;
-        let columns = format!("t.xmax as x, {} as id, {} as due", p.id(), p.claim_order());
+        let columns =
+            format!("t.xmax as x, t.tableoid as rel, {} as id, {} as due", p.id(), p.claim_order());
         let first = Manner { skips_jobs: false, ..PICK };
         lockers_of(&format!(
-            "select d.x from ({}) d",
+            "select d.x, d.rel from ({}) d",
             nested(&self.rows(&columns, first).due(Listed::AllBut), 2)
         ))
     }

@@ -29,6 +29,13 @@ pub(in crate::tui::state) fn offer(app: &mut App, job: Option<&str>, now: Now) {
         None => selected_locker(app, sample),
     };
     let Some(locker) = locker else { return explain(app) };
+    if locker.is_probable {
+        let text = format!(
+            "The row was locked in a savepoint, so it doesn't say by whom. It's {}. Check that on the Sessions screen.",
+            locker.name()
+        );
+        return show(app, text);
+    }
     let Some(session) = session_of(locker, sample) else {
         let name = locker.prepared.as_deref().unwrap_or_default();
         let text = format!(

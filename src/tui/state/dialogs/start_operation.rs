@@ -172,6 +172,9 @@ pub(in crate::tui::state) fn on_session(app: &mut App, how: Ending, now: Now) {
         (true, _) => locked_by_it.map_or_else(
             || "No other session is waiting for it.".to_owned(),
             |(rows, by)| {
+                if by.is_probable {
+                    return "It may have locked due jobs, but their rows don't prove that.".to_owned();
+                }
                 format!(
                     "It has locked {} of the first {} due jobs, so they can't start.",
                     by.rows, rows.seen
@@ -181,7 +184,7 @@ pub(in crate::tui::state) fn on_session(app: &mut App, how: Ending, now: Now) {
         (false, 0) => format!("It blocks {}.", names.join(", ")),
         (false, more) => format!("It blocks {}, and {more} behind them.", names.join(", ")),
     };
-    let blocks = match locked_by_it.filter(|(_, by)| by.held.is_some()) {
+    let blocks = match locked_by_it.filter(|(_, by)| by.held.is_some() && !by.is_probable) {
         Some((_, by)) if names.is_empty() => release_lock::sent_again(by),
         Some((_, by)) => format!("{blocks} {}", release_lock::sent_again(by)),
         None => blocks,

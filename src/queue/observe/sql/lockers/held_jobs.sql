@@ -1,2 +1,3 @@
 ,
-         array_agg(job_id order by length(job_id), job_id) as ids, array_agg(job_kind order by length(job_id), job_id) as kinds
+         array_agg(job_id order by length(job_id), job_id) filter (where h.is_likeliest) as ids,
+         array_agg(job_kind order by length(job_id), job_id) filter (where h.is_likeliest) as kinds

@@ -1,3 +1,4 @@
 ,
-       h.ids, h.kinds, coalesce(a.xact_start, p.prepared) as since, a.backend_start, {role_name} as role_name,
+       coalesce(h.ids, array[]::text[]) as ids, coalesce(h.kinds, array[]::text[]) as kinds,
+       coalesce(a.xact_start, p.prepared) as since, a.backend_start, {role_name} as role_name,
        coalesce(a.query_start < now() - interval '15 s', false) as is_silent
