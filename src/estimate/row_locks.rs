@@ -11,6 +11,7 @@ use chrono::{DateTime, Utc};
 
 use super::leases::group_by_holder;
 use super::times::seconds_between;
+use crate::model::constants::STOPPED_AFTER_S;
 use crate::model::{
     JobState, Lease, LockedRows, Reading, RowLocker, RowLocks, Sample, Trouble, worker_of_session,
 };
@@ -23,6 +24,14 @@ pub(super) struct RowLockWatch {
     /// Whether rows were last seen with a word for running, which the profile doesn't list.
     marks_running: bool,
     fronts: HashMap<String, Front>,
+    /// The first job of each recent holder, by its id.
+    taken: HashMap<String, Taken>,
+}
+
+struct Taken {
+    /// The start of the first transaction that was seen to hold it.
+    since: DateTime<Utc>,
+    seen_at: DateTime<Utc>,
 }
 
 /// The ready jobs of one type.
@@ -64,7 +73,22 @@ impl RowLockWatch {
             holders: leases.map(|all| group_by_holder(all, None, workers, &backends, sample.taken_at)),
             leases,
             last_left,
+            is_taken_again: self.follow_taken_jobs(sample),
         })
+    }
+
+    /// Returns whether a job is held by another transaction than before.
+    fn follow_taken_jobs(&mut self, sample: &Sample) -> bool {
+        let now = sample.taken_at;
+        self.taken.retain(|_, taken| seconds_between(taken.seen_at, now) < STOPPED_AFTER_S);
+        let mut is_taken_again = false;
+        for held in sample.row_lockers().filter_map(|locker| locker.held.as_ref()) {
+            let Some((job, since)) = held.jobs.first().zip(held.since) else { continue };
+            let taken = self.taken.entry(job.id.clone()).or_insert(Taken { since, seen_at: now });
+            taken.seen_at = now;
+            is_taken_again |= taken.since != since;
+        }
+        is_taken_again
     }
 
     fn follow_fronts(&mut self, sample: &Sample) {

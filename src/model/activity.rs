@@ -376,6 +376,9 @@ pub struct WorkerSessions {
     /// The start of the oldest session that may be a worker's. `None` if no worker has one, or if a start is hidden.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub first_started: Option<DateTime<Utc>>,
+    /// The worker's session that has waited longest for a locked row.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waiting_pid: Option<i32>,
     /// The start of the youngest listener.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub last_listener_started: Option<DateTime<Utc>>,

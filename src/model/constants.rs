@@ -56,8 +56,6 @@ pub(crate) const SKIPPED_TYPE: f64 = 10.0;
 pub(crate) const SAME_AGE_S: f64 = 1.0;
 /// A statement or a heartbeat this long after work stopped wasn't just the end of the last job.
 pub(crate) const AFTER_THE_STOP_S: f64 = 4.0;
-/// Among this few due jobs, the share of the locked ones changes with each job that arrives.
-pub(crate) const FEW_LOCKED_ROWS: u64 = 10;
 
 // Backlogs
 

@@ -18,6 +18,9 @@ pub struct RowLocks {
     pub holders: Reading<Vec<Holder>>,
     /// For each type that waits: when one of its jobs was last seen to leave.
     pub last_left: BTreeMap<String, DateTime<Utc>>,
+    /// Whether a held job was seen in an earlier transaction, which then didn't get it done.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_taken_again: bool,
 }
 
 impl RowLocks {

@@ -94,13 +94,24 @@ async fn the_lock_of_another_session_is_blamed_but_not_that_of_pgwakes_worker() 
     let other = scene.db.connect().await;
     run(&other, LOCK_TWO).await;
     until_old().await;
-    assert!(has_alert(&json(&scene, &["status", &profile(&scene)]), "rows-locked"));
+    let limits = scene.file("limits.toml");
+    std::fs::write(&limits, patient_config("[limits.'public.outbox']\nlongest_run = '1s'\n")).unwrap();
+    let status_with_limit = || {
+        let config = format!("--config={}", limits.display());
+        let ran = program::run(
+            &["status", "--json", "-d", scene.db.conninfo(), &profile(&scene), &config],
+            &[],
+            "",
+        );
+        serde_json::from_str::<Value>(&ran.out).unwrap()
+    };
+    assert!(has_alert(&status_with_limit(), "rows-locked"));
     run(&other, "rollback").await;
 
     let _worker = scene.drain(AT_GATE);
     scene.until_ran(1).await;
     until_old().await;
-    let status = json(&scene, &["status", &profile(&scene)]);
+    let status = status_with_limit();
     assert!(!has_alert(&status, "rows-locked"), "{status}");
     let mut screen = open(&scene, &profile(&scene));
     screen.wait_for("≥1 held");

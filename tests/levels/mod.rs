@@ -4,3 +4,4 @@ mod failure_levels;
 mod harm;
 mod proof;
 mod recovery;
+mod row_locks;

@@ -142,7 +142,7 @@ fn cancel_and_terminate_are_refused_while_disconnected() {
 
 #[test]
 fn a_row_lock_is_a_run_for_a_while_if_the_table_has_no_running_state_and_others_get_done() {
-    for (held_s, others_end, is_named) in [(20.0, true, false), (20.0, false, true), (90.0, true, true)] {
+    for (held_s, others_end, is_named) in [(290.0, true, false), (20.0, false, true), (310.0, true, true)] {
         let app = with(|s| {
             due(s);
             let by = RowLocker { pid: Some(7), seconds: Some(held_s), rows: 1, ..RowLocker::default() };

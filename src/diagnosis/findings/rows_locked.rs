@@ -1,16 +1,17 @@
 //! Another transaction has locked the rows that workers would claim next.
 
-use super::{Clues, Culprit, Facts, Judged, Since, case_of_all_waiting, finding};
+use super::{Clues, Culprit, Facts, Judged, Since, Verdict, case_of_all_waiting, finding};
+use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::{Summary, offer_to_end};
-use crate::model::constants::FEW_LOCKED_ROWS;
 use crate::model::{LockedRows, RowLocker, Trouble, locker_name};
-use crate::text::ago;
+use crate::text::{ago, counted};
 
 finding! {
     name: "rows-locked",
     title: "ready rows are locked",
-    fires_when: "another transaction has locked the due jobs, and work has stopped or jobs are very late",
+    fires_when: "another transaction has locked the due jobs or a row that workers wait for, and work has stopped or jobs are \
+        very late; or a row lock that is a lease has outlasted `longest_run`, or else 5 minutes",
     gauge: Gauge::None,
     policy: Policy::Cause,
     lasts: Lasts::Fact,
@@ -26,6 +27,14 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
+    let by_rows = judge_rows(facts);
+    if by_rows.verdict == Verdict::Bad {
+        return by_rows;
+    }
+    judge_waits(facts).unwrap_or(by_rows)
+}
+
+fn judge_rows(facts: Facts<'_>) -> Judged {
     let reading = &facts.sample.evidence.locked_rows;
     let Some(rows) = reading.current() else {
         return match reading.trouble() {
@@ -37,7 +46,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     };
     let Some(locker) = main_locker(facts, rows) else { return Judged::good("none") };
     if may_be_claim(facts, locker)
-        || rows.by.iter().all(|locker| locker.is_own_job() || is_at_work(facts, locker))
+        || rows.by.iter().all(|locker| locker.rows == 0 || is_at_work(facts, locker))
     {
         return Judged::good("probably by workers");
     }
@@ -49,8 +58,30 @@ fn judge(facts: Facts<'_>) -> Judged {
     };
     let since = locker.seconds.map_or_else(String::new, |s| format!(" {}", ago(s)));
     let text = format!("{name} locked {rows}{since}{others} · {}", facts.waiting());
+    let mut case = case_of_all_waiting(facts);
+    if has_overrun(facts, locker) {
+        case.explains.get_or_insert(Harm::VeryLate);
+        case.is_young = false;
+    }
     let culprit = Culprit::of_locker(locker.pid, locker.prepared.as_ref());
-    Judged { case: case_of_all_waiting(facts), ..Judged::bad(name) }.blaming(culprit).because(text)
+    Judged { case, ..Judged::bad(name) }.blaming(culprit).because(text)
+}
+
+/// Workers that don't skip locked rows stand still behind a single one.
+fn judge_waits(facts: Facts<'_>) -> Option<Judged> {
+    let awaited = facts.awaited_session().filter(|_| facts.due() != Some(0))?;
+    let session = awaited.session;
+    if facts.sample.row_lockers().any(|locker| locker.pid == Some(session.pid) && is_at_work(facts, locker))
+    {
+        return None;
+    }
+    let name = locker_name(Some(session.pid), None, &session.application);
+    let since = session.transaction_age.map_or_else(String::new, |s| format!(" {}", ago(s)));
+    let verb = if awaited.waiters == 1 { "waits" } else { "wait" };
+    let waiters = counted(awaited.waiters, "session");
+    let text = format!("{name} locked a row{since}, and {waiters} {verb} for it · {}", facts.waiting());
+    let judged = Judged { case: case_of_all_waiting(facts), ..Judged::bad(name) };
+    Some(judged.blaming([Culprit::Session(session.pid)]).because(text))
 }
 
 /// ` · or else pid 72 (report)`.
@@ -73,21 +104,13 @@ fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
 }
 
 fn main_locker<'a>(facts: Facts<'_>, rows: &'a LockedRows) -> Option<&'a RowLocker> {
-    if rows.seen > FEW_LOCKED_ROWS || !holds_by_lock(facts) {
-        return rows.stuck_by();
-    }
-    let too_long = rows
-        .by
-        .iter()
-        .filter(|locker| !locker.is_own_job())
-        .find(|locker| locker.seconds.is_some_and(|held_s| held_s > facts.lock_limit(held_s)));
-    rows.stuck_by().or(too_long)
+    rows.by.iter().find(|locker| has_overrun(facts, locker)).or(rows.stuck_by())
 }
 
-/// Where a table has no running state, a worker holds a job by its row lock.
-fn holds_by_lock(facts: Facts<'_>) -> bool {
-    facts.sample.row_locks.is_some()
-        || matches!(facts.sample.counts.running.trouble(), Some(Trouble::NotApplicable(_)))
+/// Whether it has held a job for longer than a run may take. pgwake's worker keeps its own time limit.
+fn has_overrun(facts: Facts<'_>, locker: &RowLocker) -> bool {
+    let is_lease = facts.holds_by_lock() && locker.rows > 0 && locker.prepared.is_none();
+    is_lease && locker.seconds.is_some() && !locker.is_own_job() && !facts.is_in_time(locker)
 }
 
 /// A role that can't see the age of a lock can't tell it from a claim, until a job has waited for it.
@@ -97,16 +120,18 @@ fn may_be_claim(facts: Facts<'_>, locker: &RowLocker) -> bool {
     locker.seconds.is_none() && !has_expired && oldest.unwrap_or(0.0) < RowLocker::LONGEST_CLAIM_S
 }
 
-/// A worker's row lock is normal for a while, if other jobs get done.
+/// A worker's row lock is normal for a while, if other jobs get done or none is late.
 fn is_at_work(facts: Facts<'_>, locker: &RowLocker) -> bool {
     let others_end = facts.quiet_s().is_some_and(|quiet| quiet <= facts.shortest_patience(None));
-    if !holds_by_lock(facts) || !others_end || locker.prepared.is_some() {
-        return false;
-    }
-    let held_s = locker.seconds.unwrap_or(facts.oldest());
-    held_s <= facts.lock_limit(held_s)
+    let is_none_late = facts.rows_at_work() > 0 && !facts.is_any_late();
+    locker.is_own_job() || facts.is_in_time(locker) && (others_end || is_none_late)
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
-    clues.ago(main_locker(clues.facts, clues.facts.sample.evidence.locked_rows.current()?)?.seconds?)
+    let facts = clues.facts;
+    let locker = facts.sample.evidence.locked_rows.current().and_then(|rows| main_locker(facts, rows));
+    match locker {
+        Some(locker) => clues.ago(locker.seconds?),
+        None => clues.ago(facts.awaited_session()?.session.transaction_age?),
+    }
 }

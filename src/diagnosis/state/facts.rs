@@ -107,13 +107,13 @@ impl<'a> Facts<'a> {
         Some(self.awaited_ready()? + expired)
     }
 
-    /// The ready jobs, without the known leftovers.
+    /// The ready jobs, without the known leftovers and the rows that workers hold.
     pub(in crate::diagnosis) fn awaited_ready(&self) -> Option<u64> {
         let ready = self.sample.counts.ready.current()?;
         Some(if self.has_only_leftovers() {
             0
         } else {
-            ready.saturating_sub(self.leftover_jobs().len() as u64)
+            ready.saturating_sub(self.leftover_jobs().len() as u64 + self.rows_at_work())
         })
     }
 
@@ -171,6 +171,7 @@ impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn is_blocked(&self) -> bool {
         let e = &self.sample.evidence;
         e.locked_rows.current().is_some_and(|rows| rows.stuck_by().is_some())
+            || self.awaited_session().is_some()
             || e.table_locks.current().is_some_and(|locks| locks.iter().any(TableLock::lasts))
             || e.read_only.current() == Some(&true)
             || self.sample.notify_lock.current().is_some_and(NotifyLock::is_stuck)

@@ -146,21 +146,6 @@ impl<'a> Facts<'a> {
         self.run_limit(&lease.job_type).or_else(by_past).is_some_and(|seconds| run_s < seconds)
     }
 
-    /// How long a worker may keep a row lock that it has held for `held_s`. The job may be of any type that was due by then.
-    pub(in crate::diagnosis) fn lock_limit(&self, held_s: f64) -> f64 {
-        let read_at = self.backlog.and_then(|backlog| backlog.ready.at());
-        let read_ago_s = read_at.map_or(0.0, |at| (self.sample.taken_at - at).as_seconds_f64());
-        let mut limits = Vec::new();
-        for of in self.ready_types() {
-            // Figures from before the lock may lack its job. The two ages may be measured a second apart.
-            if read_ago_s > held_s || of.edge.is_some_and(|waited_s| waited_s + read_ago_s + 1.0 < held_s) {
-                continue;
-            }
-            limits.push(self.run_limit(&of.job_type).unwrap_or(self.wait_limit(Some(&of.job_type))));
-        }
-        limits.into_iter().max_by(f64::total_cmp).unwrap_or(self.wait_limit(None))
-    }
-
     pub(in crate::diagnosis) fn leases(&self) -> &'a [Lease] {
         self.sample.leases.current().map_or(&[], Vec::as_slice)
     }

@@ -77,6 +77,7 @@ impl Queue {
             last_claim: column(&row, "last_claim")?,
             first_started: column(&row, "first_started")?,
             last_listener_started: column(&row, "last_listener_started")?,
+            waiting_pid: column(&row, "waiting_pid")?,
             ended: None,
             all_left_at: None,
         };

@@ -5,8 +5,14 @@ use crate::model::constants::{FORGOTTEN_AFTER, WAITS_S};
 use crate::model::{Lease, OvertakenJob};
 
 impl<'a> Facts<'a> {
-    /// Seconds that a ready job other than a leftover is known to have waited. It proves no absence: see [`Facts::blind_spot`].
+    /// Seconds that a ready job is known to have waited, unless it's a leftover or a worker holds its row. It proves no
+    /// absence: see [`Facts::blind_spot`].
     pub(in crate::diagnosis) fn oldest(&self) -> f64 {
+        let oldest_s = self.oldest_beside_leftovers();
+        self.oldest_beside_held_rows().map_or(oldest_s, |seconds| seconds.clamp(0.0, oldest_s.max(0.0)))
+    }
+
+    fn oldest_beside_leftovers(&self) -> f64 {
         let Some(line) = &self.sample.activity.line else {
             return self.sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
         };
@@ -28,7 +34,9 @@ impl<'a> Facts<'a> {
             || self.own_row_locks() > 0
             || self.sample.evidence.locked_rows.current().is_some_and(|rows| rows.stuck_by().is_some());
         let is_leftover = |job: &&OvertakenJob| {
-            self.is_late(job) && (!has_reason || self.sample.taken_at - job.due > FORGOTTEN_AFTER)
+            self.is_late(job)
+                && self.sample.locker_of(&job.id).is_none()
+                && (!has_reason || self.sample.taken_at - job.due > FORGOTTEN_AFTER)
         };
         &line.overtaken[..line.overtaken.iter().take_while(is_leftover).count()]
     }

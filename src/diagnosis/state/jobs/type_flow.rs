@@ -56,9 +56,8 @@ impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn runs_under_lock(&self, job_type: &str) -> bool {
         self.sample.row_lockers().any(|locker| {
             let mut jobs = locker.held.iter().flat_map(|held| &held.jobs);
-            let is_young = |held_s| held_s <= self.lock_limit(held_s);
             jobs.any(|job| job.job_type == job_type)
-                && (locker.is_own_job() || locker.seconds.is_none_or(is_young))
+                && (locker.is_own_job() || locker.seconds.is_none() || self.is_in_time(locker))
         })
     }
 

@@ -259,6 +259,14 @@ impl<'a> Facts<'a> {
                 types.insert(job_type);
             }
         }
+        if self.rows_at_work() > 0 {
+            for lease in self.sample.shown_leases().current().into_iter().flatten() {
+                let held_s = self.held_s(lease).unwrap_or(0.0);
+                if self.allowed_run_s(lease, held_s) > Some(held_s.max(STOPPED_AFTER_S)) {
+                    types.insert(&lease.job_type);
+                }
+            }
+        }
         types
     }
 

@@ -26,7 +26,12 @@ impl LibraryBuilder<'_> {
         }
         let first = |source| {
             let (rows, order) = (self.rows(source), self.order_by(source, JobState::Ready, missing));
-            format!("(select t.xmax as x, t.tableoid as rel{job} from {rows}{order} limit {LIMIT})")
+            let waited = match (self.l.holds_by_lock, &self.l.unknown_times.due) {
+                (false, _) => String::new(),
+                (true, Some(_)) => ", null::float8 as waited_s".to_owned(),
+                (true, None) => format!(", {} as waited_s", self.ago(&self.waits_since(source))),
+            };
+            format!("(select t.xmax as x, t.tableoid as rel{job}{waited} from {rows}{order} limit {LIMIT})")
         };
         let firsts: Vec<String> = sources.map(first).collect();
         if firsts.is_empty() || missing.lacks_state(JobState::Ready) {
@@ -42,7 +47,7 @@ pub(super) fn lockers_of(due: &str) -> Statement {
     lockers_with(due, "", "")
 }
 
-/// Also returns each transaction's jobs. `due` also selects `job_id` and `job_kind`.
+/// Also returns each transaction's jobs. `due` also selects `job_id`, `job_kind` and `waited_s`.
 fn holders_of(due: &str) -> Statement {
     let columns = fill!("lockers/holder_columns.sql", role_name = raw_text("a.usename::text", NAME));
     lockers_with(due, &fill!("lockers/held_jobs.sql"), &columns)

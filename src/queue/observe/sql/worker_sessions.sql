@@ -2,14 +2,14 @@
 -- $5 LIKE patterns of claims.
 -- A statement is compared as escaped bytes, because its encoding may be another one.
 with sessions as (
-  select pid, query_start, backend_start, wait_event_type, usesysid, application_name, names_queue,
+  select pid, query_start, backend_start, wait_event_type, wait_event, usesysid, application_name, names_queue,
          query like any ($5::text[]) or query ~ 'skip\s+locked' as may_claim,
          query ~ '^\s*(<insufficient privilege>|begin|commit|end|rollback|discard all|deallocate \S+)?\s*;?\s*$' as is_unclear,
          query ~ '^(\s|--[^\n]*\n)*listen'
            and exists (select from unnest($3::text[]) c where strpos(query, lower(c)) > 0) as listens,
          application_name like '%/work%' or not only_counts and coalesce(query ~* $1::text,
            names_queue and query !~ '^\s*(with \w+ as \(\s*)?insert|add_job|enqueue|defer_job|\.send') as works
-  from (select pid, query_start, backend_start, wait_event_type, usesysid, application_name,
+  from (select pid, query_start, backend_start, wait_event_type, wait_event, usesysid, application_name,
                lower(encode({query}, 'escape')) as query
         from pg_stat_activity
         where datname = current_database() and pid <> pg_backend_pid() and usesysid is not null
@@ -26,6 +26,7 @@ select count(*) filter (where works or listens) as workers,
        max(query_start) filter (where is_active) as last_active,
        (array_agg(pid order by query_start desc nulls last) filter (where is_active))[1] as active_pid,
        max(query_start) filter (where is_active and may_claim) as last_claim,
+       (array_agg(pid order by query_start) filter (where works and wait_event in ('transactionid', 'tuple')))[1] as waiting_pid,
        case when bool_or(works or listens) and bool_and(backend_start is not null) filter (where may_hold)
             then min(backend_start) filter (where may_hold) end as first_started,
        max(backend_start) filter (where listens) as last_listener_started,

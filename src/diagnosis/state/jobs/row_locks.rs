@@ -1,0 +1,99 @@
+//! Tells the row locks of workers from those that are in the way.
+
+use crate::diagnosis::state::facts::Facts;
+use crate::model::constants::STOPPED_AFTER_S;
+use crate::model::{RowLocker, Session, Trouble};
+
+/// A session that others wait for, and that waits for nobody.
+#[derive(Clone, Copy)]
+pub(in crate::diagnosis) struct AwaitedSession<'a> {
+    pub session: &'a Session,
+    pub waiters: u64,
+}
+
+impl<'a> Facts<'a> {
+    /// Where a table has no running state, a worker holds a job by its row lock.
+    pub(in crate::diagnosis) fn holds_by_lock(&self) -> bool {
+        self.sample.row_locks.is_some()
+            || matches!(self.sample.counts.running.trouble(), Some(Trouble::NotApplicable(_)))
+    }
+
+    /// How long a worker may keep the lock on a job of this type, or on one of any.
+    fn lock_limit_of(&self, job_type: Option<&str>) -> f64 {
+        let own = self.sample.ways.limit(job_type, |limits| limits.longest_run_s);
+        own.unwrap_or(STOPPED_AFTER_S.max(self.wait_limit(job_type)))
+    }
+
+    /// The longest limit of its jobs. If their types weren't read, they may be of any type that waits.
+    fn lock_limit(&self, locker: &RowLocker) -> f64 {
+        let mut limits = Vec::new();
+        match &locker.held {
+            Some(held) => {
+                limits.extend(held.jobs.iter().map(|job| self.lock_limit_of(Some(&job.job_type))))
+            }
+            None => limits.extend(self.ready_types().map(|of| self.lock_limit_of(Some(&of.job_type)))),
+        }
+        limits.into_iter().max_by(f64::total_cmp).unwrap_or(self.lock_limit_of(None))
+    }
+
+    /// Whether this may be a worker whose job still has time. If its age is hidden, the oldest job's stands in.
+    pub(in crate::diagnosis) fn is_in_time(&self, locker: &RowLocker) -> bool {
+        let oldest_s = self.sample.vitals.oldest_ready.current().copied().flatten();
+        let held_s = locker.seconds.or(oldest_s).unwrap_or(0.0);
+        self.holds_by_lock() && locker.prepared.is_none() && held_s <= self.lock_limit(locker)
+    }
+
+    /// The ready jobs that only look so, because workers hold them. None count once a holder has overrun or failed.
+    pub(in crate::diagnosis) fn rows_at_work(&self) -> u64 {
+        let Some(locks) = &self.sample.row_locks else { return 0 };
+        let mut holders = self.sample.row_lockers().filter(|locker| locker.rows > 0);
+        if locks.is_taken_again || !holders.all(|locker| self.is_in_time(locker)) {
+            return 0;
+        }
+        self.sample.row_lockers().map(|locker| locker.rows).sum()
+    }
+
+    /// The longest wait of a job that no worker holds. `None` if none is held, or that wait is unknown.
+    pub(super) fn oldest_beside_held_rows(&self) -> Option<f64> {
+        let held = self.rows_at_work();
+        if held == 0 {
+            return None;
+        }
+        let free_s = self.sample.row_lockers().find_map(|locker| locker.held.as_ref()?.free_waited_s);
+        let are_all_held = self.sample.counts.ready.exact_value().is_some_and(|ready| *ready <= held);
+        free_s.or(are_all_held.then_some(0.0))
+    }
+
+    /// The session that keeps workers waiting. Whoever waits for the locker of a due job is taken for a worker.
+    pub(in crate::diagnosis) fn awaited_session(&self) -> Option<AwaitedSession<'a>> {
+        let sessions = self.sample.sessions.current()?;
+        let stands = self.quiet_s().is_none_or(|quiet_s| quiet_s > self.shortest_patience(None));
+        let worker = self.worker_sessions().and_then(|all| all.waiting_pid).filter(|_| stands);
+        for waiter in sessions {
+            let Some(blocker) = first_blocker(sessions, waiter) else { continue };
+            let locker = self.sample.row_lockers().find(|locker| locker.pid == Some(blocker.pid));
+            let is_claim = blocker.transaction_age.is_some_and(|age| age < RowLocker::LONGEST_CLAIM_S);
+            if is_claim || locker.is_none() && worker != Some(waiter.pid) {
+                continue;
+            }
+            let waits_for_it =
+                |other: &&Session| first_blocker(sessions, other).is_some_and(|it| it.pid == blocker.pid);
+            let waiters = sessions.iter().filter(waits_for_it).count() as u64;
+            return Some(AwaitedSession { session: blocker, waiters });
+        }
+        None
+    }
+}
+
+/// The head of the line in which this session waits. `None` if it doesn't wait, or in a deadlock.
+fn first_blocker<'a>(sessions: &'a [Session], waiter: &Session) -> Option<&'a Session> {
+    let mut wait = waiter.lock.as_ref()?;
+    for _ in sessions {
+        let blocker = sessions.iter().find(|session| wait.by.contains(&session.pid))?;
+        match &blocker.lock {
+            Some(next) => wait = next,
+            None => return Some(blocker),
+        }
+    }
+    None
+}
