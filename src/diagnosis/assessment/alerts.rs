@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::known_onsets::Onsets;
 use super::verdicts::Verdicts;
 use crate::diagnosis::findings::{FINDINGS, find, numbers_stale, unknown_state};
-use crate::diagnosis::rule::finding::{Finding, Needs, Scope, Verdict};
+use crate::diagnosis::rule::finding::{Finding, Gap, Judged, Needs, Scope, Verdict};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{FACT_IS_OVER_S, JUST_NOW_S};
 use crate::model::{Reading, Trouble};
@@ -129,7 +129,7 @@ impl QueueAlerts {
             let is_harmless_again = judged.is_pending() && state.phase.is_firing();
             let mut verdict = if is_harmless_again { &Verdict::Good } else { &judged.verdict };
             let mut ends = alert.ends_after_s(facts);
-            if state.phase != Phase::Ok && has_lost_its_subject(alert, verdict, facts) {
+            if state.phase != Phase::Ok && has_lost_its_subject(alert, judged, facts) {
                 verdict = &Verdict::Good;
                 ends = ends.min(FACT_IS_OVER_S);
             }
@@ -198,8 +198,12 @@ impl QueueAlerts {
 }
 
 /// Whether an alert is over, although its finding can't be judged. A read that failed never shows that.
-fn has_lost_its_subject(alert: &Finding, verdict: &Verdict, facts: Facts<'_>) -> bool {
-    let sample = facts.sample;
+fn has_lost_its_subject(alert: &Finding, judged: &Judged, facts: Facts<'_>) -> bool {
+    // The session that it blamed was visible, and none of the visible ones is at fault now.
+    if judged.gap == Some(Gap::HiddenSessions) {
+        return true;
+    }
+    let (sample, verdict) = (facts.sample, &judged.verdict);
     let counts = &sample.counts;
     let is_unrecorded = |count: &Reading<u64>| matches!(count.trouble(), Some(Trouble::NotApplicable(_)));
     let is_about_waiting = alert.needs == Needs::WaitingJobs;
@@ -229,7 +233,7 @@ mod tests {
     use crate::config::Thresholds;
     use crate::diagnosis::Watch;
     use crate::diagnosis::findings::calm;
-    use crate::model::{OtherState, OtherStates, Sample};
+    use crate::model::{Hidden, OtherState, OtherStates, Sample, Session, SessionMark};
     use proptest::prelude::*;
 
     const BAD: Verdict = Verdict::Bad;
@@ -308,6 +312,23 @@ mod tests {
         assert!(outlasts("unknown-state", &open, &later));
         later.activity.other_states = Reading::default();
         assert!(!outlasts("unknown-state", &open, &later));
+    }
+
+    #[test]
+    fn an_alert_about_a_session_ends_with_it_although_others_are_hidden() {
+        let mut gone = calm("jobs");
+        let at = gone.taken_at;
+        gone.evidence.hidden = Reading::exact(Hidden { sessions: 3, role: "shop".to_owned() }, at);
+        let marks = vec![SessionMark::ProbableListener, SessionMark::NotReading];
+        let mut open = gone.clone();
+        open.sessions =
+            Reading::exact(vec![Session { transaction_age: Some(30.0), marks, ..Session::default() }], at);
+        let mut unread = gone.clone();
+        unread.sessions = Reading::unknown(Trouble::TimedOut);
+        for name in ["listener-transaction", "listener-not-reading"] {
+            assert!(!outlasts(name, &open, &gone), "{name}");
+            assert!(outlasts(name, &open, &unread), "{name}");
+        }
     }
 
     #[test]
