@@ -267,6 +267,9 @@ async fn a_listener_that_ran_other_statements_has_a_long_transaction() {
     for statement in ["listen pgwake_work", "begin", "select 1"] {
         sql(&client, statement).await;
     }
+    // 120 MB, which is over 1 % of the notification queue.
+    let pile = "select count(pg_notify('other', n || repeat('x', 7900))) from generate_series(1, 15000) n";
+    sql(&queue.client().await, pile).await;
     queue.names("listener-transaction", WARNING).await;
     queue.until_detail_has("may be a listener").await;
 }

@@ -264,10 +264,16 @@ mod tests {
     }
 
     #[test]
-    fn a_long_transaction_of_another_database_is_no_listener() {
-        for (database, expected) in [(None, Verdict::Bad), (Some("reports".to_owned()), Verdict::Good)] {
+    fn a_long_transaction_is_blamed_only_in_this_database_and_for_a_pile_that_matters() {
+        for (database, usage, growth, expected) in [
+            (None, 0.02, 0.0, Verdict::Bad),
+            (None, 1e-4, 1e-5, Verdict::Bad),
+            (None, 1e-6, 1e-8, Verdict::Good),
+            (Some("reports".to_owned()), 0.02, 0.0, Verdict::Good),
+        ] {
             let mut s = calm("jobs");
-            s.vitals.queue_usage = Reading::exact(1e-6, AT);
+            s.vitals.queue_usage = Reading::exact(usage, AT);
+            s.evidence.queue_growth = Reading::exact(growth, AT);
             let marks = vec![SessionMark::LongTransaction];
             let session = Session { transaction_age: Some(90.0), marks, database, ..Session::default() };
             s.sessions = Reading::exact(vec![session], AT);
