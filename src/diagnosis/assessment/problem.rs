@@ -118,25 +118,19 @@ impl Problem {
         self.with_consequences().any(|cause| is_cause(cause.finding) || cause.acts_as.is_some_and(is_cause))
     }
 
-    /// Takes over a remedy together with the jobs of a consequence. It comes after those for the cause.
-    fn inherit(&mut self, consequence: &Self, remedy: Remedy) {
-        if consequence.summary.remedies.contains(&remedy) {
-            self.summary.remedies.push(remedy);
-            self.summary.remedies.sort_by_key(|remedy| *remedy == Remedy::GiveUp);
-        }
-    }
-
     fn fold(&mut self, consequence: Self) {
         if !matches!(consequence.stage, Stage::Open | Stage::Pending) {
             return;
         }
         if self.summary.stuck.is_none() && consequence.summary.stuck.is_some() {
             self.summary.stuck.clone_from(&consequence.summary.stuck);
-            self.inherit(&consequence, Remedy::Release);
+            if consequence.summary.remedies.contains(&Remedy::Release) {
+                self.summary.remedies.push(Remedy::Release);
+                self.summary.remedies.sort_by_key(|remedy| *remedy == Remedy::GiveUp);
+            }
         }
         if self.summary.set.is_none() {
             self.summary.set.clone_from(&consequence.summary.set);
-            self.inherit(&consequence, Remedy::GiveUp);
         }
         self.consequences.push(consequence);
     }

@@ -26,7 +26,7 @@ finding! {
     folds: Folds::Never,
     rows: Rows::Lasting { open: rows, left: failed_jobs::left_behind },
     leads_to: LeadsTo::Causes,
-    remedies: &[Remedy::Pause, Remedy::Retry, Remedy::GiveUp],
+    remedies: &[Remedy::Pause, Remedy::Retry],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

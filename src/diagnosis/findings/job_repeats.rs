@@ -29,6 +29,7 @@ finding! {
 
 /// A job that kills its workers hardly ever waits. It can be given up once its holder has gone.
 fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
+    row.is_hopeless = true;
     let ids = row.set.as_ref().and_then(|set| set.ids.clone()).unwrap_or_default();
     if !ids.iter().all(|id| facts.leases().iter().any(|lease| lease.id == *id)) {
         return vec![row];

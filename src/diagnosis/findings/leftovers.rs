@@ -26,7 +26,7 @@ finding! {
     folds: Folds::Under(|cause| *cause == super::never_claimed::FINDING),
     rows: Rows::By(rows),
     leads_to: LeadsTo::Jobs,
-    remedies: &[Remedy::StartWorker, Remedy::Release, Remedy::GiveUp],
+    remedies: &[Remedy::StartWorker, Remedy::Release],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

@@ -94,6 +94,22 @@ pub static FINDINGS: &[Finding] = &[
 ];
 
 impl Finding {
+    /// What to check if no key helps, because the fault isn't in the database.
+    pub(crate) fn outside_check(&self) -> Option<&'static str> {
+        let is_any_of = |findings: &[Self]| findings.contains(self);
+        Some(if is_any_of(&[type_waits::FINDING, leftovers::FINDING]) {
+            "Check that a worker for these jobs is deployed, and which queues and types it serves."
+        } else if self.is_about_backlog() {
+            "Check how many workers run, and whether something that they call has become slow."
+        } else if is_any_of(&[failing::FINDING, broken::FINDING]) {
+            "Check the last deploy, and the services that these jobs call."
+        } else if is_any_of(&[no_worker::FINDING, nothing_starts::FINDING, stopped::FINDING]) {
+            "Check that the worker processes run, and read their log."
+        } else {
+            return None;
+        })
+    }
+
     /// Whether it says why some jobs wait, or all.
     fn explains_waiting(&self) -> bool {
         self.delays_jobs()

@@ -2,6 +2,7 @@
 
 use super::{Facts, Judged, finding};
 use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::rule::summary::Summary;
 use crate::model::{JobMatch, JobState, Quality};
 
 finding! {
@@ -17,7 +18,7 @@ finding! {
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
     folds: Folds::Never,
-    rows: Rows::Plain,
+    rows: Rows::Amended(|_, row| vec![Summary { is_hopeless: true, ..row }]),
     leads_to: LeadsTo::Jobs,
     remedies: &[Remedy::GiveUp],
 }

@@ -90,9 +90,6 @@ pub(in crate::diagnosis) fn with_damage(
     if retrying.jobs > 0 {
         parts.push(format!("{} retrying", retrying.quality.count(retrying.jobs)));
     }
-    if retrying.jobs == 0 && retrying.quality == Quality::Exact {
-        row = row.without(Remedy::GiveUp);
-    }
     if failed.older > 0 && failed.set.cause.is_some() {
         row.evidence +=
             &format!(" · {} had this error before", failed.quality.counted(failed.older, "older job"));

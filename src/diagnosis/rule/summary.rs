@@ -30,6 +30,8 @@ pub(crate) struct Summary {
     pub failed_jobs: u64,
     /// Whether the set is most of a very large backlog.
     pub is_flood: bool,
+    /// Whether the jobs of the set can never succeed. Only they and a flood are worth giving up.
+    pub is_hopeless: bool,
     /// Those of its finding that fit this row, the best first.
     pub remedies: Vec<Remedy>,
     /// Whether the failed jobs needn't wait for a fix.
@@ -105,10 +107,9 @@ impl Summary {
     fn has_target(&self, remedy: Remedy) -> bool {
         match remedy.key() {
             Action::Terminate => self.idle_session.is_some(),
-            // No hint suggests giving up all jobs of the queue, as if that cured a dead worker.
-            Action::Job(JobAction::GiveUp) => self.jobs_for(JobAction::GiveUp).is_some_and(|set| {
-                set.job_type.is_some() || set.ids.is_some() || set.has_failed || set.is_unclaimable
-            }),
+            Action::Job(JobAction::GiveUp) => {
+                (self.is_flood || self.is_hopeless) && self.jobs_for(JobAction::GiveUp).is_some()
+            }
             Action::Job(action) => self.jobs_for(action).is_some(),
             _ => true,
         }
