@@ -31,6 +31,8 @@ struct Failed {
 
 impl Failed {
     fn new(all: &Deaths, start: Option<DateTime<Utc>>, quality: Quality, set: JobMatch) -> Self {
+        // Jobs without a time belong to the problem if they have its error, and that wasn't seen before.
+        let start = start.filter(|start| set.cause.is_none() || !all.are_only_undated_before(*start));
         let Split { own, older, is_estimate } = all.split(start);
         let quality = if is_estimate { Quality::Estimate } else { quality };
         Self {
@@ -294,4 +296,25 @@ fn succeeds_again(facts: Facts<'_>, job_type: &str, until: DateTime<Utc>) -> boo
     let has_successes = activity.seen_ends.is_some_and(|seen| seen.last_minute.succeeded > 0)
         || facts.trend.now.done.is_some_and(|done| done > 0.0);
     has_successes && outcomes.is_none_or(|of| of.just_now.failed == 0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::{FailureTimes, TimeSpan};
+
+    #[test]
+    fn jobs_without_a_time_count_unless_their_error_is_older_than_the_problem() {
+        let at = |second| DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+        let span = |first, last, jobs| TimeSpan { first: at(first), last: at(last), jobs };
+        for (spans, own) in
+            [(vec![span(100, 549, 450)], 500), (vec![span(100, 549, 440), span(0, 9, 10)], 440)]
+        {
+            let times = vec![FailureTimes { job_type: String::new(), jobs: 500, spans }];
+            let all = Deaths::of([&Cause { times, ..Cause::default() }], "");
+            let set = JobMatch { cause: Some("no currency".to_owned()), ..JobMatch::default() };
+            let failed = Failed::new(&all, Some(at(98)), Quality::Exact, set);
+            assert_eq!((failed.jobs, failed.set.ended_since.is_none()), (own, own == 500));
+        }
+    }
 }

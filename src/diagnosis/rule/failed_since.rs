@@ -91,6 +91,12 @@ impl Deaths {
         start
     }
 
+    /// Whether some jobs have no time, and none that has one failed before `start`.
+    pub(super) fn are_only_undated_before(&self, start: DateTime<Utc>) -> bool {
+        let dated: u64 = self.spans.iter().map(|span| span.jobs).sum();
+        dated < self.jobs && self.spans.iter().all(|span| span.first >= start)
+    }
+
     /// Without a start, all jobs are the problem's own.
     pub(super) fn split(&self, start: Option<DateTime<Utc>>) -> Split {
         let Some(start) = start else { return Split { own: self.jobs, ..Split::default() } };
