@@ -18,6 +18,7 @@ mod schedules;
 mod tests;
 mod timeline;
 mod turns;
+mod words;
 
 use std::sync::Arc;
 

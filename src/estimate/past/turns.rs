@@ -2,7 +2,7 @@
 //!
 //! 1. A cron expression with a zone has an exact turn.
 //! 2. Without a zone, the last run shows which zones are possible. The latest of their turns holds.
-//! 3. For words, it's one period later.
+//! 3. Words with a time of day count as their cron expression. For other words, it's one period later.
 //!
 //! Example: `0 3 * * *` has no zone, and last ran at 08:00 UTC. Its next turn is a day later, or an hour after that if summer time ends.
 
@@ -11,6 +11,7 @@ use croner::Cron;
 use croner::parser::{CronParser, Year};
 
 use super::period::longest_gap_s;
+use super::words::as_cron;
 use crate::queue::{StoredSchedule, ZONE_AGES};
 
 /// A scheduler may add a job this much before its time.
@@ -32,7 +33,9 @@ pub(super) fn turn_after(
     mut after: DateTime<Utc>,
     now: DateTime<Utc>,
 ) -> Option<Turn> {
-    let schedule = row.schedule.as_deref()?;
+    let stored = row.schedule.as_deref()?;
+    let translated = as_cron(stored);
+    let schedule = translated.as_deref().unwrap_or(stored);
     if let Some(gap_s) = longest_gap_s(schedule) {
         let leeway_s = if gap_s > HOUR_S.into() { HOUR_S } else { 0 };
         return Some(Turn {
