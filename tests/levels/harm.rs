@@ -92,6 +92,21 @@ async fn ten_overtaken_jobs_are_leftovers_and_eleven_are_very_late() {
     expect(&own, "nothing-starts", &["very-late"]);
 }
 
+#[tokio::test]
+async fn overtaken_jobs_only_warn_in_a_small_table_without_an_index() {
+    let filler = "drop index jobs_status_run_at_idx, jobs_finished_at_idx;
+                  insert into jobs (status, attempts, run_at, finished_at)
+                  select 'done', 1, t, t from generate_series(now() - interval '25000 s', now() - interval '30 s', '1 s') t;";
+    let own = table(&[
+        waiting(5, "export", "2 days"),
+        filler.to_owned(),
+        done("1 s", "1 s"),
+        "analyze".to_owned(),
+    ])
+    .await;
+    expect(&own, "leftovers", &[]);
+}
+
 /// Workers take the jobs of a batch in any order, and newer jobs first.
 #[tokio::test]
 async fn a_batch_with_one_due_time_is_very_late_only_if_none_of_it_gets_done() {

@@ -41,12 +41,12 @@ impl Queue {
         limit: i64,
     ) -> Result<Option<FirstInLine>, Error> {
         let sql = &self.inner.sql.activity.first_jobs;
-        if sql.is_empty() {
+        if sql.is_empty() || self.may_miss(JobState::Ready) {
             return Ok(None);
         }
         let from = from.timestamp() as f64;
         let mut line = FirstInLine::default();
-        for row in sql.rows(session, &[LIMIT.is(&limit), MARK.is(&from)]).await? {
+        for row in self.query(session, sql, &[LIMIT.is(&limit), MARK.is(&from)]).await? {
             let due_ms = column::<f64>(&row, "due")? * 1e3;
             let Some(id) = column(&row, "id")? else { return Ok(None) };
             let Some(due) = DateTime::from_timestamp_millis(due_ms as i64) else { return Ok(None) };

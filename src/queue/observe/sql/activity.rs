@@ -79,7 +79,7 @@ impl LibraryBuilder<'_> {
                 .filter_map(|blocked| lists.held_back(blocked, missing))
                 .collect(),
             other_states: if self.l.shows_other_states() { self.other_states() } else { Vec::new() },
-            first_jobs: self.first_in_line(missing),
+            first_jobs: lists.first_in_line(missing),
             followed_jobs: self.followed_jobs(&WANTED_IDS.to_string()),
             repeats: lists.repeats(missing),
             overdue: self.overdue(),

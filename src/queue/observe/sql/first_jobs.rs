@@ -20,12 +20,16 @@ const FOLLOWED: [JobState; 7] = [
 const LONGEST_ID: u32 = 400;
 
 impl LibraryBuilder<'_> {
-    /// Reads the index that gives the oldest job.
+    /// Reads the index that gives the oldest job, or else the pages that have ready jobs.
     /// In a table without due times, these are the jobs with the lowest ids, and all are due now.
     pub(super) fn first_in_line(&self, missing: &MissingFigures) -> Statement {
         let is_undated = matches!(self.l.unknown_times.due, Some(Trouble::NotApplicable(_)))
             && !missing.has(Part::Ready);
-        if missing.has(Part::Oldest) && !is_undated || self.l.sources(JobState::Ready).is_empty() {
+        let is_on_pages =
+            self.placed.contains(&JobState::Ready) && missing.unrecorded(Part::Oldest).is_none();
+        if missing.has(Part::Oldest) && !is_undated && !is_on_pages
+            || self.l.sources(JobState::Ready).is_empty()
+        {
             return Statement::default();
         }
         let now = self.l.now();
