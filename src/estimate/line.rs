@@ -16,7 +16,7 @@ use super::observation::{FirstJobs, Followed};
 use crate::model::constants::{
     FORGOTTEN_AFTER, FRESH_ATTEMPTS, MISSING_IDS, MOST_LEFTOVERS, OVERTAKING_IDS, SAME_AGE_S, WAITS_S,
 };
-use crate::model::{JobState, Lease, Line, OvertakenJob, Pace, Sample};
+use crate::model::{Clients, JobState, Lease, Line, OvertakenJob, Pace, Sample, UnheardJob};
 use crate::queue::FirstJob;
 use crate::text::clean;
 
@@ -30,6 +30,8 @@ struct Waiting {
     is_overtaken: bool,
     /// Ids up to this one were gone before it was seen to wait. A retried job has an old id, but they didn't pass it.
     joined_after: Option<i64>,
+    /// Set if a listener was away when it became due.
+    listener_back_at: Option<DateTime<Utc>>,
 }
 
 /// What has become of the followed jobs since the last pass.
@@ -112,6 +114,7 @@ impl LineWatch {
                     job: job.clone(),
                     is_replaced: false,
                     is_overtaken: false,
+                    listener_back_at: None,
                     joined_after: if (self.last_front - job.due).as_seconds_f64() <= WAITS_S {
                         self.last_gone
                     } else {
@@ -204,6 +207,20 @@ impl LineWatch {
                 || served_after.is_some_and(|at| (at - due).as_seconds_f64() > WAITS_S);
             known.is_overtaken &= !known.is_replaced;
         }
+    }
+
+    /// The job remembers the reconnect, which the sample has for only some minutes.
+    pub(super) fn find_unheard(&mut self, clients: &Clients) -> Option<UnheardJob> {
+        for known in &mut self.waiting {
+            known.listener_back_at = known.listener_back_at.or(clients.listener_back_after(known.job.due));
+        }
+        let known = self.waiting.iter().find(|known| known.listener_back_at.is_some())?;
+        Some(UnheardJob {
+            id: clean(&known.job.id),
+            due: known.job.due,
+            listener_back_at: known.listener_back_at?,
+            is_overtaken: known.is_overtaken,
+        })
     }
 
     /// `None` if the age of the oldest ready job says it all.

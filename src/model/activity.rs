@@ -469,6 +469,19 @@ pub struct Pace {
     pub longest_overtaken_s: Option<f64>,
     /// Leases that pgwake saw come and go, by type.
     pub runs: Vec<SeenRuns>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unheard_job: Option<UnheardJob>,
+}
+
+/// The first waiting job that became due while a listener was away.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct UnheardJob {
+    pub id: String,
+    pub due: DateTime<Utc>,
+    pub listener_back_at: DateTime<Utc>,
+    pub is_overtaken: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

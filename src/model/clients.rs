@@ -22,6 +22,9 @@ pub struct Reconnected {
     /// The session showed only its transactions, so it may be another program's.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub uncertain: bool,
+    /// The session was seen to listen for this queue.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub listens: bool,
 }
 
 /// A session that listened or claimed has ended, and no other has taken its place at once.
@@ -138,6 +141,15 @@ impl Clients {
     pub(crate) const HOW_TO_ESTIMATE: &str = "add pg_stat_statements to shared_preload_libraries, restart the server, \
         run `create extension pg_stat_statements` in this database, and grant pg_read_all_stats to this role";
     pub(crate) const REPORTS_HIDDEN: &str = "no privilege to read pgwake.workers";
+
+    /// When a listener came back that was away at this time.
+    pub(crate) fn listener_back_after(&self, at: DateTime<Utc>) -> Option<DateTime<Utc>> {
+        let was_away = |event: &&Reconnected| {
+            let before_s = (event.at - at).as_seconds_f64();
+            event.listens && event.away_seconds.is_some_and(|away_s| (0.0..=away_s).contains(&before_s))
+        };
+        self.reconnects.iter().find(was_away).map(|event| event.at)
+    }
 
     pub(crate) fn is_unread(&self) -> bool {
         *self == Self::default()

@@ -75,6 +75,24 @@ fn a_queue_stops_being_healthy_after_its_usual_pause_whatever_the_rate_still_say
 }
 
 #[test]
+fn a_job_from_a_listeners_absence_has_lost_its_wake_up_unless_it_only_waits_its_turn() {
+    for is_overtaken in [true, false] {
+        let mut sample = waiting(END, 1, 90.0, 1);
+        let due = sample.taken_at - TimeDelta::seconds(90);
+        let job = UnheardJob {
+            id: "7".to_owned(),
+            due,
+            listener_back_at: due + TimeDelta::seconds(4),
+            is_overtaken,
+        };
+        sample.activity.pace.as_mut().unwrap().unheard_job = Some(job);
+        let overtaken = vec![OvertakenJob { id: "7".to_owned(), due }];
+        sample.activity.line = is_overtaken.then_some(Line { overtaken, has_more: false, others_s: None });
+        assert_eq!(verdict(&sample).name == "wake-ups-missing", is_overtaken);
+    }
+}
+
+#[test]
 fn one_burst_is_not_falling_behind() {
     let after = |ready: fn(u64) -> u64| {
         let mut tracker = Tracker::new(Thresholds::default(), 30.0);

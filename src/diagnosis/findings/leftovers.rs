@@ -23,7 +23,7 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
-    folds: Folds::Under(|cause| *cause == super::never_claimed::FINDING),
+    folds: Folds::Under(|cause| [super::never_claimed::FINDING, super::wake_ups_missing::FINDING].contains(cause)),
     rows: Rows::By(rows),
     leads_to: LeadsTo::Jobs,
     remedies: &[Remedy::StartWorker, Remedy::Release],

@@ -256,6 +256,7 @@ impl Listeners {
             reason: (backend.server_started > old.seen_at).then(|| "the server restarted".to_owned()),
             seen: true,
             uncertain: false,
+            listens: false,
         };
 
         self.replacements.push_back(Replacement {

@@ -128,7 +128,7 @@ impl Reconnects {
             }
             if are_of(&replacement.channels, queue) {
                 self.seen += 1;
-                self.recent.push(replacement.event.clone());
+                self.recent.push(Reconnected { listens: true, ..replacement.event.clone() });
             } else if replacement.signs.contains(&Sign::of(queue).text) {
                 let mut event = replacement.event.clone();
                 event.reason.get_or_insert_with(|| CLAIMER_REPLACED.to_owned());

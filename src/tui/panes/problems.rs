@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::page::{Page, without_error};
 use crate::config::keys::Action;
 use crate::diagnosis::views::work::describe_work;
-use crate::diagnosis::{Problem, Remedy, ShownFacts, StuckJobs};
+use crate::diagnosis::{Problem, Remedy, ShownFacts, Stage, StuckJobs};
 use crate::model::Holder;
 use crate::text::{age, counted};
 use crate::tui::Role;
