@@ -124,6 +124,9 @@ pub struct Clients {
     pub server_started: Reading<DateTime<Utc>>,
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub lost: Reading<LostConnections>,
+    /// The database's rollbacks per second in the last minute. `None` if they're few or unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rollback_rate: Option<f64>,
     /// Sessions that were seen to listen or to claim, and whose replacement would be noticed.
     #[serde(skip_serializing_if = "Reading::is_unread")]
     pub followed: Reading<u64>,

@@ -69,6 +69,26 @@ fn a_worker_that_asks_and_takes_nothing_serves_other_queues_but_a_frozen_one_doe
 }
 
 #[test]
+fn claims_beside_steady_rollbacks_probably_fail() {
+    for (rollback_rate, headline) in [
+        (None, "probably no worker serves these jobs, or its claims fail"),
+        (Some(1.0), "claims probably fail"),
+    ] {
+        let mut sample = waiting(END, 3, 90.0, 90);
+        let just_now = Some(sample.taken_at);
+        let sessions = WorkerSessions {
+            workers: 1,
+            last_active: just_now,
+            last_claim: just_now,
+            ..WorkerSessions::default()
+        };
+        sample.activity.sessions = Reading::exact(sessions, sample.taken_at);
+        sample.clients.rollback_rate = rollback_rate;
+        assert_eq!(verdict(&sample).headline, headline);
+    }
+}
+
+#[test]
 fn a_queue_stops_being_healthy_after_its_usual_pause_whatever_the_rate_still_says() {
     assert_eq!(verdict(&waiting(END, 3, 6.0, 1)).name, "healthy");
     assert_eq!(verdict(&waiting(END, 3, 6.0, 6)).name, "waiting");

@@ -42,7 +42,11 @@ fn judge(facts: Facts<'_>) -> Judged {
         vec![format!("none has started for {}{unheard}", age(still.seconds)), facts.waiting()];
     // Workers that have left are the cause.
     evidence.insert(if facts.about_departure().is_some() { 0 } else { 2 }, facts.about_workers());
-    let title = has_beaten.then_some("workers are alive, but take no job");
+    let mut title = has_beaten.then_some("workers are alive, but take no job");
+    if let Some(refusals) = facts.about_refused_claims(still) {
+        evidence.insert(0, refusals);
+        title = Some("claims probably fail");
+    }
     Judged { title, ..Judged::bad(age(still.seconds)) }
         .pending_until_late(facts)
         .about(JobMatch::in_state(JobState::Ready))

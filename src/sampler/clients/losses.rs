@@ -1,5 +1,7 @@
-//! Reads when the server started, and how many connections the database has lost. Every role may read both.
+//! Reads when the server started, how many connections the database has lost, and how often it rolls back. Every role may
+//! read that.
 
+use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use chrono::{DateTime, TimeDelta, Utc};
@@ -15,12 +17,25 @@ const COUNTED_WITHIN: TimeDelta = TimeDelta::seconds(1);
 /// Longer than a session waits for its successor.
 const KEEP_CUTS_FOR: TimeDelta = TimeDelta::minutes(10);
 
+/// Rollbacks are averaged over this many reads.
+const ROLLBACK_READS: usize = 7;
+/// Fewer may be pgwake's own, or chance.
+const FEWEST_ROLLBACKS: i64 = 5;
+
+#[derive(Debug)]
+struct Rollbacks {
+    at: DateTime<Utc>,
+    total: i64,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct Losses {
     pub server_started: Reading<DateTime<Utc>>,
     pub lost: Reading<LostConnections>,
     /// The recent times in which the server ended a session.
     cuts: Vec<Gap>,
+    /// The last reads, oldest first.
+    rollbacks: VecDeque<Rollbacks>,
     read_at: Option<Instant>,
     /// Asking again would only fill the server's log.
     is_refused: bool,
@@ -49,10 +64,22 @@ impl Losses {
         (!self.lost.is_current() || self.lost.at() > Some(end)).then_some(false)
     }
 
+    /// The database's rollbacks per second in the last minute, if there were more than a few.
+    pub(super) fn rollback_rate(&self) -> Option<f64> {
+        let (first, last) = (self.rollbacks.front()?, self.rollbacks.back()?);
+        let rollbacks = last.total - first.total;
+        let seconds = (last.at - first.at).as_seconds_f64();
+        (rollbacks >= FEWEST_ROLLBACKS && seconds > 0.0).then(|| rollbacks as f64 / seconds)
+    }
+
     async fn read(&mut self, session: &Session) -> Result<(), Error> {
         let row = session.query_one(include_str!("losses.sql"), &[]).await?;
         let now = column(&row, "now")?;
         self.server_started = Reading::exact(column(&row, "started")?, now);
+        if self.rollbacks.len() == ROLLBACK_READS {
+            self.rollbacks.pop_front();
+        }
+        self.rollbacks.push_back(Rollbacks { at: now, total: column(&row, "rollbacks")? });
         let Some(abandoned) = column::<Option<i64>>(&row, "abandoned")? else {
             self.lost = Reading::unknown(Trouble::NotApplicable("needs PostgreSQL 14".to_owned()));
             return Ok(());

@@ -172,6 +172,7 @@ impl ClientWatch {
             sample.clients.followed = self.count_followed(queue, sample);
             sample.clients.server_started = self.losses.server_started.clone();
             sample.clients.lost = self.losses.lost.clone();
+            sample.clients.rollback_rate = self.losses.rollback_rate();
             state.needs_statements = !has_live_report(sample) && !is_standby;
             sample.clients.lacks_claims = queue.lack_of(Fact::Claims).is_some();
             sample.clients.claims = match self.statements.rates_of(queue) {

@@ -95,6 +95,7 @@ impl<'a> Facts<'a> {
         if !still.is_proven
             || is_served
             || are_all_dead
+            || self.about_refused_claims(still).is_some()
             || !self.reports_no_workers()
             || self.at_work() > Some(0)
         {

@@ -8,7 +8,7 @@ use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::jobs::standstill::Standstill;
 use crate::model::Lease;
 use crate::model::constants::{ACTIVE_FOR_S, AFTER_THE_STOP_S, PICK_UP_S};
-use crate::text::ago;
+use crate::text::{ago, rate};
 
 impl Facts<'_> {
     pub(in crate::diagnosis) fn has_heartbeat_in(&self, still: Standstill) -> bool {
@@ -20,8 +20,14 @@ impl Facts<'_> {
         self.is_during(still, self.worker_sessions().and_then(|sessions| sessions.last_active))
     }
 
-    pub(in crate::diagnosis::state) fn has_claim_in(&self, still: Standstill) -> bool {
+    pub(in crate::diagnosis) fn has_claim_in(&self, still: Standstill) -> bool {
         self.is_during(still, self.worker_sessions().and_then(|sessions| sessions.last_claim))
+    }
+
+    /// The evidence that the server refuses claims: they go on and start nothing, while transactions are rolled back.
+    pub(in crate::diagnosis) fn about_refused_claims(&self, still: Standstill) -> Option<String> {
+        let rollbacks = self.sample.clients.rollback_rate.filter(|_| self.has_claim_in(still))?;
+        Some(format!("claims get no job, and the database has {} rollbacks", rate(rollbacks)))
     }
 
     fn is_during(&self, still: Standstill, statement: Option<DateTime<Utc>>) -> bool {
