@@ -53,12 +53,22 @@ impl Run {
         self.lease.is_expired(now.min(self.seen_at + MOMENT))
     }
 
+    /// A job that blocks its worker stops the heartbeat, too. But only a worker that dies ends its sessions.
+    fn may_have_left(&self, sample: &Sample) -> bool {
+        let since = self.lease.known_start();
+        let clients = &sample.clients;
+        let departures = clients.departures.iter().map(|event| event.at);
+        let all_left_at = sample.activity.sessions.current().and_then(|sessions| sessions.all_left_at);
+        let mut ends = departures.chain(clients.reconnects.iter().map(|event| event.at)).chain(all_left_at);
+        ends.any(|at| Some(at) >= since)
+    }
+
     /// Whether this run may still go on, now that its job has another lease.
     fn may_go_on(&self, next: &Lease, sample: &Sample) -> bool {
         let ways = &sample.ways;
         // pgwake's worker stops a handler before its lease ends.
         let is_own = sample.workers.value().into_iter().flatten().any(|w| w.name == self.lease.holder);
-        let is_dead = self.is_orphaned || ways.leases_follow_heartbeats();
+        let is_dead = self.is_orphaned || ways.leases_follow_heartbeats() && self.may_have_left(sample);
         let is_by_hand = ways.rescue.as_ref().is_some_and(|rescue| rescue.by == Rescuer::Nobody);
         let is_late = self.lease.is_expired(sample.taken_at - RESCUED_WITHIN);
         if !ways.is_foreign || is_own || is_dead || is_by_hand || is_late {
@@ -329,7 +339,7 @@ pub(super) fn mark_overtaken(sample: &mut Sample, last_id: i64) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{Pace, Reading};
+    use crate::model::{Departure, Pace, Reading};
 
     fn at(second: i64) -> DateTime<Utc> {
         DateTime::UNIX_EPOCH + TimeDelta::seconds(second)
@@ -419,6 +429,29 @@ mod tests {
             let run = sample.leases.value().unwrap()[0].run;
             assert_eq!(run.taken_over_after_s.is_some(), second > 30);
             assert_eq!(run.is_taken_over_again, second > 60);
+        }
+    }
+
+    #[test]
+    fn a_missed_heartbeat_is_a_takeover_unless_a_worker_was_seen_to_leave() {
+        for has_left in [false, true] {
+            let mut watch = RunWatch::default();
+            let mut sample = Sample::empty("jobs", at(0));
+            sample.ways.is_foreign = true;
+            sample.ways.rescue = Some(toml::from_str("by = 'claim'\nheartbeat = true").unwrap());
+            sample
+                .clients
+                .departures
+                .extend(has_left.then(|| Departure { at: at(5), ..Departure::default() }));
+            for second in 6..35 {
+                let start = second / 31 * 31;
+                let held =
+                    Lease { token: start.to_string(), expires: Some(at(start + 30)), ..lease(1, start) };
+                sample.taken_at = at(second);
+                sample.leases = Reading::exact(vec![held], at(second));
+                watch.update(&mut sample);
+            }
+            assert_eq!(sample.leases.value().unwrap()[0].run.taken_over_after_s.is_none(), has_left);
         }
     }
 

@@ -43,6 +43,9 @@ pub(in crate::diagnosis) fn suspected(facts: Facts<'_>, job: &JobFacts) -> Optio
 }
 
 fn danger(facts: Facts<'_>) -> String {
+    if facts.sample.ways.leases_follow_heartbeats() {
+        return "so it runs twice if its first worker lives; that missed its heartbeat".to_owned();
+    }
     let setting = facts.sample.ways.rescue.as_ref().and_then(|rescue| rescue.setting.as_deref());
     format!("so it may run twice at once; {} must outlast the longest run", setting.unwrap_or("the lease"))
 }
