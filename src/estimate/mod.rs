@@ -34,6 +34,7 @@ mod row_locks;
 mod runs;
 mod session_watch;
 mod shrinking;
+mod slowdown;
 #[cfg(test)]
 mod tests;
 mod times;

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::holder_starts::HolderStarts;
+use super::slowdown::Slowdown;
 use crate::model::constants::{BESIDE_OTHERS_S, FAR_LONGER, MISSING_IDS, SEEN_RUNS, WAITS_S};
 use crate::model::{Lease, OnFailure, Rescuer, Sample, SeenRuns};
 
@@ -97,10 +98,12 @@ struct TypeRuns {
     longest_short_s: f64,
     longer: VecDeque<LongerRun>,
     last: DateTime<Utc>,
+    slowdown: Slowdown,
 }
 
 impl TypeRuns {
     fn add(&mut self, run: &Run, is_doubtful: bool) {
+        self.slowdown.add(run.seconds(), run.seen_at);
         let seconds = run.seconds().ceil().max(1.0);
         if seconds <= SHORT_S && !is_doubtful {
             self.short_runs += 1;
@@ -127,7 +130,13 @@ impl TypeRuns {
         let longer = self.longer.iter().filter(|run| run.counts).map(|run| run.seconds);
         let runs = self.short_runs + longer.clone().count() as u64;
         let longest_s = longer.fold(self.longest_short_s, f64::max);
-        (runs > 0).then(|| SeenRuns { job_type: job_type.to_owned(), runs, longest_s, last: self.last })
+        (runs > 0).then(|| SeenRuns {
+            job_type: job_type.to_owned(),
+            runs,
+            longest_s,
+            last: self.last,
+            slowed: self.slowdown.slowed(),
+        })
     }
 }
 

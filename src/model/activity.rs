@@ -491,4 +491,15 @@ pub struct SeenRuns {
     pub runs: u64,
     pub longest_s: f64,
     pub last: DateTime<Utc>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub slowed: Option<Slowed>,
+}
+
+/// A type's last runs took far longer than those before.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Slowed {
+    pub run_s: f64,
+    pub usual_s: f64,
 }

@@ -287,7 +287,8 @@ fn a_type_that_waits_while_others_are_done_is_named() {
         s.vitals.oldest_ready = Reading::exact(Some(edges[1]), s.taken_at);
         let types = types.iter().map(|t| (*t).to_owned()).collect();
         s.workers = Reading::exact(vec![WorkerRow { types, ..worker_row("w-1", END, 1) }], s.taken_at);
-        let mails = SeenRuns { job_type: "mail".into(), runs: 150, longest_s: 1.0, last: s.taken_at };
+        let mails =
+            SeenRuns { job_type: "mail".into(), runs: 150, slowed: None, longest_s: 1.0, last: s.taken_at };
         s.activity.pace =
             Some(Pace { last_progress: Some(s.taken_at), runs: vec![mails], ..Pace::default() });
         change(&mut s);

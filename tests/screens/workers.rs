@@ -49,7 +49,7 @@ fn after_deploy(is_holder_replaced: bool, longest_s: f64) -> Sample {
     sample.activity.sessions =
         read(WorkerSessions { workers: 2, first_started: Some(ago(80)), ..WorkerSessions::default() });
     sample.activity.pace.as_mut().unwrap().runs =
-        vec![SeenRuns { job_type: "mail".into(), runs: 9, longest_s, last: ago(1) }];
+        vec![SeenRuns { job_type: "mail".into(), runs: 9, longest_s, last: ago(1), slowed: None }];
     sample
 }
 

@@ -50,7 +50,9 @@ impl Facts<'_> {
     /// `50,000 ready, the oldest for 40s · mostly letter, from 40s ago`.
     pub(in crate::diagnosis) fn about_backlog(&self) -> String {
         let mut text = self.waiting();
-        if let Some(slower) = self.about_slower_runs().filter(|_| self.is_any_late()) {
+        if let Some(slower) =
+            self.about_slower_runs().filter(|_| self.oldest() > self.shortest_patience(None))
+        {
             text += &format!(" · {slower}");
         }
         if let Some(of) = self.main_type() {

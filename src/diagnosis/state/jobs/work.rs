@@ -249,7 +249,9 @@ impl<'a> Facts<'a> {
         for lease in self.leases() {
             let job_type = lease.job_type.as_str();
             if usual.is_none_or(|(known, _)| known != job_type) {
-                usual = Some((job_type, self.flow_of(job_type).longest_run_s.unwrap_or(0.0)));
+                // The new run time of a type that has slowed down is no excuse.
+                let longest_s = self.seen_slowdown(job_type).map(|slowed| slowed.usual_s);
+                usual = Some((job_type, longest_s.or(self.flow_of(job_type).longest_run_s).unwrap_or(0.0)));
             }
             let held_s = lease.known_run_s(self.sample.taken_at).unwrap_or(0.0);
             let allowed_s = self.allowed_run_s(lease, held_s).or(usual.map(|(_, seconds)| seconds));
