@@ -68,7 +68,10 @@ impl Facts<'_> {
         let (now, longer, ready) = (self.trend.now, self.trend.longer, &self.sample.counts.ready);
         // Other jobs may flow past the ones that wait. A count at its limit doesn't show that the backlog shrinks.
         let is_backlog = self.oldest() > self.shortest_patience(None);
-        let stays = is_backlog && !self.trend.has_shrunk && ready.quality() == Quality::Exact;
+        let does_front_stay =
+            self.sample.activity.pace.as_ref().is_some_and(|pace| pace.shrinks_by.is_none());
+        let stays =
+            is_backlog && (!self.trend.has_shrunk || does_front_stay) && ready.quality() == Quality::Exact;
         // The rate of a large table is an average over a long time, so it outlasts the workers.
         let has_stopped = self.sample.survey.is_some() && self.standstill().is_some();
         if stays || has_stopped || self.trend.ready_growth.is_some_and(|growth| growth > 0.0) {
