@@ -193,7 +193,10 @@ async fn a_run_excuses_the_wait_only_until_it_passes_the_longest_that_succeeded(
 async fn stuck_jobs_of_the_late_type_lead_and_the_late_jobs_fold_under_them() {
     let stuck = "insert into jobs (kind, status, attempts, run_at, locked_at, locked_by)
                  values ('export', 'running', 1, now() - interval '3 h', now() - interval '3 h', 'w2');";
-    let own = table(&[stuck.to_owned(), waiting(30, "export", "2 hours"), done("1 s", "1 s")]).await;
+    // With long usual pauses, the worker still counts as there when a busy machine looks late.
+    let rare = "update jobs set locked_at = finished_at - interval '1 s' where status = 'done';";
+    let rows = [stuck.to_owned(), waiting(30, "export", "2 hours"), done("1 s", "30 s"), rare.to_owned()];
+    let own = table(&rows).await;
     let queue = expect(&own, "job-runs-long", &["very-late"]);
     assert_eq!(queue["problems"].as_array().unwrap().len(), 1, "{}", queue["problems"]);
 }
