@@ -9,8 +9,6 @@ use super::watch::{Watch, alone};
 use crate::support::queue::{patient, run};
 use crate::support::{Db, backend_pid};
 
-const FLOOD: &str = "select pg_notify('a', n || repeat('x', 7900)) from generate_series(1, 5) n";
-
 async fn watch(db: &Db) -> Watch {
     let thresholds = Thresholds { long_transaction_s: 0.1, ..Thresholds::default() };
     Watch::with(Setup { thresholds, ..patient(db.conninfo()) }).await
@@ -36,7 +34,9 @@ async fn a_backup_is_no_listener_even_while_notifications_pile_up() {
     for statement in ["listen a", "begin"] {
         run(&listener, statement).await;
     }
-    run(&db.connect().await, FLOOD).await;
+    // 120 MB, which is over 1 % of the notification queue.
+    let pile = "select count(pg_notify('a', n || repeat('x', 7900))) from generate_series(1, 15000) n";
+    run(&db.connect().await, pile).await;
     let json = watch.until("a listener", |json| json["diagnosis"]["name"] == "listener-transaction").await;
     assert!(json["diagnosis"]["detail"].to_string().contains(&format!("pid {pid} ")), "{json}");
     assert!(!watch.is_bad("listener-not-reading"));
