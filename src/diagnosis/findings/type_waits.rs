@@ -75,11 +75,11 @@ fn judge_standstill(facts: Facts<'_>, types: &[&TypeCount]) -> Judged {
         [first, others @ ..] => format!("{first} and {} more", others.len()),
     };
     let unheard = facts.about_unheard_wake_ups().map_or_else(String::new, |text| format!(" · {text}"));
+    let mut title = "probably no worker serves these jobs";
     // The server doesn't show whether a session's last statement has failed.
-    let title = match facts.standstill().is_some_and(|still| facts.has_claim_in(still)) {
-        true => "probably no worker serves these jobs, or its claims fail",
-        false => "probably no worker serves these jobs",
-    };
+    if facts.standstill().is_some_and(|still| facts.has_claim_in(still)) {
+        title = "probably no worker serves these jobs, or its claims fail";
+    }
     Judged { title: Some(title), ..Judged::bad(what.clone()) }
         .blaming(named.iter().map(|name| Culprit::Type((*name).to_owned())))
         .about(match types {
