@@ -136,6 +136,12 @@ async fn a_suggested_search_finds_jobs() {
         assert_eq!((ids(&ran).as_str(), better.is_some()), ("", has_hint), "{text}: {ran:?}");
         assert!(better.is_none_or(|better| !ids(&find(better)).is_empty()), "{text}: {ran:?}");
     }
+    // The jobs are an hour old, so just after midnight they are from yesterday.
+    db.connect()
+        .await
+        .batch_execute("update tasks set created_at = now(), started_at = now(), finished_at = now()")
+        .await
+        .unwrap();
     assert!(!find("nothing yesterday").err.contains("without the time"));
     assert!(find("refused yesterday").err.contains("without the time"));
 }
