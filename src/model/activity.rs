@@ -5,6 +5,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+use super::watched::{Slowed, UnheardJob};
 use super::{LastJobs, OtherStates, Quality, Reading, Successes, Trouble};
 
 /// Evidence that's read every few seconds. A part that a queue doesn't have stays unread.
@@ -473,17 +474,6 @@ pub struct Pace {
     pub unheard_job: Option<UnheardJob>,
 }
 
-/// The first waiting job that became due while a listener was away.
-#[doc(hidden)]
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct UnheardJob {
-    pub id: String,
-    pub due: DateTime<Utc>,
-    pub listener_back_at: DateTime<Utc>,
-    pub is_overtaken: bool,
-}
-
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct SeenRuns {
@@ -493,13 +483,4 @@ pub struct SeenRuns {
     pub last: DateTime<Utc>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub slowed: Option<Slowed>,
-}
-
-/// A type's last runs took far longer than those before.
-#[doc(hidden)]
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Slowed {
-    pub run_s: f64,
-    pub usual_s: f64,
 }

@@ -44,6 +44,7 @@ mod survey;
 mod table_reading;
 mod text_enum;
 mod unserved;
+mod watched;
 mod ways;
 mod worker;
 
@@ -119,6 +120,7 @@ pub use table_reading::*;
 pub(crate) use text_enum::text_enum;
 pub(crate) use unserved::Unserved;
 #[doc(hidden)]
+pub(crate) use watched::{Slowed, UnheardJob};
 pub use ways::*;
 #[doc(hidden)]
 pub use worker::*;

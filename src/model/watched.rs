@@ -1,0 +1,22 @@
+//! What only watching shows. Public records hold these, but no other program can name them.
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+
+/// The first waiting job that became due while a listener was away.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct UnheardJob {
+    pub id: String,
+    pub due: DateTime<Utc>,
+    pub listener_back_at: DateTime<Utc>,
+    pub is_overtaken: bool,
+}
+
+/// A type's last runs took far longer than those before.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Slowed {
+    pub run_s: f64,
+    pub usual_s: f64,
+}
