@@ -12,16 +12,15 @@ use super::other_states::{UnknownRows, doubt_counts, forget_jobs};
 use super::pace::{FromCounters, Progress};
 use super::past::Remembered;
 use super::rates::WorkerHistory;
+use super::releases::{Release, Releases};
 use super::resumes::Resumes;
 use super::retries::Retries;
 use super::row_locks::RowLockWatch;
 use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
-use super::times::seconds_before;
 use crate::config::Thresholds;
 use crate::model::{
-    Activity, Counters, Deed, Flow, JobState, Lease, OwnDeed, Reading, Sample, Trouble, Turnover, Vitals,
-    WorkerRow,
+    Activity, Counters, Flow, JobState, Lease, Reading, Sample, Trouble, Turnover, Vitals, WorkerRow,
 };
 
 #[derive(Default)]
@@ -41,6 +40,7 @@ pub(crate) struct Estimator {
     have_rows_begun_to_leave: bool,
     was_none_done: bool,
     past: Remembered,
+    releases: Releases,
     resumes: Resumes,
     retries: Retries,
     runs: RunWatch,
@@ -78,16 +78,15 @@ impl Estimator {
         self.have_rows_begun_to_leave
     }
 
-    /// `now` is the server's time.
-    pub(crate) fn add_deed(&mut self, own: &OwnDeed, now: DateTime<Utc>) {
-        let Some(at) = seconds_before(now, own.ago_s) else { return };
-        match &own.deed {
-            Deed::Released => {
-                self.runs.add_release(at);
-                self.retries.add_release();
-            }
-            Deed::Resumed(name) => self.resumes.add_earlier(name, at),
-        }
+    pub(crate) fn add_release(&mut self, release: Release) {
+        self.runs.add_release(release.ended);
+        self.retries.add_release();
+        self.releases.add(release);
+    }
+
+    /// An empty name stands for all pauses.
+    pub(crate) fn add_resume(&mut self, name: &str, at: DateTime<Utc>) {
+        self.resumes.add_earlier(name, at);
     }
 
     pub(crate) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
@@ -165,8 +164,9 @@ impl Estimator {
         if let Some(schedules) = read.schedules.take() {
             self.past.add_schedules(schedules, sample.taken_at);
         }
-        if let Some(ends) = read.ends.take() {
-            if let Ok(Some(ends)) = &ends {
+        if let Some(mut ends) = read.ends.take() {
+            if let Ok(Some(ends)) = &mut ends {
+                self.releases.take_out(ends);
                 self.past.add_ends(ends, sample.counts.failed.exact_value().copied());
             }
             self.ends.add(ends, sample, self.counters.last_id);

@@ -17,7 +17,11 @@ pub(crate) enum Deed {
 pub(crate) struct OwnDeed {
     pub queue: String,
     pub deed: Deed,
-    pub ago_s: f64,
+    /// Both by this machine's clock.
+    pub began: DateTime<Utc>,
+    pub ended: DateTime<Utc>,
+    /// The jobs of a release.
+    pub job_ids: Vec<String>,
 }
 
 /// A pause that has ended within the last hour.

@@ -7,7 +7,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
 use crate::config::{open_private_log, state_file};
-use crate::model::{Audited, Deed, JobAction, OwnDeed};
+use crate::model::{Audited, Deed, JobAction, OwnDeed, ShownJob};
 use crate::text::clean;
 
 /// At most this many bytes at the end of the file are read.
@@ -27,6 +27,24 @@ pub(super) struct Line {
     pub changed: Option<ChangedJobs>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deed: Option<Deed>,
+    /// Only in the first line of a release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub released: Option<Released>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Released {
+    began: DateTime<Utc>,
+    ids: Vec<String>,
+}
+
+impl Released {
+    /// Of a larger release, the other jobs count as failed.
+    const MOST_IDS: usize = 10_000;
+
+    pub(super) fn new(began: DateTime<Utc>, jobs: &[ShownJob]) -> Self {
+        Self { began, ids: jobs.iter().take(Self::MOST_IDS).map(|job| job.id.clone()).collect() }
+    }
 }
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -49,6 +67,7 @@ impl Line {
             outcome: String::new(),
             changed: None,
             deed: None,
+            released: None,
         }
     }
 }
@@ -124,13 +143,15 @@ impl LocalAudit {
         lines.dedup_by_key(|line| line.at);
         let mut all = Vec::new();
         for line in lines {
-            if let Some(deed) = line.deed {
-                all.push(OwnDeed {
-                    queue: line.queue,
-                    deed,
-                    ago_s: (Utc::now() - line.at).as_seconds_f64().max(0.0),
-                });
-            }
+            let Some(deed) = line.deed else { continue };
+            let released = line.released.unwrap_or(Released { began: line.at, ids: Vec::new() });
+            all.push(OwnDeed {
+                queue: line.queue,
+                deed,
+                began: released.began,
+                ended: line.at,
+                job_ids: released.ids,
+            });
         }
         all
     }

@@ -197,6 +197,7 @@ impl Operator {
             jobs: 0,
             is_audited: false,
         };
+        let began = chrono::Utc::now();
         let changed = match &preview.operation {
             Operation::Jobs { queue, action, which } => self.run_jobs(preview, queue, *action, which).await,
             Operation::Wake { queue } => self.wake(queue).await.map(plain),
@@ -206,11 +207,14 @@ impl Operator {
             }
             Operation::End { how, session, .. } => self.end_session(*how, session).await.map(plain),
         };
-        self.write_audit(&self.audit_lines(
-            Line::new(&self.conninfo.address(), queue, how),
-            preview,
-            &changed,
-        ));
+        let mut lines =
+            self.audit_lines(Line::new(&self.conninfo.address(), queue, how), preview, &changed);
+        if let Some(first) = lines.first_mut()
+            && matches!(first.deed, Some(Deed::Released))
+        {
+            first.released = Some(audit::Released::new(began, &preview.jobs));
+        }
+        self.write_audit(&lines);
         Ok(Ended { queue: queue.to_owned(), target: preview.target.clone(), ..changed?.ended })
     }
 

@@ -11,7 +11,6 @@ use tokio::join;
 use super::ends::EndsReader;
 use super::fast::Histories;
 use super::first_jobs::FirstJobsReader;
-use super::own_releases::OwnReleases;
 use super::pacer::{Pacer, Read};
 use super::past::{Allowance, PastReader};
 use super::readings::{Audience, Budget};
@@ -58,7 +57,6 @@ pub(super) struct Context<'a> {
     pub pacer: &'a Pacer,
     pub limits: &'a [Limits],
     pub histories: &'a Histories,
-    pub releases: &'a OwnReleases,
     pub is_standby: bool,
     /// With hundreds of queues, those in which nothing waits or runs are left out.
     pub is_one_of_many: bool,
@@ -274,14 +272,7 @@ impl Watch {
         let may_be_overdue = may_have(&counts.scheduled) || queue.has_recurring_jobs();
         let (other_states, ends, held_back, repeats, overdue, leader, poll, became_due, sessions) = join!(
             queue.other_states(session, &plan),
-            Box::pin(self.ends_reader.read(
-                session,
-                queue,
-                &plan,
-                sample,
-                context.limits,
-                context.releases
-            )),
+            Box::pin(self.ends_reader.read(session, queue, &plan, sample, context.limits)),
             only_if(has_ready || has_blocked, queue.held_back(session, &plan)),
             only_if(has_jobs, queue.repeats(session)),
             only_if(may_be_overdue, queue.overdue(session, &plan)),

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::own_releases::OwnReleases;
 use crate::estimate::History;
 use crate::model::constants::{FAILURES_ARE_OLD_S, FEW_FAILED, LAST_JOBS, STOPPED_AFTER_S};
 use crate::model::{JobState, Limits, Sample};
@@ -68,13 +67,10 @@ impl EndsReader {
         plan: &ActivityPlan,
         sample: &Sample,
         limits: &[Limits],
-        releases: &OwnReleases,
     ) -> Result<Option<Ends>, Error> {
         let Some(mut read) = self.read_ends(session, queue, plan, sample, limits).await? else {
             return Ok(None);
         };
-        releases.look_up(session, queue.name()).await?;
-        releases.take_out(queue.name(), &mut read);
         if read.span.newer_than_s.is_none() {
             self.failed_lately = failed_lately(&read);
         }

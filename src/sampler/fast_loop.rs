@@ -11,13 +11,14 @@ use tokio::time::{sleep, sleep_until, timeout};
 
 use super::attention::{Attention, Shown};
 use super::channel_watch::ChannelWatch;
+use super::deeds::NewDeeds;
 use super::fast::Batch;
 use super::known::Known;
 use super::looking_back::read_last_hour;
 use super::new_guesses::{NewGuesses, describe_new_guesses};
 use super::opened::{Opened, open};
 use super::pacer::{Pacer, Read};
-use super::passes::{Extent, NewDeeds, Passes, Site};
+use super::passes::{Extent, Passes, Site};
 use super::queue_changes::describe_changes;
 use super::readings::{Audience, Surveys};
 use super::setup::Setup;
@@ -121,11 +122,7 @@ impl Sampler {
     }
 
     pub(crate) fn follow_deeds(&mut self, new_deeds: NewDeeds) {
-        self.passes.new_deeds = Some(new_deeds);
-    }
-
-    pub(crate) fn own_releases(&self) -> super::OwnReleases {
-        self.passes.releases.clone()
+        self.passes.deeds.follow(new_deeds);
     }
 
     /// For a worker in the same process.

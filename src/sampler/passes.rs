@@ -1,20 +1,18 @@
 //! Reads the queues of one database pass after pass, and remembers between the passes what it has found out. The caller
 //! brings the session: its own, or one that a fleet shares.
 
+use std::time::Instant;
+
 use super::activity::{ActivityWatch, Context};
 use super::ask_server::SharedFigures;
+use super::deeds::{DeedWatch, PassStart};
 use super::fast::{Batch, Histories, Pass, Rewinds, note_dead_holders, run_pass};
 use super::known::Known;
-use super::own_releases::OwnReleases;
 use super::pacer::Pacer;
 use super::readings::{Audience, Surveys};
 use super::setup::Setup;
-use crate::model::OwnDeed;
 use crate::postgres::{Error, Session};
 use crate::queue::{BATCH, Queue};
-
-/// Returns what people on this machine have done since its last call.
-pub(super) type NewDeeds = Box<dyn FnMut() -> Vec<OwnDeed> + Send + Sync>;
 
 #[derive(Default)]
 pub(super) struct Passes {
@@ -22,8 +20,7 @@ pub(super) struct Passes {
     pub surveys: Surveys,
     pub activity: ActivityWatch,
     pub rewinds: Rewinds,
-    pub releases: OwnReleases,
-    pub new_deeds: Option<NewDeeds>,
+    pub deeds: DeedWatch,
     /// The number of the current pass.
     pub number: u64,
 }
@@ -99,6 +96,7 @@ impl Passes {
             first_leases: extent.first_leases,
             shared: extent.shared.map(|figures| (figures, conninfo.dbname.as_str())),
         };
+        let began = Instant::now();
         // Boxed, because these futures are too large for the stack of a debug build.
         let Batch { mut samples, is_standby } =
             Box::pin(run_pass(session, queues, &mut self.histories, &mut self.rewinds, pass)).await?;
@@ -108,7 +106,6 @@ impl Passes {
             pacer,
             limits,
             histories: &self.histories,
-            releases: &self.releases,
             is_standby,
             is_one_of_many,
             is_unseen: extent.is_unseen,
@@ -117,18 +114,10 @@ impl Passes {
         let queues: Vec<Queue> = queues.iter().map(|queue| self.surveys.queue(queue)).collect();
         let followed = Box::pin(self.activity.read(context, &queues, &samples)).await;
         let first_jobs_ms = self.activity.first_jobs_took(&queues).as_secs_f64() * 1e3;
-        if let Some(new_deeds) = &mut self.new_deeds
-            && let Some(sample) = samples.first()
-        {
-            for own in new_deeds() {
-                if known.queues.iter().any(|queue| queue.name() == own.queue) {
-                    self.histories
-                        .entry(own.queue.clone())
-                        .or_default()
-                        .estimator
-                        .add_deed(&own, sample.taken_at);
-                }
-            }
+        // After the ends, so that a release which they show is known, too.
+        if let Some(sample) = samples.first() {
+            let start = PassStart { on_server: sample.taken_at, here: began };
+            self.deeds.tell(session, &known.queues, &mut self.histories, start).await?;
         }
         for (sample, followed) in samples.iter_mut().zip(followed) {
             sample.cost.pass_ms += first_jobs_ms;

@@ -71,7 +71,6 @@ pub(super) struct WorkerParts {
     pub source: Option<HandlerSource>,
     pub status: Arc<WorkerStatus>,
     pub reports: LocalReports,
-    pub releases: crate::sampler::OwnReleases,
 }
 
 /// What a dashboard that quits needs to know about its worker.
@@ -441,11 +440,6 @@ async fn operate(
         }
         Intent::Run(preview) => {
             last_action.begin(preview);
-            if let Operation::Jobs { queue, action: crate::model::JobAction::Release, .. } =
-                &preview.operation
-            {
-                worker.parts.releases.begin(queue, &preview.jobs);
-            }
             let ended = operator.run(preview).await.unwrap_or_else(|e| Ended {
                 queue: String::new(),
                 target: preview.target.clone(),
@@ -456,7 +450,6 @@ async fn operate(
                 },
                 ..Ended::default()
             });
-            worker.parts.releases.end();
             last_action.end(&ended);
             sink.emit(Event::Action(ActionEvent::Ended(ended)));
             let _ = recounts.try_send(recount_after(preview));

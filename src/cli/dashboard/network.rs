@@ -148,7 +148,6 @@ async fn run_network(network: Network, connected: Connected, sink: Arc<dyn Sink>
         source: options.as_ref().map(|options| HandlerSource(options.connect.clone())),
         status,
         reports: watcher.sampler.local_reports(),
-        releases: watcher.sampler.own_releases(),
     };
     let worker = EmbeddedWorker::new(parts, watcher.listener.clone(), sink.clone());
     network.handler.into_iter().for_each(|handler| worker.set_handler(handler, network.worker));
