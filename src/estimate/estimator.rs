@@ -4,7 +4,7 @@ use std::mem::take;
 
 use chrono::{DateTime, Utc};
 
-use super::account::{Balance, DoneSources, JobCounts, Vanished, best_rates, done_rate};
+use super::account::{Balance, DoneSources, JobCounts, Rollbacks, Vanished, best_rates, done_rate};
 use super::history::Sums;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::observation::{Counted, Followed};
@@ -22,12 +22,14 @@ use crate::config::Thresholds;
 use crate::model::{
     Activity, Counters, Flow, JobState, Lease, Reading, Sample, Trouble, Turnover, Vitals, WorkerRow,
 };
+use crate::queue::RowChanges;
 
 #[derive(Default)]
 pub(crate) struct Estimator {
     workers: WorkerHistory,
     missing: MissingWorkers,
     balance: Balance,
+    rollbacks: Rollbacks,
     pace: Progress,
     /// These three are from the first round, for the second.
     counters: FromCounters,
@@ -89,6 +91,11 @@ impl Estimator {
         self.resumes.add_earlier(name, at);
     }
 
+    /// Call it before [`Estimator::count`]. `None` if they weren't read in this pass.
+    pub(crate) fn add_row_changes(&mut self, changes: Option<RowChanges>, at: DateTime<Utc>) {
+        self.rollbacks.add_report(changes, at);
+    }
+
     pub(crate) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {
         self.runs.add_glimpse(leases, at);
     }
@@ -129,7 +136,8 @@ impl Estimator {
         let arrived = match read.arrived {
             // A standby sees a sequence only in steps of 32, and counts no inserts.
             Ok(_) if read.is_standby => Err(Trouble::NotApplicable(Trouble::ONLY_PRIMARY.to_owned())),
-            other => other,
+            Ok(counter) => Ok(Some(self.rollbacks.correct(counter.unwrap_or(0), now))),
+            Err(why) => Err(why),
         };
         let entry = match sample.counts.has_earlier(now) {
             true => self.balance.repeat(),

@@ -40,9 +40,9 @@ pub use mark::Mark;
 pub(crate) use observe::{
     ActivityPlan, AuditTrail, Bucket, Class, Connected, DeadPages, Detail, End, Ends, EndsOfType, Extent,
     FirstInLine, FirstJob, FoundJob, Group, Groups, HistoryPoint, HistoryWatch, IdGaps, LISTED_JOBS,
-    LeaseLimits, OpenJobs, Outcome, PageTally, Places, Question, Ranges, Rows, Scan, Share, Span,
-    StatePlaces, Thinning, Wanted, WorkerPast, numbers_in_ends, read_pasts, sum_by_cause, sum_by_type,
-    timings,
+    LeaseLimits, OpenJobs, Outcome, PageTally, Places, Question, Ranges, RowChanges, Rows, Scan, Share,
+    Span, StatePlaces, Thinning, Wanted, WorkerPast, numbers_in_ends, read_pasts, sum_by_cause,
+    sum_by_type, timings,
 };
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};

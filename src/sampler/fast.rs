@@ -28,7 +28,7 @@ use crate::model::{
     WorkerRow,
 };
 use crate::postgres::{Error, Session};
-use crate::queue::{HistoryPoint, HistoryWatch, Queue};
+use crate::queue::{HistoryPoint, HistoryWatch, Queue, RowChanges};
 
 #[derive(Default)]
 pub(super) struct History {
@@ -88,6 +88,7 @@ struct OtherAnswers {
     arrived: Result<Option<i64>, Trouble>,
     workers: Result<Vec<WorkerRow>, Error>,
     locked: Option<Result<LockedRows, Error>>,
+    row_changes: Option<Result<RowChanges, Error>>,
 }
 
 pub(super) struct Batch {
@@ -135,12 +136,15 @@ impl History {
                 None => queue.workers(session).await,
             }
         };
-        let (jobs, workers, locked) = join!(
+        // Where the table has a record of all ends, missing ids don't count as done jobs anyway.
+        let needs_rollbacks = !context.has_rates && !is_one_of_many;
+        let (jobs, workers, locked, row_changes) = join!(
             Box::pin(self.readings.ask(context, queue)),
             workers,
             only_if(checks_locks, queue.locked_rows(session, MAX_LOCK_CHECKS)),
+            only_if(needs_rollbacks, queue.row_changes(session)),
         );
-        let others = OtherAnswers { arrived: jobs.arrived(), workers, locked };
+        let others = OtherAnswers { arrived: jobs.arrived(), workers, locked, row_changes };
         (jobs, others)
     }
 
@@ -410,6 +414,8 @@ fn build_sample(
         has_all_backends: backends.is_some_and(|all| all.len() < server_figures::MAX_BACKENDS),
         is_standby: clock.in_recovery,
     };
+    // Without them, a rolled-back insert only counts as a job.
+    history.estimator.add_row_changes(answers.row_changes.and_then(Result::ok), now);
     let mut sample = history.estimator.count(counted, &last);
     // The first pass asks before it knows whether any job waits.
     if !sample.evidence.locked_rows.is_current()

@@ -4,7 +4,8 @@
 //! 2. The counts say by how many the jobs that aren't done have grown.
 //! 3. What's missing has left the queue.
 //!
-//! That needs exact counts, and gives estimates, because a rolled-back insert also uses an id.
+//! That needs exact counts, and gives estimates, because an id may be used without a job. `rollbacks` takes off
+//! those that the server shows.
 //!
 //! Example: in 2 s, the sequence goes from 100 to 140, and the open jobs from 50 to 30. So 20 jobs a second arrive, and 30
 //! get done.

@@ -7,10 +7,12 @@ mod best_rates;
 mod done_rate;
 mod job_counts;
 mod lagging_counter;
+mod rollbacks;
 mod vanished;
 
 pub(super) use balance::Balance;
 pub(super) use best_rates::best_rates;
 pub(super) use done_rate::{DoneSources, done_rate};
 pub(super) use job_counts::JobCounts;
+pub(super) use rollbacks::Rollbacks;
 pub(super) use vanished::Vanished;

@@ -1,0 +1,11 @@
+-- $1 a table. Each partition or child has its own statistics.
+with recursive tree(oid) as (
+  select $1::text::regclass::oid
+  union select i.inhrelid from pg_inherits i join tree on i.inhparent = tree.oid
+)
+select sum(pg_stat_get_tuples_inserted(oid))::int8 as inserted,
+       sum(pg_stat_get_tuples_deleted(oid))::int8 as deleted,
+       sum(pg_stat_get_live_tuples(oid))::int8 as live,
+       sum(pg_stat_get_vacuum_count(oid) + pg_stat_get_autovacuum_count(oid)
+           + pg_stat_get_analyze_count(oid) + pg_stat_get_autoanalyze_count(oid))::int8 as recounts
+from tree
