@@ -132,6 +132,7 @@ impl<V: Default> QueueWatch<V> {
         let facts = self.facts_of(sample, &rules.limits, rules.fallback_s, mono);
         let verdicts = Verdicts::new(facts);
         let changes = alerts.advance(facts, &verdicts);
+        let missing_link = facts.link_missing_now();
         let grounds = Grounds { facts, verdicts: &verdicts, alerts: &alerts, series: &self.series, mono };
         if !rules.is_in_fleet {
             log.observe(grounds);
@@ -140,6 +141,9 @@ impl<V: Default> QueueWatch<V> {
         if let Some(data) = self.data_of(sample) {
             let assess = || Assessment::new(Grounds { alerts: &alerts, ..grounds }, &log);
             self.assessment.get_or_make(Subject { data, stale_at: None }, assess);
+        }
+        if let Some(link) = missing_link {
+            self.series.chain.add_miss(link.missing);
         }
         self.alerts = alerts;
         self.problems = log;

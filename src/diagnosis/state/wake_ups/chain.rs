@@ -10,6 +10,9 @@ const FADES: f64 = 0.9;
 /// Without a job that waits, a poll says nothing about the present after this many seconds.
 const POLL_COUNTS_FOR_S: f64 = 300.0;
 
+/// A link that was missing counts as missing for this long, unless wake-ups are seen to work.
+const MISSING_FOR_S: f64 = 30.0;
+
 /// The link of the chain that is missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Break {
@@ -81,12 +84,25 @@ pub(crate) struct Polling {
     pub wait_s: f64,
 }
 
+/// The last time that jobs were seen to wait for want of a link.
+#[derive(Clone, Copy, Debug)]
+struct Miss {
+    missing: Break,
+    ago_s: f64,
+    /// Whether more than one job has met it.
+    is_steady: bool,
+    /// Samples since then with new jobs, a wake-up and no wait.
+    served: u32,
+}
+
 /// What is known about the chain.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Chain {
     pub(crate) polling: Option<Polling>,
     /// What the jobs lack that wait beside idle workers now. Without `polling`, there may as well be no worker for them.
     pub(crate) lacking: Option<Break>,
+    /// What several jobs have lacked a moment ago. Between two jobs, nothing else shows that.
+    pub(crate) lately_missing: Option<Break>,
     /// An upper bound of the time from commit to claim, while a claim follows each wake-up.
     pub(crate) claim_within_s: Option<f64>,
     /// The same for the last time when that was so.
@@ -113,18 +129,43 @@ pub(in crate::diagnosis) struct ChainWatch {
     measured_s: Option<f64>,
     woken_ago_s: Option<f64>,
     claimed_within_s: Option<f64>,
+    miss: Option<Miss>,
 }
 
 impl ChainWatch {
+    /// Jobs wait in this sample, because this link is missing.
+    pub(in crate::diagnosis) fn add_miss(&mut self, missing: Break) {
+        let last_step_s = self.before[0].map_or(0.0, |step| step.seconds);
+        let is_again = self.miss.is_some_and(|miss| miss.is_steady || miss.ago_s > last_step_s);
+        // It takes several jobs to show that no wake-up is sent.
+        let is_steady = is_again || missing == Break::Unsent;
+        self.miss = Some(Miss { missing, ago_s: 0.0, is_steady, served: 0 });
+    }
+
+    fn age_miss(&mut self, step: Step) {
+        let Some(miss) = &mut self.miss else { return };
+        miss.ago_s += step.seconds;
+        if step.wait.seconds() >= AT_ONCE_S {
+            miss.served = 0;
+        } else if step.has_wake_up && step.has_new_job != Some(false) {
+            miss.served += 1;
+        }
+        if miss.ago_s > MISSING_FOR_S || miss.served >= PROMPT_JOBS {
+            self.miss = None;
+        }
+    }
+
     /// pgwake didn't listen, or didn't get the waiting jobs.
     pub(in crate::diagnosis) fn interrupt(&mut self) {
         (self.before, self.lull) = Default::default();
         self.woken_ago_s = None;
+        self.miss = None;
     }
 
     pub(in crate::diagnosis) fn add(&mut self, mut step: Step) {
         self.woken_ago_s =
             if step.has_wake_up { Some(0.0) } else { self.woken_ago_s.map(|ago_s| ago_s + step.seconds) };
+        self.age_miss(step);
         let [last, second_last] = self.before;
         // A job that has waited behind something else starts no lull.
         if last.is_some_and(|last| last.wait == Wait::Excused)
@@ -231,6 +272,7 @@ impl ChainWatch {
             polling: polling
                 .map(|polled| Polling { wait_s: polled.wait_s.max(self.lull.seconds), ..polled }),
             lacking,
+            lately_missing: self.miss.filter(|miss| miss.is_steady).map(|miss| miss.missing),
             woken_ago_s: self.woken_ago_s,
             claim_within_s: if self.prompt >= PROMPT_JOBS { self.claimed_within_s } else { None },
             claimed_within_s: self.claimed_within_s,

@@ -27,6 +27,12 @@ pub(in crate::diagnosis) enum WakeUps<'a> {
     Counted(&'a Reading<Option<f64>>),
 }
 
+pub(in crate::diagnosis) struct MissingLink {
+    pub missing: Break,
+    /// What that does to the jobs.
+    effect: String,
+}
+
 impl Break {
     pub(crate) fn sign(self) -> &'static str {
         match self {
@@ -81,35 +87,51 @@ impl<'a> Facts<'a> {
     }
 
     /// A link is missing if a worker is known to be ready for the jobs that wait. Its report, its session or its polls show that.
-    pub(in crate::diagnosis) fn wake_ups(&self) -> WakeUps<'a> {
+    pub(in crate::diagnosis) fn link_missing_now(&self) -> Option<MissingLink> {
         let is_silent = self.heard.is_some_and(|heard| heard.is_silent);
-        let missing = if is_silent { Break::Unsent } else { Break::Unanswered };
-        let missed = |missing: Break, effect: String| {
+        // A second without a new job isn't silent, but no wake-up has come back either.
+        let was_silent = self.chain().lately_missing == Some(Break::Unsent)
+            && self.heard.is_some_and(|heard| heard.per_second == 0.0);
+        let missing = if is_silent || was_silent { Break::Unsent } else { Break::Unanswered };
+        let share = self.sample.vitals.fallback_share.current().copied().flatten();
+        let is_found_by_scans =
+            is_silent && !self.reports_no_workers() && share > Some(self.limits.fallback_share);
+        if is_found_by_scans || reports_idle_listener(*self, is_silent) {
+            return Some(MissingLink { missing, effect: self.usual_effect() });
+        }
+        if let Some(polling) = self.polling().filter(|polling| self.is_delay(polling.wait_s)) {
+            return Some(MissingLink { missing: polling.missing, effect: waits_for_poll(polling) });
+        }
+        (is_silent && has_idle_session(*self)).then(|| MissingLink { missing, effect: self.usual_effect() })
+    }
+
+    /// There are moments between two polls when no job waits. A wait that outlasts the polls has another cause.
+    fn link_missing_lately(&self) -> Option<MissingLink> {
+        let missing = self.chain().lately_missing?;
+        if self.is_blocked() || self.is_any_late() || self.about_departure().is_some() {
+            return None;
+        }
+        Some(MissingLink { missing, effect: self.usual_effect() })
+    }
+
+    fn usual_effect(&self) -> String {
+        if self.reports_no_workers() {
+            return "they wait for the next poll".to_owned();
+        }
+        format!("workers find jobs by their fallback scan within {}", age(self.fallback_s))
+    }
+
+    pub(in crate::diagnosis) fn wake_ups(&self) -> WakeUps<'a> {
+        if let Some(MissingLink { missing, effect }) =
+            self.link_missing_now().or_else(|| self.link_missing_lately())
+        {
             let hint = if missing == Break::Unanswered && self.seems_to_lack_listener() {
                 " · no session is seen to listen"
             } else {
                 ""
             };
-            WakeUps::Missed {
-                missing,
-                why: format!("{}, so {effect} · {}{hint}", missing.sign(), missing.next_step()),
-            }
-        };
-        // Between two fallback scans, there are moments when no job waits.
-        let share = self.sample.vitals.fallback_share.current().copied().flatten();
-        let is_found_by_scans =
-            is_silent && !self.reports_no_workers() && share > Some(self.limits.fallback_share);
-        if is_found_by_scans || reports_idle_listener(*self, is_silent) {
-            return missed(
-                missing,
-                format!("workers find jobs by their fallback scan within {}", age(self.fallback_s)),
-            );
-        }
-        if let Some(polling) = self.polling().filter(|polling| self.is_delay(polling.wait_s)) {
-            return missed(polling.missing, waits_for_poll(polling));
-        }
-        if is_silent && has_idle_session(*self) {
-            return missed(missing, "they wait for the next poll".to_owned());
+            let why = format!("{}, so {effect} · {}{hint}", missing.sign(), missing.next_step());
+            return WakeUps::Missed { missing, why };
         }
         if let Some(why) = self.why_probably_deaf() {
             return WakeUps::Unheard { why };
