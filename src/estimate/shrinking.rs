@@ -1,11 +1,13 @@
 //! How quickly is a backlog worked off?
 //!
 //! A backlog that's gone within the hour pages nobody. But the rates of the last seconds say little where jobs are slow, and
-//! jobs that flow past the backlog don't shrink it. The highest of these three counts:
+//! jobs that flow past the backlog don't shrink it. The highest of these four counts:
 //!
 //! 1. How quickly the number of ready jobs has fallen, over one to five minutes.
 //! 2. How quickly the age of the oldest has fallen, because new jobs may wait in place of the late ones.
 //! 3. In the first minute: the jobs that get done in their turn, less those that usually become due.
+//! 4. In the minute after a flood or a stop: how quickly the number has fallen since its peak. That says nothing if it goes
+//!    up and down.
 //!
 //! Example: 2,000 jobs wait during a look of 6 s. Two a second get done, and as many happen to arrive, though one is usual. The
 //! count shows nothing, and step 3 gives about one job a second.
@@ -15,7 +17,7 @@ use std::collections::VecDeque;
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::history::Sums;
-use crate::model::constants::{FRESH_ATTEMPTS, JUST_NOW_S, STOPPED_AFTER_S};
+use crate::model::constants::{FRESH_ATTEMPTS, JUST_NOW_S, SMALLEST_BACKLOG, STOPPED_AFTER_S, WAITS_S};
 use crate::model::{Attempts, Sample};
 
 const MINUTE_S: f64 = 60.0;
@@ -26,6 +28,49 @@ struct Count {
     at: DateTime<Utc>,
     ready: u64,
     oldest_s: Option<f64>,
+}
+
+/// The highest count of the last minutes.
+#[derive(Clone, Copy)]
+struct Peak {
+    at: DateTime<Utc>,
+    ready: u64,
+    lowest_since: u64,
+    /// The deepest fall before it, and when that ended.
+    earlier_fall: u64,
+    earlier_fall_at: DateTime<Utc>,
+}
+
+impl Peak {
+    /// A fall counts once it's this many times as deep as any before it.
+    const DEEPER: u64 = 4;
+
+    fn new(ready: u64, at: DateTime<Utc>) -> Self {
+        Self { at, ready, lowest_since: ready, earlier_fall: 0, earlier_fall_at: at }
+    }
+
+    fn add(&mut self, ready: u64, now: DateTime<Utc>) {
+        let is_old = |at: DateTime<Utc>| !(0.0..=STOPPED_AFTER_S).contains(&(now - at).as_seconds_f64());
+        if ready < self.ready && !is_old(self.at) {
+            self.lowest_since = self.lowest_since.min(ready);
+            return;
+        }
+        let fall = self.ready - self.lowest_since;
+        if fall >= self.earlier_fall || is_old(self.earlier_fall_at) {
+            self.earlier_fall = fall;
+            self.earlier_fall_at = now;
+        }
+        *self = Self { at: now, ready, lowest_since: ready, ..*self };
+    }
+
+    fn rate(&self, ready: u64, now: DateTime<Utc>) -> f64 {
+        let ago_s = (now - self.at).as_seconds_f64();
+        let fewer = self.ready.saturating_sub(ready);
+        let is_clear = fewer >= SMALLEST_BACKLOG.max(self.earlier_fall * Self::DEEPER);
+        // By then, the counts have a minute of their own.
+        let is_recent = (WAITS_S..MINUTE_S + JUST_NOW_S).contains(&ago_s);
+        if is_clear && is_recent { fewer as f64 / ago_s } else { 0.0 }
+    }
 }
 
 /// What happens to the jobs that are first in line.
@@ -40,6 +85,7 @@ pub(super) struct Front {
 pub(super) struct Shrinking {
     /// The last minutes, oldest first.
     counts: VecDeque<Count>,
+    peak: Option<Peak>,
     last_departure: Option<DateTime<Utc>>,
 }
 
@@ -47,6 +93,7 @@ impl Shrinking {
     /// Then only the jobs that get done count.
     pub(super) fn forget_counts(&mut self) {
         self.counts.clear();
+        self.peak = None;
     }
 
     /// Jobs per second by which the backlog shrinks, by its size or by its age. `None` unless the first of them take part.
@@ -56,7 +103,7 @@ impl Shrinking {
             self.last_departure = Some(now);
         }
         let Some(&ready) = sample.counts.ready.exact_value().filter(|jobs| **jobs > 0) else {
-            self.counts.clear();
+            self.forget_counts();
             return None;
         };
         let oldest_s = sample.vitals.oldest_ready.exact_value().copied().flatten();
@@ -66,7 +113,9 @@ impl Shrinking {
         }
         let first = self.counts.front()?;
         let span_s = (now - first.at).as_seconds_f64();
-        let mut rate: f64 = 0.0;
+        let peak = self.peak.get_or_insert(Peak::new(ready, now));
+        peak.add(ready, now);
+        let mut rate = if self.last_departure > Some(peak.at) { peak.rate(ready, now) } else { 0.0 };
         // The backlog may have grown until a minute ago.
         for then in &self.counts {
             let ago_s = (now - then.at).as_seconds_f64();
@@ -152,6 +201,30 @@ mod tests {
     fn the_example() {
         let rate = rate_after_a_look(false).unwrap();
         assert!((1.0..1.2).contains(&rate), "{rate}");
+    }
+
+    /// The rate at the last of these counts, which come each second.
+    fn rate_after(counts: impl Iterator<Item = u64>) -> Option<f64> {
+        let mut shrinking = Shrinking::default();
+        let mut rate = None;
+        for (second, ready) in (0..).zip(counts) {
+            let now = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+            let mut sample = Sample { taken_at: now, ..Sample::default() };
+            sample.counts.ready = Reading::exact(ready, now);
+            let front = Front { has_any_left: true, is_overtaken: false, due: Some(now) };
+            rate = shrinking.update(&sample, &front, &Sums::default());
+        }
+        rate
+    }
+
+    #[test]
+    fn a_flood_has_its_rate_within_seconds_but_a_backlog_that_grows_in_waves_has_none() {
+        let calm = (0..100).map(|second| 3 + second % 2);
+        let flood = (0..6).map(|second| 5_000 - 100 * second);
+        assert_eq!(rate_after(calm.chain(flood)), Some(100.0));
+        // Every 20 s, 1,000 jobs arrive and 200 get done.
+        let waves = (0..200).map(|second| 1_000 * (1 + second / 20) - 10 * second);
+        assert_eq!(rate_after(waves), None);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! When a backlog that shrinks will be gone.
 
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::series::Rates;
 use crate::model::constants::{LARGE_BACKLOG, RATE_NOISE, SMALLEST_BACKLOG};
 use crate::model::{Quality, TypeCount};
 use crate::text::ago;
@@ -9,7 +10,9 @@ impl Facts<'_> {
     /// `empty in ~3m`. `None` unless the backlog shrinks.
     pub(in crate::diagnosis) fn forecast(&self) -> Option<String> {
         let seconds = self.empty_in_s()?;
-        Some(match (self.sample.counts.ready.is_bound(), self.sample.flow.done.is_bound()) {
+        let ready = &self.sample.counts.ready;
+        let is_by_flow = ready.quality() != Quality::Exact;
+        Some(match (ready.is_bound(), is_by_flow && self.sample.flow.done.is_bound()) {
             (true, true) => "shrinks".to_owned(),
             (false, true) => format!("empty in {} or sooner", roughly(seconds, true)),
             (is_bound, false) => format!("empty in {}", roughly(seconds, !is_bound)),
@@ -18,13 +21,29 @@ impl Facts<'_> {
 
     /// Seconds until the backlog is gone. A lower bound of the count promises nothing.
     pub(in crate::diagnosis) fn worked_off_in_s(&self) -> Option<f64> {
-        let pace = self.sample.activity.pace.as_ref()?;
-        match self.sample.counts.ready.quality() {
-            // In the last seconds, a few jobs of other types would pass for a trend.
-            Quality::Exact => Some(self.awaited_ready()? as f64 / pace.shrinks_by?),
-            Quality::Estimate => self.empty_in_s(),
-            Quality::AtLeast => None,
+        if self.sample.counts.ready.is_bound() { None } else { self.backlog_lasts_s() }
+    }
+
+    /// The page and the forecast both go by this.
+    fn backlog_lasts_s(&self) -> Option<f64> {
+        let ready = &self.sample.counts.ready;
+        if ready.quality() == Quality::Exact {
+            return Some(self.awaited_ready()? as f64 / self.sample.activity.pace.as_ref()?.shrinks_by?);
         }
+        // Two estimates can't be compared, so only the flow shows a trend. In a large table, that's an average over a long
+        // time, which outlasts the workers.
+        if self.sample.survey.is_some() && self.standstill().is_some() {
+            return None;
+        }
+        let surplus = |rates: Rates| {
+            let done = rates.done?;
+            let surplus = done - rates.arrived?;
+            (surplus > RATE_NOISE * done).then_some(surplus)
+        };
+        let by_now = surplus(self.trend.now)?;
+        // The longer average may be from before the backlog, when little was done.
+        let rate = if self.trend.is_long { surplus(self.trend.longer).unwrap_or(by_now) } else { by_now };
+        Some(*ready.current()? as f64 / rate)
     }
 
     /// Whether the backlog will last for longer than a job may wait, at the pace at which jobs get done.
@@ -64,27 +83,15 @@ impl Facts<'_> {
         text
     }
 
+    /// The rate is one of minutes, so that the page stays steady. A forecast ends as soon as the backlog stands or grows.
     fn empty_in_s(&self) -> Option<f64> {
-        let (now, longer, ready) = (self.trend.now, self.trend.longer, &self.sample.counts.ready);
-        // Other jobs may flow past the ones that wait. A count at its limit doesn't show that the backlog shrinks.
         let is_backlog = self.oldest() > self.shortest_patience(None);
-        let does_front_stay =
-            self.sample.activity.pace.as_ref().is_some_and(|pace| pace.shrinks_by.is_none());
         let stays =
-            is_backlog && (!self.trend.has_shrunk || does_front_stay) && ready.quality() == Quality::Exact;
-        // The rate of a large table is an average over a long time, so it outlasts the workers.
-        let has_stopped = self.sample.survey.is_some() && self.standstill().is_some();
-        if stays || has_stopped || self.trend.ready_growth.is_some_and(|growth| growth > 0.0) {
+            is_backlog && !self.trend.has_shrunk && self.sample.counts.ready.quality() == Quality::Exact;
+        if stays || self.trend.ready_growth.is_some_and(|growth| growth > 0.0) {
             return None;
         }
-        // The longer average may be from before the backlog, when little was done.
-        let is_shrinking =
-            |done: f64, arrived: f64| (done - arrived > RATE_NOISE * done).then_some(done - arrived);
-        let by_now = is_shrinking(now.done?, now.arrived?)?;
-        let by_longer =
-            longer.done.zip(longer.arrived).and_then(|(done, arrived)| is_shrinking(done, arrived));
-        let rate = if self.trend.is_long { by_longer.unwrap_or(by_now) } else { by_now };
-        Some(*ready.current()? as f64 / rate)
+        self.backlog_lasts_s()
     }
 }
 
