@@ -168,6 +168,13 @@ impl World {
             of.logged.sort_by(|a, b| b.at.unwrap().total_cmp(&a.at.unwrap()));
             // The server compares the time that the row has.
             of.logged.retain(|end| end.at >= known_until.map(epoch));
+            // Only a whole read lists the jobs that have failed for good.
+            if known_until.is_none() {
+                let dead = self.ends.iter().rev().filter(|end| !end.has_succeeded).take(queue::LISTED_JOBS);
+                for end in dead.filter(|end| end.job.job_type == name) {
+                    of.failed.push(read_end(&end.job, Outcome::Failed, end.at));
+                }
+            }
             for job in self.retried().filter(|job| job.job_type == name) {
                 let outcome =
                     if job.started.is_some() { Outcome::RunsAgain } else { Outcome::WaitsForRetry };
@@ -184,6 +191,7 @@ impl World {
             },
             record: Record {
                 has_successes: keeps_done,
+                has_failed_jobs: true,
                 may_delete: true,
                 lacks_end_times: self.setting.lacks_end_times,
                 is_whole: !self.setting.lacks_end_index,
