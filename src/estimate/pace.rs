@@ -27,6 +27,8 @@ use crate::model::{Lease, Line, Pace, Proof, Reading, Sample, Trouble};
 
 /// A give-up may be committed this long after the time that it records.
 const COMMIT_S: f64 = 5.0;
+/// A crash loop shows a restart at least this often.
+const RESTARTS_WITHIN_S: f64 = 60.0;
 /// A recorded time is worked out anew from each read, so it may seem to move by this much.
 const SAME_TIME: TimeDelta = TimeDelta::milliseconds(500);
 
@@ -61,6 +63,8 @@ pub(super) struct Progress {
     /// The last move that pgwake saw itself.
     last_move: Option<DateTime<Utc>>,
     last_work: Option<LastWork>,
+    /// When a job last started that had been started before.
+    last_restart: Option<DateTime<Utc>>,
     /// When jobs last vanished, which a purge would explain, too.
     last_vanishing: Option<DateTime<Utc>>,
     /// The last sample before which a job may have succeeded, by the ids.
@@ -208,6 +212,11 @@ impl Progress {
         limit_s: f64,
     ) {
         let now = sample.taken_at;
+        if change.has_any_job_started && !change.has_new_job_started {
+            self.last_restart = Some(now);
+        }
+        let do_jobs_restart =
+            self.last_restart.is_some_and(|at| seconds_between(at, now) <= RESTARTS_WITHIN_S);
         if has_moved {
             // Jobs that pass the first one by may only have been seen rarely.
             let is_start_in_turn = change.has_new_run && !self.line.is_first_overtaken();
@@ -217,8 +226,8 @@ impl Progress {
             self.last_move = Some(now);
         } else if change.have_jobs_vanished {
             self.last_vanishing = Some(now);
-        } else if change.have_unread_pages_changed {
-            // Jobs may be getting done there.
+        } else if change.have_unread_pages_changed && !do_jobs_restart {
+            // Jobs may be getting done there. A crash loop changes pages, too.
             self.watched_since = now;
         }
         // Missing ids end no outage, and make no wait usual. They only let a suspicion come sooner.
