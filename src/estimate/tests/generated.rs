@@ -136,7 +136,12 @@ impl Day {
                 let owed = due.into_iter().chain(stuck).min()?;
                 let long_runs = world.jobs.iter().filter(|job| world.run_s(job) >= LONG_RUN_S);
                 let excused_until = long_runs.filter_map(|job| Some(job.started? + world.run_s(job))).max();
-                Some(owed.max(world.last_success.max(excused_until).unwrap_or(0)))
+                // Where nothing shows a success, a worker that takes a new job looks the same whether it then crashes or not.
+                let may_have_worked = match fault {
+                    Workers::Crash if !world.setting.shows_successes() => world.last_first_start,
+                    _ => None,
+                };
+                Some(owed.max(world.last_success.max(excused_until).max(may_have_worked).unwrap_or(0)))
             }
         }
     }

@@ -104,6 +104,8 @@ pub(super) struct World {
     /// When a job really last started or ended.
     pub(super) last_move: Option<i64>,
     pub(super) last_success: Option<i64>,
+    /// When a job last began its first attempt.
+    pub(super) last_first_start: Option<i64>,
     pub(super) last_id: i64,
     /// The inserts that the producers have reported to the server's statistics.
     pub(super) reported_inserts: i64,
@@ -128,6 +130,7 @@ impl World {
             fails_one_in: None,
             last_move: None,
             last_success: None,
+            last_first_start: None,
             last_id: 0,
             reported_inserts: 0,
             jobs: Vec::new(),
@@ -254,6 +257,9 @@ impl World {
             job.started = Some(self.now);
             job.attempts += 1;
             job.is_lost = matches!(self.workers, Workers::CrashLoop | Workers::Hang);
+            if job.attempts == 1 {
+                self.last_first_start = Some(self.now);
+            }
             self.last_move = Some(self.now);
             if !job.is_lost && self.run_s(&self.jobs[place]) == 0 {
                 self.end(place);
