@@ -36,6 +36,8 @@ struct Peak {
     at: DateTime<Utc>,
     ready: u64,
     lowest_since: u64,
+    /// The samples since then with a new low. Workers that come back take their first jobs at one go.
+    lows: u32,
     /// The deepest fall before it, and when that ended.
     earlier_fall: u64,
     earlier_fall_at: DateTime<Utc>,
@@ -44,14 +46,16 @@ struct Peak {
 impl Peak {
     /// A fall counts once it's this many times as deep as any before it.
     const DEEPER: u64 = 4;
+    const LOWS: u32 = 3;
 
     fn new(ready: u64, at: DateTime<Utc>) -> Self {
-        Self { at, ready, lowest_since: ready, earlier_fall: 0, earlier_fall_at: at }
+        Self { at, ready, lowest_since: ready, lows: 0, earlier_fall: 0, earlier_fall_at: at }
     }
 
     fn add(&mut self, ready: u64, now: DateTime<Utc>) {
         let is_old = |at: DateTime<Utc>| !(0.0..=STOPPED_AFTER_S).contains(&(now - at).as_seconds_f64());
         if ready < self.ready && !is_old(self.at) {
+            self.lows += u32::from(ready < self.lowest_since);
             self.lowest_since = self.lowest_since.min(ready);
             return;
         }
@@ -60,7 +64,7 @@ impl Peak {
             self.earlier_fall = fall;
             self.earlier_fall_at = now;
         }
-        *self = Self { at: now, ready, lowest_since: ready, ..*self };
+        *self = Self { at: now, ready, lowest_since: ready, lows: 0, ..*self };
     }
 
     fn rate(&self, ready: u64, now: DateTime<Utc>) -> f64 {
@@ -69,7 +73,7 @@ impl Peak {
         let is_clear = fewer >= SMALLEST_BACKLOG.max(self.earlier_fall * Self::DEEPER);
         // By then, the counts have a minute of their own.
         let is_recent = (WAITS_S..MINUTE_S + JUST_NOW_S).contains(&ago_s);
-        if is_clear && is_recent { fewer as f64 / ago_s } else { 0.0 }
+        if is_clear && is_recent && self.lows >= Self::LOWS { fewer as f64 / ago_s } else { 0.0 }
     }
 }
 
