@@ -1,6 +1,7 @@
 //! Rows that nobody waits for: late jobs that later work has overtaken, and leases that are older than a week.
 
 use super::{Facts, Judged, finding};
+use crate::diagnosis::harm::Harm;
 use crate::diagnosis::leases::rows::forgotten;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures;
@@ -86,7 +87,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     } else {
         set.ids = Some(jobs.iter().map(|job| job.id.clone()).collect());
     }
-    judged.about(set)
+    // Newer jobs of such a type wait, too, until the next job of another overtakes them.
+    let explains_late_jobs = !facts.work().has(Harm::Stopped)
+        && facts.is_any_late()
+        && facts.ready_types().any(|of| facts.is_passed_over_alone(of));
+    super::as_cause_if(explains_late_jobs, judged.about(set))
 }
 
 fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {

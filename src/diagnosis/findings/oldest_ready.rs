@@ -1,6 +1,6 @@
 //! A job has been due for longer than the limit.
 
-use super::{Facts, Judged, figures, finding};
+use super::{Facts, Judged, Verdict, figures, finding};
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::text::{age, rate};
 
@@ -28,7 +28,10 @@ fn judge(facts: Facts<'_>) -> Judged {
         return unjudged;
     }
     let oldest = s.vitals.oldest_ready.map(|seconds| seconds.map(|_| facts.oldest()));
-    let judged = Judged::above(&oldest, facts.thresholds().oldest_ready_s, age);
+    let mut judged = Judged::above(&oldest, facts.thresholds().oldest_ready_s, age);
+    if judged.verdict == Verdict::Good && facts.late_restart_s().is_some() {
+        judged.verdict = Verdict::Near;
+    }
     let known = |mean: Option<f64>, last: &crate::model::Reading<f64>| {
         mean.or(last.current().copied()).map_or_else(|| "—".to_owned(), rate)
     };

@@ -162,10 +162,14 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount) -> Option<String> {
     };
     // That holds for a type whose oldest job has started since the types were read, too: its next may be as old.
     let next = facts.ready_types().filter(gets_done).map(oldest).fold(0.0, f64::max);
-    if waited <= patience || has_run || next * SKIPPED_TYPE >= waited {
+    // The last runs of workers that have gone end, too. But then no type is left to get done.
+    let stands = |name: &str| facts.ready_types().any(|other| other.job_type == name && !gets_done(&other));
+    let mut known = facts.types_that_ran().peekable();
+    let do_all_stand = known.peek().is_some() && facts.ready_types().count() > 1 && known.all(stands);
+    if waited <= patience || has_run || do_all_stand || next * SKIPPED_TYPE >= waited {
         return None;
     }
-    if are_others_done(facts, waited) {
+    if are_others_done(facts, waited) || waited > facts.wait_limit(None) && facts.is_passed_over_alone(of) {
         return Some(match facts.standing_queue(job_type, waited) {
             Some(queue) => format!("the queue {queue} stands, and other queues get done"),
             None => "other types get done".to_owned(),

@@ -2,6 +2,7 @@
 //! jobs. `PGWAKE_SEEDS=1000..5000` tries other seeds. `PGWAKE_SAVE_DAYS=FOLDER` saves each day's verdicts, to compare two builds.
 
 use super::model::{Model, Watcher};
+use super::steadiness::Steadiness;
 use super::world::{Setting, Traffic, Workers};
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::Level;
@@ -169,11 +170,17 @@ impl Day {
         self.model.workers = fault;
         let mut last: Option<Diagnosis> = None;
         let mut has_paged = false;
+        let mut steadiness = Steadiness::default();
         while self.model.now < since + 16 * MINUTE {
             let verdict = self.model.step_by(STEP_S);
             let pages = self.model.watcher.pages();
             let began = self.harm_began(fault, since);
             let is_overdue = began.is_some_and(|began| self.model.now > began + PAGES_WITHIN_S);
+            // A job that crashes its worker is late during its runs, too.
+            let is_job_late = self.model.oldest_s() > MINUTE || fault == Workers::Crash;
+            if let Err(what) = steadiness.add(&verdict, is_job_late) {
+                return self.fail(&what, &verdict);
+            }
             if self.may_end_rightly(fault, last.as_ref()) {
                 (has_paged, last) = (false, Some(verdict));
                 continue;

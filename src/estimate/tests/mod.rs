@@ -4,6 +4,7 @@ mod days;
 mod generated;
 mod model;
 mod reads;
+mod steadiness;
 mod weeks;
 mod world;
 

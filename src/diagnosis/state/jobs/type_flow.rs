@@ -1,7 +1,7 @@
 //! One account of each type's recent runs, from the table's record and from the leases that pgwake saw.
 
 use crate::diagnosis::state::facts::Facts;
-use crate::model::constants::{RECORDED_RUNS, SAME_AGE_S, SEEN_RUNS};
+use crate::model::constants::{RECORDED_RUNS, SAME_AGE_S, SEEN_RUNS, WAITS_S};
 use crate::model::{SeenRuns, TypeCount, TypeOutcomes};
 
 /// All times are in seconds.
@@ -105,6 +105,30 @@ impl<'a> Facts<'a> {
         (self.sample.survey.is_some() || has_successes && !self.recorded_types().is_empty())
             && self.recorded_types().iter().all(|of| of.job_type == job_type)
             && self.seen_types().iter().all(|of| of.job_type == job_type)
+    }
+
+    /// A type may come twice.
+    pub(in crate::diagnosis) fn types_that_ran(&self) -> impl Iterator<Item = &str> {
+        let recorded = self.recorded_types().iter().map(|of| of.job_type.as_str());
+        recorded.chain(self.seen_types().iter().map(|seen| seen.job_type.as_str()))
+    }
+
+    /// Whether only this type waits, and only others have run since its first job became due. Then it's no sign of a
+    /// standstill that nothing starts.
+    pub(in crate::diagnosis) fn is_passed_over_alone(&self, of: &TypeCount) -> bool {
+        let patience_s = self.shortest_patience(None);
+        let is_other = |job_type: &str| job_type != of.job_type;
+        if self.ready_types().any(|other| is_other(&other.job_type) && self.wait_of(other) > patience_s) {
+            return false;
+        }
+        let has_run = |job_type: &str, within_s: f64| {
+            self.flow_of(job_type).ran_ago_s.is_some_and(|ago_s| ago_s < within_s)
+        };
+        let waited_s = self.wait_of(of);
+        // A job that was running already may have ended since.
+        let since_start_s = waited_s - self.flow_of(&of.job_type).longest_run_s.unwrap_or(0.0) - WAITS_S;
+        !has_run(&of.job_type, since_start_s.max(patience_s))
+            && self.types_that_ran().any(|other| is_other(other) && has_run(other, waited_s - WAITS_S))
     }
 
     /// Whether two hints agree that jobs get done.

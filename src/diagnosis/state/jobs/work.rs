@@ -60,6 +60,9 @@ impl<'a> Facts<'a> {
         };
         work.owe(if overdue.is_some() { Owed::OverdueJob } else { Owed::DueJob }, oldest_due_s);
         work.owe(Owed::LateJobs, late_for_s);
+        if self.is_any_late() {
+            work.owe(Owed::LateJobs, self.late_restart_s().map(|seconds| seconds.min(at_most_s)));
+        }
         work.owe(Owed::OverdueJob, overdue_s);
         if let Some(unserved) = self.sample.activity.unserved
             && unserved.due_for_s > self.longest_wait_limit()
@@ -72,6 +75,23 @@ impl<'a> Facts<'a> {
             work.worked_off_in_s = self.worked_off_in_s();
         }
         work
+    }
+
+    /// The longest that a job has been due which was late when it started yet again. In a crash loop, a job leaves the line
+    /// with each start, and comes back.
+    pub(in crate::diagnosis) fn late_restart_s(&self) -> Option<f64> {
+        let mut longest_s: Option<f64> = None;
+        for lease in self.leases() {
+            let (Some(due), Some(since)) = (lease.run.due, lease.since) else { continue };
+            let is_restarted = lease.attempts.is_some_and(|attempts| attempts > FRESH_ATTEMPTS);
+            let was_late = (since - due).as_seconds_f64() > self.wait_limit(Some(&lease.job_type));
+            // An older run shows no loop.
+            let is_new = self.seconds_since(since) < STOPPED_AFTER_S;
+            if is_restarted && was_late && is_new {
+                longest_s = Some(self.seconds_since(due).max(longest_s.unwrap_or(0.0)));
+            }
+        }
+        longest_s
     }
 
     fn resumed_s(&self, job_type: &str) -> Option<f64> {
