@@ -178,7 +178,10 @@ impl Day {
             let is_overdue = began.is_some_and(|began| self.model.now > began + PAGES_WITHIN_S);
             // A job that crashes its worker is late during its runs, too.
             let is_job_late = self.model.oldest_s() > MINUTE || fault == Workers::Crash;
-            if let Err(what) = steadiness.add(&verdict, is_job_late) {
+            // If the other type's jobs leave no trace, each of its pauses looks like a standstill.
+            let setting = self.model.setting;
+            let is_blind = matches!(fault, Workers::Skip(_)) && !setting.keeps_done && setting.run_s == 0;
+            if !is_blind && let Err(what) = steadiness.add(&verdict, is_job_late) {
                 return self.fail(&what, &verdict);
             }
             if self.may_end_rightly(fault, last.as_ref()) {

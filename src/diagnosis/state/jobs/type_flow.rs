@@ -2,7 +2,7 @@
 
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{RECORDED_RUNS, SAME_AGE_S, SEEN_RUNS, WAITS_S};
-use crate::model::{SeenRuns, TypeCount, TypeOutcomes};
+use crate::model::{Lease, SeenRuns, TypeCount, TypeOutcomes};
 
 /// All times are in seconds.
 #[derive(Clone, Copy, Debug)]
@@ -113,7 +113,7 @@ impl<'a> Facts<'a> {
         recorded.chain(self.seen_types().iter().map(|seen| seen.job_type.as_str()))
     }
 
-    /// Whether only this type waits, and only others have run since its first job became due. Then it's no sign of a
+    /// Whether only this type waits, and only others have started since its first job became due. Then it's no sign of a
     /// standstill that nothing starts.
     pub(in crate::diagnosis) fn is_passed_over_alone(&self, of: &TypeCount) -> bool {
         let patience_s = self.shortest_patience(None);
@@ -121,14 +121,20 @@ impl<'a> Facts<'a> {
         if self.ready_types().any(|other| is_other(&other.job_type) && self.wait_of(other) > patience_s) {
             return false;
         }
-        let has_run = |job_type: &str, within_s: f64| {
-            self.flow_of(job_type).ran_ago_s.is_some_and(|ago_s| ago_s < within_s)
-        };
-        let waited_s = self.wait_of(of);
-        // A job that was running already may have ended since.
-        let since_start_s = waited_s - self.flow_of(&of.job_type).longest_run_s.unwrap_or(0.0) - WAITS_S;
-        !has_run(&of.job_type, since_start_s.max(patience_s))
-            && self.types_that_ran().any(|other| is_other(other) && has_run(other, waited_s - WAITS_S))
+        let waited_s = self.wait_of(of) - WAITS_S;
+        !self.has_started_within(&of.job_type, waited_s)
+            && self
+                .types_that_ran()
+                .any(|other| is_other(other) && self.has_started_within(other, waited_s))
+    }
+
+    /// A job that has ended in that time may have started before it.
+    fn has_started_within(&self, job_type: &str, seconds: f64) -> bool {
+        let flow = self.flow_of(job_type);
+        let is_new =
+            |lease: &Lease| lease.known_run_s(self.sample.taken_at).is_some_and(|run_s| run_s < seconds);
+        flow.ran_ago_s.is_some_and(|ago_s| ago_s + flow.longest_run_s.unwrap_or(0.0) < seconds)
+            || self.leases().iter().any(|lease| lease.job_type == job_type && is_new(lease))
     }
 
     /// Whether two hints agree that jobs get done.
