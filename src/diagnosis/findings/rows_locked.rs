@@ -53,6 +53,7 @@ fn judge_rows(facts: Facts<'_>) -> Judged {
     let name = locker.name();
     let others = other_suspects(rows, locker);
     let rows = match rows.seen {
+        1 => "the first job".to_owned(),
         seen if seen == locker.rows => format!("the first {seen} jobs"),
         seen => format!("{} of the first {seen} jobs", locker.rows),
     };

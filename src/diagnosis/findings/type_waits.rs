@@ -187,7 +187,8 @@ fn are_others_done(facts: Facts<'_>, waited: f64) -> bool {
     // Once these jobs are late, it stays the better cause through the pauses of the others.
     let limit_s = facts.wait_limit(None);
     let lately_s = if waited > limit_s { limit_s } else { JUST_NOW_S };
-    facts.quiet_s().is_some_and(|quiet| quiet < lately_s.min(waited / 2.0))
+    // A job that starts again and again isn't getting done.
+    facts.work().queue.last_success_s.is_some_and(|ago_s| ago_s < lately_s.min(waited / 2.0))
 }
 
 /// How long this type may be passed over.

@@ -137,9 +137,9 @@ impl Day {
                 let owed = due.into_iter().chain(stuck).min()?;
                 let long_runs = world.jobs.iter().filter(|job| world.run_s(job) >= LONG_RUN_S);
                 let excused_until = long_runs.filter_map(|job| Some(job.started? + world.run_s(job))).max();
-                // Where nothing shows a success, a worker that takes a new job looks the same whether it then crashes or not.
+                // Where successes are deleted, a worker that takes a new job looks the same whether it then crashes or not.
                 let may_have_worked = match fault {
-                    Workers::Crash if !world.setting.shows_successes() => world.last_first_start,
+                    Workers::Crash if !world.setting.keeps_done => world.last_first_start,
                     _ => None,
                 };
                 Some(owed.max(world.last_success.max(excused_until).max(may_have_worked).unwrap_or(0)))
@@ -165,6 +165,22 @@ impl Day {
         }
     }
 
+    /// Whether the fault shows the same signs all the time.
+    fn looks_steady(&self, fault: Workers) -> bool {
+        let world = &self.model.world;
+        // The signs change as the runs from before the fault end.
+        if world.traffic.rare_extra_s == LONG_RUN_S {
+            return false;
+        }
+        match fault {
+            // Otherwise the other type's jobs are seen only by chance, and each gap looks like a standstill.
+            Workers::Skip(_) => world.setting.records_ends() || world.setting.run_s >= STEP_S,
+            // Long retries now and then leave no worker for the other type.
+            Workers::Fail(_) => world.traffic.tries == 1 || world.traffic.rare_extra_s < STEP_S,
+            _ => true,
+        }
+    }
+
     fn suffer(&mut self, fault: Workers) -> Outcome {
         let since = self.model.now;
         self.model.workers = fault;
@@ -178,10 +194,9 @@ impl Day {
             let is_overdue = began.is_some_and(|began| self.model.now > began + PAGES_WITHIN_S);
             // A job that crashes its worker is late during its runs, too.
             let is_job_late = self.model.oldest_s() > MINUTE || fault == Workers::Crash;
-            // If the other type's jobs leave no trace, each of its pauses looks like a standstill.
-            let setting = self.model.setting;
-            let is_blind = matches!(fault, Workers::Skip(_)) && !setting.keeps_done && setting.run_s == 0;
-            if !is_blind && let Err(what) = steadiness.add(&verdict, is_job_late) {
+            if self.looks_steady(fault)
+                && let Err(what) = steadiness.add(&verdict, is_job_late)
+            {
                 return self.fail(&what, &verdict);
             }
             if self.may_end_rightly(fault, last.as_ref()) {

@@ -5,7 +5,7 @@ use crate::diagnosis::{Diagnosis, Level};
 /// The verdicts since a fault began.
 #[derive(Default)]
 pub(super) struct Steadiness {
-    /// The findings that have led, in their order.
+    /// The causes that have led, in their order.
     causes: Vec<&'static str>,
     began_with_late_job: bool,
     has_fallen: bool,
@@ -25,18 +25,27 @@ impl Steadiness {
         if self.has_fallen {
             return Err("the level rises a second time".to_owned());
         }
-        if verdict.name == "recovering" || self.causes.last() == Some(&verdict.name) {
+        let cause = cause_of(verdict.name);
+        if cause == "recovering" || self.causes.last() == Some(&cause) {
             return Ok(());
+        }
+        if self.causes.contains(&cause) {
+            return Err(format!("the cause comes back after {}", self.causes.join(", ")));
         }
         if self.causes.is_empty() {
             self.began_with_late_job = is_job_late;
         }
-        // Up to ten jobs that are passed over are leftovers, and more are a type that waits.
-        let has_grown = verdict.name == "type-waits" && self.causes.last() == Some(&"leftovers");
-        if self.causes.contains(&verdict.name) && !has_grown {
-            return Err(format!("the cause comes back after {}", self.causes.join(", ")));
-        }
-        self.causes.push(verdict.name);
+        self.causes.push(cause);
         Ok(())
+    }
+}
+
+/// Findings that differ only in the number of jobs, or in the time, name the same cause.
+fn cause_of(finding: &'static str) -> &'static str {
+    match finding {
+        "oldest-ready" | "nothing-starts" | "stopped" => "none known",
+        "leftovers" | "type-waits" => "passed over",
+        "job-runs-long" | "nothing-finishes" => "stuck",
+        other => other,
     }
 }

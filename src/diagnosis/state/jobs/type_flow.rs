@@ -122,7 +122,8 @@ impl<'a> Facts<'a> {
             return false;
         }
         let waited_s = self.wait_of(of) - WAITS_S;
-        !self.has_started_within(&of.job_type, waited_s)
+        self.work().queue.last_success_s.is_some_and(|ago_s| ago_s < waited_s)
+            && !self.has_started_within(&of.job_type, waited_s)
             && self
                 .types_that_ran()
                 .any(|other| is_other(other) && self.has_started_within(other, waited_s))
