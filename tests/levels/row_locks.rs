@@ -70,6 +70,17 @@ async fn a_lock_from_a_released_savepoint_names_the_older_writers_as_probable() 
 }
 
 #[tokio::test]
+async fn one_proven_row_does_not_prove_the_others() {
+    let own = stopped_table().await;
+    let first = "select from jobs where status = 'pending' order by id limit 1 for no key update";
+    let holder = begin(&own, &format!("{first}; savepoint s; {LOCK}; release s")).await;
+    let queue = until_named(&own, &TABLE, "rows-locked").await;
+    let detail = queue["diagnosis"]["detail"].as_str().unwrap();
+    assert!(detail.contains(&format!("probably pid {} ", holder.pid)), "{detail}");
+    assert_eq!(queue["locked_rows"]["quality"], "estimate", "{queue}");
+}
+
+#[tokio::test]
 async fn a_savepoint_that_was_rolled_back_locks_nothing() {
     let own = stopped_table().await;
     let _open = begin(
