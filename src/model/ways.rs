@@ -218,9 +218,11 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// Limits for `river` also apply to `river:shop`.
+    /// Limits for `river` also apply to `river:shop`. A table's name may lack the default schema.
     pub(crate) fn is_for_queue(&self, name: &str) -> bool {
-        name.strip_prefix(&self.queue).is_some_and(|rest| rest.is_empty() || rest.starts_with(':'))
+        let name = name.strip_prefix("public.").unwrap_or(name);
+        let own = self.queue.strip_prefix("public.").unwrap_or(&self.queue);
+        name.strip_prefix(own).is_some_and(|rest| rest.is_empty() || rest.starts_with(':'))
     }
 
     /// The types and named queues of this queue that have limits of their own.
@@ -282,6 +284,22 @@ impl LibraryWorker {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn limits_fit_a_table_with_or_without_the_default_schema() {
+        for (own, name, fits) in [
+            ("public.outbox", "outbox", true),
+            ("outbox", "public.outbox", true),
+            ("shop.outbox", "outbox", false),
+            ("outbox", "shop.outbox", false),
+        ] {
+            assert_eq!(
+                Limits { queue: own.to_owned(), ..Limits::default() }.is_for_queue(name),
+                fits,
+                "{own} {name}"
+            );
+        }
+    }
 
     #[test]
     fn the_narrowest_limit_counts() {
