@@ -295,7 +295,8 @@ fn give_names(found: &mut [LibraryTable], profiles: &[Profile]) {
     }
 }
 
-/// Applies `--queue`. It names tables as pgwake shows them, such as `river` or `river:shop`, or else one of a library's
+/// Applies `--queue`. It names tables as pgwake shows them, such as `river` or `river:shop`, or by their own
+/// name, or else one of a library's
 /// own queues. After `--profile river`, the name `river` can only mean the latter.
 fn keep_chosen(found: &mut Vec<LibraryTable>, profiles: &[Profile]) {
     let Some(chosen) = chosen_queue(profiles) else { return };
@@ -303,7 +304,9 @@ fn keep_chosen(found: &mut Vec<LibraryTable>, profiles: &[Profile]) {
         let general = &profiles[*kind];
         let has_one_table = !general.has_table_per_queue();
         let Some(suffix) = chosen_suffix(general) else {
-            return has_one_table && is_search(profiles) && general.usual_name() == chosen;
+            let names =
+                [general.usual_name(), &profile.table, &format!("{}.{}", profile.schema, profile.table)];
+            return has_one_table && is_search(profiles) && names.contains(&chosen);
         };
         let is_schema = has_one_table && profile.schema == suffix;
         profile.name == chosen || general.distinct_name(profile) == suffix || is_schema
