@@ -80,7 +80,10 @@ fn judge_waits(facts: Facts<'_>) -> Option<Judged> {
     let since = session.transaction_age.map_or_else(String::new, |s| format!(" {}", ago(s)));
     let verb = if awaited.waiters == 1 { "waits" } else { "wait" };
     let waiters = counted(awaited.waiters, "session");
-    let text = format!("{name} locked a row{since}, and {waiters} {verb} for it · {}", facts.waiting());
+    // The head of a line of waits may hold any kind of lock.
+    let has_row = facts.sample.row_lockers().any(|locker| locker.pid == Some(session.pid));
+    let deed = if has_row { "locked a row" } else { "took a lock" };
+    let text = format!("{name} {deed}{since}, and {waiters} {verb} for it · {}", facts.waiting());
     let judged = Judged { case: case_of_all_waiting(facts), ..Judged::bad(name) };
     Some(judged.blaming([Culprit::Session(session.pid)]).because(text))
 }
