@@ -5,6 +5,7 @@ use pgwake::sampler::{Sampler, Setup};
 
 use crate::support::own_table::Own;
 use crate::support::queue::{conninfo, run as sql};
+use crate::support::{DEADLINE, wait_until};
 
 const LARAVEL: &str = r#"
 create table jobs (id bigserial primary key, queue varchar(255) not null default 'default',
@@ -94,4 +95,27 @@ async fn doctor_gives_a_reader_the_grants_that_it_lacks() {
         assert!(said.contains(grant) && !said.contains("can watch and change jobs"), "{said}");
         own.execute(&format!("grant {grant} to {role}")).await;
     }
+}
+
+#[tokio::test]
+async fn inserts_that_were_rolled_back_are_neither_arrivals_nor_done_jobs() {
+    let own =
+        Own::new(&format!("{LARAVEL} alter table jobs set (autovacuum_enabled = off); delete from jobs"))
+            .await;
+    // A session reports its statistics when it ends, at the latest.
+    let change = async |statements: &str, reported: &str| {
+        sql(&own.db.connect().await, statements).await;
+        let counters =
+            "select n_tup_ins || ' ' || n_tup_del from pg_stat_user_tables where relname = 'jobs'";
+        wait_until(reported, DEADLINE, async || (own.text(counters).await == reported).then_some(())).await;
+    };
+    let insert = "insert into jobs (attempts) select 0 from generate_series(1, 30)";
+    change("select 1", "20 20").await;
+    let mut sampler = watch(&own).await;
+    change(&format!("begin; {insert}; rollback"), "50 20").await;
+    let flow = sampler.sample().await.unwrap().remove(0).flow;
+    assert_eq!([flow.arrived.current(), flow.done.current()], [Some(&0.0); 2]);
+    change(&format!("{insert}; delete from jobs"), "80 50").await;
+    let sample = sampler.sample().await.unwrap().remove(0);
+    assert_eq!(sample.activity.seen_ends.unwrap().lately.succeeded, 30);
 }

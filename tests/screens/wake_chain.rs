@@ -18,6 +18,8 @@ enum Phase {
     /// Only a health check of the worker arrives now and then.
     NoTrigger,
     NoWorker,
+    /// The same as `NoTrigger`, but only in two seconds of three a job arrives.
+    FewJobsAndNoTrigger,
     /// The worker takes all jobs, and runs the last of them until its next poll.
     Busy,
     /// No wake-up is sent, and the worker polls every second.
@@ -50,7 +52,9 @@ fn play(always_wakes: bool, phases: &[(Phase, u64)]) -> App {
                 Reading::exact(WorkerSessions { workers: 1, ..WorkerSessions::default() }, at);
             s.activity.pace =
                 Some(Pace { last_progress, longest_pause_s: Some(POLL as f64), ..Pace::default() });
-            s.flow.arrived = Reading::exact(if phase == Phase::Scheduled { 0.0 } else { 1.0 }, at);
+            let is_gap =
+                phase == Phase::Scheduled || phase == Phase::FewJobsAndNoTrigger && second % 3 == 0;
+            s.flow.arrived = Reading::exact(if is_gap { 0.0 } else { 1.0 }, at);
             s.flow.done = Reading::exact(if waiting == 0 { 1.0 } else { 0.0 }, at);
             s.counts.ready = Reading::exact(waiting, at);
             s.vitals.oldest_ready = Reading::exact((waiting > 0).then_some(waiting as f64 - 0.4), at);
@@ -60,8 +64,8 @@ fn play(always_wakes: bool, phases: &[(Phase, u64)]) -> App {
                 .collect();
             s.counts.running = Reading::exact(runs.len() as u64, at);
             s.leases = Reading::exact(runs, at);
-            if !matches!(phase, Phase::NoTrigger | Phase::Scheduled | Phase::QuickPoll) || second % 10 == 9
-            {
+            let is_unsent = matches!(phase, Phase::NoTrigger | Phase::Scheduled | Phase::QuickPoll);
+            if phase != Phase::FewJobsAndNoTrigger && (!is_unsent || second % 10 == 9) {
                 send(&mut app, t as f64, Event::Wake(Wake::new("pgwake_work", 1)));
             }
             send(&mut app, t as f64, Event::Sample(Box::new(s)));
@@ -101,6 +105,16 @@ fn a_dropped_trigger_is_named_before_the_first_poll_and_after_it() {
         assert!(detail.contains("without a wake-up") && detail.contains("trigger"), "{seconds}: {detail}");
     }
     assert_shows(&play(true, &[(Phase::Prompt, 15), (Phase::NoTrigger, 8)]), (80, 24), &["n wake-up \n"]);
+}
+
+#[test]
+fn a_second_without_a_new_job_ends_no_warning() {
+    let warns =
+        |seconds| warning(false, &[(Phase::Prompt, 15), (Phase::FewJobsAndNoTrigger, seconds)]).is_some();
+    let first = (1..POLL).find(|seconds| warns(*seconds)).unwrap();
+    for seconds in first..POLL + 5 {
+        assert!(warns(seconds), "it warned after {first} s, but not after {seconds} s");
+    }
 }
 
 #[test]
