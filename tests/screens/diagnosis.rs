@@ -103,6 +103,7 @@ fn a_healthy_queue_shows_its_throughput_and_time_to_empty() {
             s.vitals.oldest_ready = Reading::exact(Some(oldest), s.taken_at);
             s.flow.arrived = Reading::exact(arrived, s.taken_at);
             s.flow.done = Reading::exact(done, s.taken_at);
+            s.activity.pace.get_or_insert_default().shrinks_by = (done > arrived).then_some(done - arrived);
         })
     };
     expect(&with(100.0, 401.0, 0.4), "healthy", Level::Ok, "100/s in · 401/s done");

@@ -10,7 +10,7 @@ const FADES: f64 = 0.9;
 /// Without a job that waits, a poll says nothing about the present after this many seconds.
 const POLL_COUNTS_FOR_S: f64 = 300.0;
 
-/// A link that was missing counts as missing for this long, unless wake-ups are seen to work.
+/// A link that was missing counts as missing for this long, unless new jobs start at once.
 const MISSING_FOR_S: f64 = 30.0;
 
 /// The link of the chain that is missing.
@@ -91,7 +91,7 @@ struct Miss {
     ago_s: f64,
     /// Whether more than one job has met it.
     is_steady: bool,
-    /// Samples since then with new jobs, a wake-up and no wait.
+    /// Samples since then with new jobs that didn't wait.
     served: u32,
 }
 
@@ -147,7 +147,7 @@ impl ChainWatch {
         miss.ago_s += step.seconds;
         if step.wait.seconds() >= AT_ONCE_S {
             miss.served = 0;
-        } else if step.has_wake_up && step.has_new_job != Some(false) {
+        } else if (step.has_wake_up || step.has_moved) && step.has_new_job != Some(false) {
             miss.served += 1;
         }
         if miss.ago_s > MISSING_FOR_S || miss.served >= PROMPT_JOBS {
