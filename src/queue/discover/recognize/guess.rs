@@ -316,7 +316,7 @@ impl<'a> Guesser<'a> {
             layout.columns.insert(Role::LockedBy, token);
         }
         let has_marker = LOCKS.iter().any(|role| layout.has(*role));
-        let hides_rows = layout.all(Role::RunAt).iter().any(|name| fits(name, "visib ^vt$"));
+        let hides_rows = layout.all(Role::RunAt).iter().any(|name| fits(name, "visib invisib ^vt$"));
         if !has_marker && (hides_rows || always_set.is_some()) {
             layout.unknown.extend([JobState::Running, JobState::Scheduled].map(|s| (s, ALIKE.to_owned())));
         }

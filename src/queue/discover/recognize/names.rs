@@ -3,25 +3,53 @@
 use crate::queue::profile::{Column, Kind, Layout, Role, Shape, squash, usual_state};
 
 /// Whether a name fits one of these patterns, which are separated by spaces. A pattern is made of parts that `+`
-/// joins. Each must be in the name: `^` at its start, `$` at its end, `!` not at all. Case and underscores don't count.
+/// joins. Each must begin a word of the name: `^` at its start, `$` at its end, `!` not at all. Case and underscores don't count.
 pub(in crate::queue) fn fits(name: &str, patterns: &str) -> bool {
     place(name, patterns).is_some()
 }
 
 /// The position of the first pattern that fits.
 fn place(name: &str, patterns: &str) -> Option<usize> {
-    let name = squash(name);
+    let squashed = squash(name);
     let has = |part: &str| match (part.strip_prefix('^'), part.strip_suffix('$')) {
-        (Some(start), Some(_)) => name == start.trim_end_matches('$'),
-        (Some(start), None) => name.starts_with(start),
-        (None, Some(end)) => name.ends_with(end),
-        (None, None) => name.contains(part),
+        (Some(start), Some(_)) => squashed == start.trim_end_matches('$'),
+        (Some(start), None) => squashed.starts_with(start),
+        (None, Some(end)) => squashed.ends_with(end),
+        (None, None) => squashed.contains(part),
     };
-    let holds = |part: &str| part.strip_prefix('!').map_or_else(|| has(part), |part| !has(part));
+    let holds = |part: &str| match part.strip_prefix('!') {
+        Some(part) => !has(part),
+        None => has(part) && (part.contains(['^', '$']) || begins_word(name, part)),
+    };
     patterns.split(' ').position(|pattern| pattern.split('+').all(holds))
 }
 
-const LEASE: &str = "lock+!block lease claim reserv process hold held visib hidden ownership acquir picked taken checkedout";
+/// Whether a word begins with this part, so that `blocked` isn't `locked`. Words may be joined without any mark, as in
+/// `islocked`. So only what can't be a word of its own rules the part out.
+fn begins_word(name: &str, part: &str) -> bool {
+    const PREFIXES: [&str; 14] =
+        ["un", "re", "in", "en", "de", "ab", "up", "con", "pre", "dis", "non", "mis", "thres", "coun"];
+    let mut letters = String::new();
+    let mut word_starts = vec![0];
+    let mut last = ' ';
+    for c in name.chars() {
+        if c.is_alphanumeric() {
+            if !last.is_alphanumeric() || c.is_uppercase() && !last.is_uppercase() {
+                word_starts.push(letters.len());
+            }
+            letters.extend(c.to_lowercase());
+        }
+        last = c;
+    }
+    letters.match_indices(part).any(|(at, _)| {
+        let start = word_starts.iter().rfind(|start| **start <= at).unwrap_or(&0);
+        let before = &letters[*start..at];
+        // As in `nretries` and `email`.
+        ["", "n", "e"].contains(&before) || before.len() > 1 && !PREFIXES.contains(&before)
+    })
+}
+
+const LEASE: &str = "lock+!block lease claim reserv process hold held visib invisib hidden ownership acquir picked taken checkedout";
 const END: &str = "until expir timeout deadline till$ end$ endsat$ endat$";
 /// A time that says nothing about the state of a job.
 const ASIDE: &str =
@@ -31,7 +59,7 @@ const UPDATED: &str = "^stat+chang ^stat+updat ^updat ^modif ^lastupdat ^lastmod
                        ^mtime$";
 const EXPIRY: &str = "expir deadline ttl valid keep retain purge timeout";
 const DUE: &str = "^next runat runafter runon schedul availab notbefore execute+!executed executiontime processat \
-                   processafter retry+!last ^due+!date visible ^vt$ ^eta$ delay readyat eligib backoff waituntil \
+                   processafter retry+!last ^due+!date visible invisible ^vt$ ^eta$ delay readyat eligib backoff waituntil \
                    deliverat performat fireat sendat publishat dispatchat attemptat+!^last+!^latest after$ ^sendon$ \
                    triggerat triggertime wakeat wakeup deferuntil deferredto deferreduntil plannedat";
 /// A date with such a name may be the due time, if no time is.
@@ -69,7 +97,7 @@ const NOT_CANCELLED: &str = "able ^cancancel allow auto ^un ^not ^no after until
                              ^cancelon cancelif cancelwhen prev others notif mail sent ^iscancellation$ periodend";
 
 const NEGATED: &str = "^un ^isun ^not ^isnot ^should ^can ^auto ^allow";
-const COUNT: &str = "attempt retr tries trycount sendcount failcount failurecount failures errorcount deliverycount \
+const COUNT: &str = "attempt reattempt redeliverycount retr tries trycount sendcount failcount failurecount failures errorcount deliverycount \
                      receivecount readct runcount";
 const LIMIT: &str = "max limit";
 const LEFT: &str = "left remain";
@@ -315,7 +343,7 @@ impl<'a> Roles<'a> {
         }
         self.take(
             Role::LockedAt,
-            "locked picked processing running claimed inprogress inprocess inflight reserved taken sending",
+            "locked+!block picked processing running claimed inprogress inprocess inflight reserved taken sending",
             is_flag,
         );
         self.take(Role::FailedAt, "failed dead+!deadline poison", is_flag);
@@ -358,4 +386,22 @@ pub(super) fn starts_unset(column: &Column) -> bool {
 
 pub(super) fn is_lock(name: &str) -> bool {
     fits(name, LOCKED)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_part_must_begin_a_word() {
+        for name in ["locked", "is_locked", "IsLocked", "islocked", "JOB_LOCKED"] {
+            assert!(fits(name, "locked"), "{name}");
+        }
+        for name in ["blocked", "is_blocked", "isBlocked", "unlocked", "clocked_in"] {
+            assert!(!fits(name, "locked"), "{name}");
+        }
+        for (name, patterns) in [("released_at", LOCKED), ("entries", COUNT), ("unpublished_at", SENT)] {
+            assert!(!fits(name, patterns), "{name}");
+        }
+    }
 }
