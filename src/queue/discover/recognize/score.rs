@@ -22,6 +22,9 @@ const RECORDS: &str = "order$ invitation$ invite$ ticket$ payment$ user$ account
 /// Columns that people fill in or read.
 const FOR_PEOPLE: &str = "^title$ assignee assignedto reporter salary company price amount currency password \
                           firstname lastname duedate approv reviewer reviewed codehash ^otp ^readat$ ^isread$";
+/// Columns about a person who stands in line.
+const IN_LINE: &str = "patient customer guest visitor student client+!key party ^name$ fullname phone counter desk \
+                       window ticket tokennumber tokenno queuenumber queueno position called served doctor";
 const RECURRING: &str = "cron+!id$+!key+!secret+!token lastrun checkinterval pollinterval syncinterval";
 
 pub(super) struct Score {
@@ -85,6 +88,11 @@ pub(super) fn weigh(shape: &Shape, layout: &Layout, words: &[String], is_claimed
     let has_only_results = is_named(Role::DoneAt, "succe")
         && ![Role::Status, Role::LockedAt, Role::LockedUntil].iter().any(|role| layout.has(*role))
         && layout.column(Role::RunAt).is_none_or(|due| layout.column(Role::CreatedAt) == Some(due));
+    let for_jobs =
+        [Role::Payload, Role::Attempts, Role::LastError, Role::LockedAt, Role::LockedUntil, Role::LockedBy];
+    let is_waiting_room = columns(IN_LINE) > 0
+        && !fits(&singular, "outbox job task mail sms hook")
+        && !for_jobs.iter().any(|role| layout.has(*role));
     let against = [
         (4, has_only_results, "its rows record results"),
         (
@@ -94,6 +102,7 @@ pub(super) fn weigh(shape: &Shape, layout: &Layout, words: &[String], is_claimed
         ),
         (4, columns(RECURRING) > 0, "it looks like a list of schedules"),
         (3, words.iter().any(|word| is_set_by_people(word) && word != "todo"), "people set its states"),
+        (3, is_waiting_room, "its rows look like people who wait"),
         (2, columns(FOR_PEOPLE) > 0 && !is_queue_by_name(&shape.table), "it has columns for people"),
         (2, columns(FOR_PEOPLE) > 1, "it has columns for people"),
     ];
