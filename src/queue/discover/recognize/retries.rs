@@ -21,6 +21,10 @@ impl Words<'_> {
         if has_dead_word && (is_put_off || is_indexed) {
             return (Some(JobState::Ready), "these jobs are tried again");
         }
+        // An application may move the due time with each failure, also with the last.
+        if !is_indexed && !has_dead_word && self.has_most_attempts(word) {
+            return (Some(JobState::Failed), "its rows all have the highest number of attempts");
+        }
         if is_put_off || is_indexed && self.layout.has(Role::Attempts) && self.layout.has(Role::MaxAttempts)
         {
             return (None, PARTLY_RETRIED);
@@ -38,6 +42,12 @@ impl Words<'_> {
             return (None, "some of its rows have had few attempts, so they may be tried again");
         }
         (Some(JobState::Failed), USUAL)
+    }
+
+    /// Where a column has the limit, that says more.
+    fn has_most_attempts(&self, word: &str) -> bool {
+        let most = self.sample.groups.iter().map(|group| group.attempts).max().unwrap_or(0);
+        most > 1 && !self.layout.has(Role::MaxAttempts) && self.always(word, |group| group.attempts == most)
     }
 
     fn groups_in(&self, state: JobState) -> impl Iterator<Item = &Group> {

@@ -117,7 +117,7 @@ impl Words<'_> {
     }
 
     /// Whether the word has rows, and all of them pass the test.
-    fn always(&self, word: &str, test: impl Fn(&Group) -> bool) -> bool {
+    pub(super) fn always(&self, word: &str, test: impl Fn(&Group) -> bool) -> bool {
         self.groups(word).next().is_some() && self.groups(word).all(test)
     }
 
