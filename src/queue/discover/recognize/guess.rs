@@ -496,6 +496,15 @@ impl<'a> Guesser<'a> {
         self.unused_times().filter(is_of_row).find(is_always_past)
     }
 
+    /// Whether the application writes a due time that may be null: in a job that waits, or else in all others.
+    fn dates_waiting_rows(&self, due: &Column) -> bool {
+        let has_it = |group: &Group| group.marks.contains(&due.name);
+        let groups = &self.sample.groups;
+        due.default.is_none()
+            && (groups.iter().any(|group| self.is_waiting(group) && has_it(group))
+                || !groups.is_empty() && groups.iter().all(has_it))
+    }
+
     fn fill_in_due(&mut self) {
         if let Some(due) = self.column(Role::RunAt) {
             let mut waiting = self.sample.groups.iter().filter(|group| self.is_waiting(group));
@@ -511,12 +520,16 @@ impl<'a> Guesser<'a> {
         let needs_stand_in =
             self.column(Role::RunAt).is_none_or(|due| !due.not_null && due.default.is_none());
         let stand_in = self.time_of_every_row();
+        let has_due_times = self.column(Role::RunAt).is_some_and(|due| self.dates_waiting_rows(due));
         let layout = &mut self.found.layout;
         match (layout.column(Role::CreatedAt).map(str::to_owned), layout.has(Role::RunAt)) {
             (Some(created), false) => layout.add(Role::RunAt, &created),
             (Some(created), true) if may_be_unset => layout.add(Role::RunAtUnset, &created),
             // Every retry gets a due time.
-            (None, true) if may_be_unset && do_only_retries_wait(layout) => {
+            (None, true)
+                if may_be_unset
+                    && (do_only_retries_wait(layout) || has_due_times && stand_in.is_none()) =>
+            {
                 let due = layout.all(Role::RunAt)[0].clone();
                 layout.add(Role::RunAtUnset, &due);
             }
