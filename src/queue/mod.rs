@@ -26,7 +26,7 @@ pub(crate) use act::{
 };
 pub(crate) use discover::{
     Candidates, CatalogStamp, ChannelSigns, Draft, Found, LeaseDoubt, Reach, Rejected, Revision,
-    SECOND_LOOK, Skipped, WriteReview, find_mistakes, find_queues, find_within, open_beyond_reach,
+    SECOND_LOOK, Seen, Skipped, WriteReview, find_mistakes, find_queues, find_within, open_beyond_reach,
     open_named, release_warnings, unopened_profiles, unsupported_releases,
 };
 #[doc(hidden)]

@@ -200,6 +200,18 @@ impl Sampler {
         Ok(())
     }
 
+    /// Fails with [`Error::Changed`] if these samples went by a guess that their rows refute.
+    pub(super) async fn ensure_same_guesses(
+        &mut self,
+        samples: &[Sample],
+        sink: &dyn Sink,
+    ) -> Result<(), Error> {
+        if Box::pin(self.guesses.follow(&self.open, &self.setup, samples, sink)).await? {
+            self.open.ensure_same_tables(false).await?;
+        }
+        Ok(())
+    }
+
     /// The queues whose rows now call for another time zone. Waits until `until` for new rows of those that look `late`.
     pub(crate) async fn in_other_zones(
         &self,
@@ -474,7 +486,7 @@ impl Sampler {
                 pass_took: began.elapsed(),
                 pass_ms: samples.first().map(|s| s.cost.pass_ms),
             };
-            self.guesses.follow(&self.open, &self.setup, &samples, sink).await?;
+            self.ensure_same_guesses(&samples, sink).await?;
             let shown = self.shown().and_then(|shown| shown.queue);
             for mut sample in samples {
                 if shown.as_ref() == Some(&sample.queue) {

@@ -19,19 +19,20 @@ pub(super) struct NewGuesses {
 }
 
 impl NewGuesses {
+    /// Returns whether it has replaced a guess, so that these samples are out of date.
     pub(super) async fn follow(
         &mut self,
         open: &Opened,
         setup: &Setup,
         samples: &[Sample],
         sink: &dyn Sink,
-    ) -> Result<(), Error> {
-        for Suspect { queue, unknown_words } in self.watch.suspects(&open.known.queues, samples) {
+    ) -> Result<bool, Error> {
+        let mut has_replaced = false;
+        for Suspect { queue, seen } in self.watch.suspects(&open.known.queues, samples) {
             let is_its_guess = |profile: &&Profile| profile.name == queue.name() && profile.is_guessed();
             let Some(given) = open.profiles.iter().find(is_its_guess) else { continue };
             limit_search(&open.session, setup.sampling.probe_timeout).await?;
-            let found =
-                Box::pin(Revision::find(&open.session, given, queue.profile(), &unknown_words)).await;
+            let found = Box::pin(Revision::find(&open.session, given, queue.profile(), &seen)).await;
             limit_passes(&open.session, setup.sampling.probe_timeout).await?;
             let note = match found {
                 Ok(None) => continue,
@@ -40,6 +41,7 @@ impl NewGuesses {
                     if !self.replace(given, profile) {
                         continue;
                     }
+                    has_replaced = true;
                     guessed_again(&queue, &news)
                 }
                 Err(error) if error.is_session_lost() => return Err(error),
@@ -50,7 +52,7 @@ impl NewGuesses {
             };
             sink.emit(Event::Note(note));
         }
-        Ok(())
+        Ok(has_replaced)
     }
 
     /// Returns false if a person has changed or saved the profile meanwhile.

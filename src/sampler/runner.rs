@@ -168,7 +168,12 @@ impl Runner {
 async fn pass(sampler: &mut Sampler, sink: &dyn Sink) -> Result<(), QueueError> {
     let mut reopens = 0;
     let samples = loop {
-        match Box::pin(sampler.sample()).await {
+        let read = async {
+            let samples = sampler.sample().await?;
+            sampler.ensure_same_guesses(&samples, sink).await?;
+            Ok(samples)
+        };
+        match Box::pin(read).await {
             Err(Error::Changed(_)) if reopens < MAX_REOPENS => reopen(sampler, sink).await?,
             read => break read?,
         }

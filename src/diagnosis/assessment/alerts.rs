@@ -4,12 +4,13 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::known_onsets::Onsets;
+use super::open_questions::OpenQuestions;
 use super::verdicts::Verdicts;
 use crate::diagnosis::findings::{FINDINGS, find, numbers_stale, unknown_state};
 use crate::diagnosis::rule::finding::{Finding, Gap, Judged, Needs, Scope, Verdict};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{FACT_IS_OVER_S, JUST_NOW_S};
-use crate::model::{Reading, Trouble};
+use crate::model::{Reading, Sample, Trouble};
 
 /// Phase of an alert. Times are sample timestamps, from the server's clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,6 +96,8 @@ pub struct QueueAlerts {
     last: Option<DateTime<Utc>>,
     #[serde(skip)]
     pub(super) onsets: Onsets,
+    #[serde(skip)]
+    questions: OpenQuestions,
 }
 
 /// An alert that fired or ended.
@@ -111,6 +114,19 @@ pub struct Change {
 }
 
 impl QueueAlerts {
+    /// Call it before the sample is judged.
+    pub(in crate::diagnosis) fn follow_questions(&mut self, sample: &Sample) {
+        self.questions.follow(sample);
+    }
+
+    /// Whether the alert fires, and its jobs may since have become rows in an unknown state.
+    pub(super) fn is_in_question(&self, finding: &Finding) -> bool {
+        let Phase::Firing { since } = self.phase_of(finding) else { return false };
+        finding.scope == Scope::Queue
+            && *finding != unknown_state::FINDING
+            && self.questions.is_any_newer_than(since)
+    }
+
     /// Updates the states with the next sample. Returns the alerts that fired or ended.
     pub(in crate::diagnosis) fn advance(&mut self, facts: Facts<'_>, verdicts: &Verdicts) -> Vec<Change> {
         let at = facts.sample.taken_at;
@@ -233,7 +249,7 @@ mod tests {
     use crate::config::Thresholds;
     use crate::diagnosis::Watch;
     use crate::diagnosis::findings::calm;
-    use crate::model::{Hidden, OtherState, OtherStates, Sample, Session, SessionMark};
+    use crate::model::{Hidden, OtherState, OtherStates, Session, SessionMark};
     use proptest::prelude::*;
 
     const BAD: Verdict = Verdict::Bad;
@@ -312,6 +328,23 @@ mod tests {
         assert!(outlasts("unknown-state", &open, &later));
         later.activity.other_states = Reading::default();
         assert!(!outlasts("unknown-state", &open, &later));
+    }
+
+    #[test]
+    fn an_alert_outlasts_a_question_about_its_rows_but_not_an_older_one() {
+        let mut late = calm("jobs");
+        late.counts.ready = Reading::exact(30, late.taken_at);
+        late.vitals.oldest_ready = Reading::exact(Some(90.0), late.taken_at);
+        let words = vec![OtherState {
+            word: "ready".to_owned(),
+            jobs: 30,
+            may_be: Some(crate::model::JobState::Ready),
+        }];
+        let mut unclear = calm("jobs");
+        unclear.activity.other_states = Reading::exact(OtherStates { words, more: false }, late.taken_at);
+        assert!(outlasts("oldest-ready", &late, &unclear));
+        late.activity.other_states = unclear.activity.other_states.clone();
+        assert!(!outlasts("oldest-ready", &late, &unclear));
     }
 
     #[test]

@@ -13,6 +13,7 @@ pub(super) mod headline;
 pub(super) mod health;
 mod known_onsets;
 pub(super) mod onset;
+mod open_questions;
 pub(super) mod problem;
 pub(super) mod problem_log;
 pub(super) mod ranking;

@@ -1,7 +1,8 @@
 //! What each finding says about one sample.
 
+use super::alerts::QueueAlerts;
 use crate::diagnosis::findings::FINDINGS;
-use crate::diagnosis::rule::finding::{Finding, Judged, Scope};
+use crate::diagnosis::rule::finding::{Finding, Judged, Scope, Verdict};
 use crate::diagnosis::state::facts::Facts;
 
 /// In the order of [`FINDINGS`].
@@ -11,6 +12,16 @@ pub(crate) struct Verdicts(Vec<Judged>);
 impl Verdicts {
     pub(in crate::diagnosis) fn new(facts: Facts<'_>) -> Self {
         Self(FINDINGS.iter().map(|finding| finding.judge(facts)).collect())
+    }
+
+    /// What an open question may hide can't be judged.
+    pub(in crate::diagnosis) fn beside(mut self, alerts: &QueueAlerts) -> Self {
+        for (finding, judged) in FINDINGS.iter().zip(&mut self.0) {
+            if judged.verdict != Verdict::Bad && alerts.is_in_question(finding) {
+                *judged = Judged::unknown("some rows are in an unknown state");
+            }
+        }
+        self
     }
 
     pub(crate) fn all(&self) -> impl Iterator<Item = (&'static Finding, &Judged)> {

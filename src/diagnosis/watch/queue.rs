@@ -130,7 +130,8 @@ impl<V: Default> QueueWatch<V> {
         let mut alerts = std::mem::take(&mut self.alerts);
         let mut log = std::mem::take(&mut self.problems);
         let facts = self.facts_of(sample, &rules.limits, rules.fallback_s, mono);
-        let verdicts = Verdicts::new(facts);
+        alerts.follow_questions(sample);
+        let verdicts = Verdicts::new(facts).beside(&alerts);
         let changes = alerts.advance(facts, &verdicts);
         let missing_link = facts.link_missing_now();
         let grounds = Grounds { facts, verdicts: &verdicts, alerts: &alerts, series: &self.series, mono };
@@ -211,7 +212,7 @@ impl<V: Default> QueueWatch<V> {
     /// `facts` are those of [`QueueWatch::facts_of`]. It's made again if the backlog is newer, or the sample is stale.
     pub(crate) fn assess(&self, facts: Facts<'_>, mono: Duration) -> Arc<Assessment> {
         let make = || {
-            let verdicts = Verdicts::new(facts);
+            let verdicts = Verdicts::new(facts).beside(&self.alerts);
             let grounds =
                 Grounds { facts, verdicts: &verdicts, alerts: &self.alerts, series: &self.series, mono };
             Assessment::new(grounds, &self.problems)

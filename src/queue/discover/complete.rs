@@ -1,7 +1,7 @@
 //! Completes the profile of an application's table from the table itself, when its queue is opened.
 
 use super::recognize::{
-    ChannelFinder, ServerTime, Waiting, clocks_of, name_state_column, read_words, settle_clocks,
+    ChannelFinder, ServerTime, Waiting, clocks_of, find_forms, name_state_column, read_words, settle_clocks,
 };
 use super::work_plan::WorkPlan;
 use super::zone::{AssumedZone, Choice, WatchedColumn, ZoneWatch, zone_setting};
@@ -72,10 +72,17 @@ pub(super) async fn complete(
         return Ok(Completed { zone, ..Completed::default() });
     }
     match shape.zip(profile.layout.as_deref().cloned()) {
-        Some((shape, layout)) if needs_shape => Ok(Completed {
-            is_channel_assumed,
-            ..complete_layout(session, profile, &shape, layout, time).await?
-        }),
+        Some((mut shape, mut layout)) if needs_shape => {
+            // A guess has looked for them already.
+            if !layout.is_guessed && layout.fencing.is_none() {
+                Box::pin(find_forms(session, &shape, &mut layout)).await?;
+            }
+            shape.read_as(&layout);
+            Ok(Completed {
+                is_channel_assumed,
+                ..complete_layout(session, profile, &shape, layout, time).await?
+            })
+        }
         _ => Ok(Completed::default()),
     }
 }

@@ -32,7 +32,7 @@ pub use detect::open_all;
 pub(crate) use detect::{Found, Reach, find_queues, find_within, open_beyond_reach, open_named};
 pub use open::{Problem, QueueError};
 pub use recognize::read_table_shape;
-pub(crate) use recognize::{Candidates, ChannelSigns, Draft, Revision, find_mistakes};
+pub(crate) use recognize::{Candidates, ChannelSigns, Draft, Revision, Seen, find_mistakes};
 pub(crate) use releases::{release_warnings, unsupported_releases};
 pub(crate) use skipped::Skipped;
 pub(crate) use unopened::unopened_profiles;

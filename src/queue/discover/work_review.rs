@@ -59,7 +59,8 @@ impl Queue {
             Shape::of_table(session, &profile.schema, &profile.table),
             ServerTime::read(session)
         )?;
-        let Some(shape) = shape else { return Ok(None) };
+        let Some(mut shape) = shape else { return Ok(None) };
+        shape.read_as(layout);
         let clocks = clocks_to_write(layout, &shape, &time);
         // Opening the queue may have assumed a zone. Only the person's own settles a doubt.
         let zone = profile.layout.as_ref().and_then(|stated| stated.zone.clone());

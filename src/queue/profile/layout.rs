@@ -104,6 +104,8 @@ pub struct Layout {
     pub(in crate::queue) hold: Option<Hold>,
     pub(in crate::queue) finish: Option<Finish>,
     pub(in crate::queue) attempts_count: Option<AttemptsCount>,
+    /// The attempts of a new job, if that isn't 0.
+    pub(in crate::queue) attempts_from: Option<u32>,
     /// The application's limit, for jobs that have none in a column.
     pub(in crate::queue) attempt_limit: Option<u32>,
     /// The order of claims, before the due time. See [`SortKey`].
@@ -127,6 +129,9 @@ pub struct Layout {
     /// The zone or unit of single columns. See [`Clock`].
     #[serde(default)]
     pub(in crate::queue) times: BTreeMap<String, String>,
+    /// The columns that have times as text, each with its form. See [`super::TextForm`].
+    #[serde(default)]
+    pub(in crate::queue) forms: BTreeMap<String, String>,
     #[serde(default)]
     pub(in crate::queue) conditions: Conditions,
     /// States that the table doesn't record, each with the reason.
@@ -296,6 +301,11 @@ impl Layout {
         self.attempt_limit.is_some() || !self.order.0.is_empty() || !self.writes.is_empty()
     }
 
+    /// Whether a column that it uses isn't stored as pgwake reads it.
+    pub(in crate::queue) fn has_stored_forms(&self) -> bool {
+        self.attempts_from.is_some() || self.forms.keys().any(|name| self.uses(name))
+    }
+
     /// The words of a state. pgwake writes the first.
     pub(in crate::queue) fn words(&self, state: JobState) -> &[String] {
         self.states.get(&state).map_or(&[], |words| &words.0)
@@ -373,6 +383,7 @@ impl Layout {
             one("hold", self.hold.map(Hold::key)),
             one("finish", self.finish.map(Finish::key)),
             one("attempts_count", count),
+            ("attempts_from".to_owned(), self.attempts_from.map(|first| first.to_string())),
             ("attempt_limit".to_owned(), self.attempt_limit.map(|limit| limit.to_string())),
             ("order".to_owned(), toml_list(&self.order.0)),
             ("strict".to_owned(), self.strict.then(|| "true".to_owned())),
@@ -397,6 +408,7 @@ impl Layout {
             ("columns", Role::ALL.map(|role| (role.key().to_owned(), toml_list(self.all(role)))).into()),
             ("states", STATES.map(|state| (state.word().to_owned(), toml_list(self.words(state)))).into()),
             ("times", self.times.iter().map(|(name, how)| one(&toml_text(name), Some(how))).collect()),
+            ("forms", self.forms.iter().map(|(name, form)| one(&toml_text(name), Some(form))).collect()),
             ("conditions", conditions),
             ("unknown", self.unknown.iter().map(|(state, why)| one(state.word(), Some(why))).collect()),
             ("assumed", assumed),

@@ -26,7 +26,7 @@ impl Update<'_> {
             return refuse(refusal);
         }
         self.mark(Role::UpdatedAt);
-        if let Some(why) = self.why_generated() {
+        if let Some(why) = self.why_unwritable() {
             return ActionSql { refuse: Some(why), ..ActionSql::default() };
         }
         let set = self.items();

@@ -258,7 +258,7 @@ impl<'a> LayoutSql<'a> {
         for column in self.due_columns().filter(|_| rule.state == JobState::Ready) {
             let Some(now) = self.now_in(column) else { return vec![rule.clone()] };
             let sql = column.sql();
-            is_due.push(match column.not_null {
+            is_due.push(match column.has_always_value() {
                 true => format!("{sql} <= {now}"),
                 false => format!("({sql} is null or {sql} <= {now})"),
             });
@@ -398,7 +398,7 @@ impl<'a> LayoutSql<'a> {
             [one] => Some(one.clone()),
             all => Some(format!("greatest({})", all.join(", "))),
         };
-        let is_always_set = |column: &&Column| column.not_null && !column.kind.is_number();
+        let is_always_set = |column: &&Column| column.has_always_value() && !column.kind.is_number();
         let is_usually_set = |column: &&Column| column.default.is_some() && !column.kind.is_number();
         let instead = self.due_substitute();
         let has_substitute = instead.is_some_and(|column| self.time_of(column).is_ok());

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
 
 use super::absent::no_time;
+use super::stored::TextForm;
 use super::vocabulary::HAVE_USUAL_WORDS;
 use super::{
     AttemptsCount, BUILTIN, Columns, Layout, Library, Profile, Role, STATES, States, Transition, Written,
@@ -199,6 +200,18 @@ impl Layout {
                 "pgwake's workers don't know [conditions] and [unknown]; remove them, or fencing"
                     .to_owned(),
             );
+        }
+        if self.fencing.is_some() && self.has_stored_forms() {
+            return Some(
+                "pgwake's workers don't know [forms] and attempts_from; remove them, or fencing".to_owned(),
+            );
+        }
+        if let Some((name, _)) = self.forms.iter().find(|(_, form)| TextForm::parse(form).is_none()) {
+            return Some(format!(
+                "forms.{}: must be a form such as \"{}\"",
+                clean(name),
+                TextForm::EXAMPLE
+            ));
         }
         if self.fencing.is_some() && !self.usual_words.is_empty() {
             return Some("usual_words: pgwake's workers don't know it; remove it, or fencing".to_owned());

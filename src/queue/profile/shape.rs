@@ -5,6 +5,7 @@ use serde::de::DeserializeOwned;
 use tokio_postgres::Row;
 use tokio_postgres::types::{Json, Type};
 
+use super::stored::Stored;
 use super::vocabulary::is_flag_name;
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::text::{qualified, quote_ident};
@@ -56,6 +57,8 @@ pub(crate) struct Shape {
     pub may_read: bool,
     /// Whether the server's statistics count a deleted row.
     pub has_deletes: bool,
+    /// By the same statistics.
+    pub updates: i64,
     /// The primary key, or else the smallest unique one.
     pub key: Vec<String>,
     /// Whether Prisma or Rails manages the schema. Both write times in UTC.
@@ -125,6 +128,8 @@ pub(crate) struct Column {
     /// For columns that are named like a state, if this role may read the other table.
     pub refers_to: Option<ForeignKey>,
     pub traits: Traits,
+    #[serde(skip)]
+    pub stored: Stored,
 }
 
 /// What matters only for writing a column.
@@ -261,7 +266,7 @@ impl Shape {
 
 impl Column {
     /// The column of the row `t`, in SQL.
-    pub(crate) fn sql(&self) -> String {
+    pub(crate) fn stored_sql(&self) -> String {
         format!("t.{}", quote_ident(&self.name))
     }
 
@@ -291,7 +296,14 @@ impl Column {
 
     /// The condition that this column marks a row: it's true, or has a value. A number that can't be null uses 0 for none.
     pub(crate) fn marks(&self, is_set: bool) -> String {
-        let sql = self.sql();
+        let sql = self.stored_sql();
+        if self.is_time_as_text() {
+            return match (is_set, self.not_null) {
+                (true, _) => format!("{sql} <> ''"),
+                (false, true) => format!("{sql} = ''"),
+                (false, false) => format!("({sql} is null or {sql} = '')"),
+            };
+        }
         if self.is_number_flag() || self.kind.is_number() && !self.not_null && self.starts_at_zero() {
             return match (is_set, self.not_null) {
                 (true, _) => format!("{sql} <> 0"),
@@ -320,6 +332,9 @@ impl Column {
     pub(crate) fn no_mark(&self) -> Option<&'static str> {
         match (self.kind, self.not_null) {
             (Kind::Bool, _) => Some("false"),
+            _ if self.is_time_as_text() && self.default_value().is_some_and(|text| text.is_empty()) => {
+                Some("null")
+            }
             (Kind::Integer | Kind::Number, _) if self.starts_at_zero() => Some("0"),
             (_, false) => Some("null"),
             (Kind::Integer | Kind::Number, true) => Some("0"),

@@ -7,6 +7,7 @@ jsonb_build_object(
                else greatest(c.reltuples, pg_stat_get_live_tuples(c.oid)) end,
   'has_deletes', pg_stat_get_tuples_deleted(c.oid) > 0
                  or exists (select from pg_inherits i where i.inhparent = c.oid and pg_stat_get_tuples_deleted(i.inhrelid) > 0),
+  'updates', pg_stat_get_tuples_updated(c.oid),
   'may_read', has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, 'select'),
   'key', coalesce((
     select array(select a.attname from unnest(i.indkey::int2[]) with ordinality k(nr, place)

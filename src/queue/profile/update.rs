@@ -49,12 +49,16 @@ impl<'a> Update<'a> {
         self.assignments.iter().map(|assignment| assignment.column)
     }
 
-    /// Why the server would reject it, if one of its columns is generated.
-    pub(super) fn why_generated(&self) -> Option<String> {
-        let name = clean(&self.columns().find(|column| column.is_generated)?.name);
-        Some(format!(
-            "that would write {name}, which is a generated column; in the profile, name the columns that it's made from"
-        ))
+    /// Why one of its columns can't get its value.
+    pub(super) fn why_unwritable(&self) -> Option<String> {
+        if let Some(column) = self.columns().find(|column| column.is_generated) {
+            let name = clean(&column.name);
+            return Some(format!(
+                "that would write {name}, which is a generated column; in the profile, name the columns that it's made from"
+            ));
+        }
+        let mut with_values = self.assignments.iter().filter(|assignment| assignment.value != "null");
+        with_values.find_map(|assignment| assignment.column.why_form_is_unknown())
     }
 
     fn set_if_known(&mut self, column: &'a Column, value: Option<impl Into<String>>) {
@@ -146,7 +150,10 @@ impl<'a> Update<'a> {
 
     /// The items of a SET list.
     pub(super) fn items(&self) -> Vec<String> {
-        self.assignments.iter().map(|a| format!("{} = {}", quote_ident(&a.column.name), a.value)).collect()
+        let item = |a: &Assignment<'_>| {
+            format!("{} = {}", quote_ident(&a.column.name), a.column.to_stored(&a.value))
+        };
+        self.assignments.iter().map(item).collect()
     }
 
     pub(super) fn make_due(&mut self) {

@@ -3,7 +3,7 @@
 use super::hold::{Finish, Hold};
 use super::layout::{Layout, Role};
 use super::layout_sql::{LayoutSql, unclear_clock};
-use super::shape::Kind;
+use super::shape::{Column, Kind};
 use super::writes::{Transition, Written};
 use crate::model::JobState;
 use crate::text::clean;
@@ -137,9 +137,14 @@ impl LayoutSql<'_> {
             return Err(mistake);
         }
         if !layout.deletes_done()
-            && let Some(why) = self.finishing(&[]).why_generated()
+            && let Some(why) = self.finishing(&[]).why_unwritable()
         {
             return Err(format!("it can't mark a job as done: {why}"));
+        }
+        for update in [self.claiming(), self.backing_off()] {
+            if let Some(why) = update.columns().find_map(Column::why_form_is_unknown) {
+                return Err(why);
+            }
         }
         for state in [JobState::Running, JobState::Done, JobState::Failed] {
             if layout.words(state).first().is_some_and(|word| layout.words(JobState::Ready).contains(word))

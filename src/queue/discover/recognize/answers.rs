@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::channel_finder::{fitness, may_wake};
 use super::clocks::shows_own_zone;
+use super::column_roles::{UNUSED, meaning_of, possible_roles};
 use super::draft::Draft;
 use super::names::{fits, may_take_rows_out};
 use super::sample::{Group, Sample, latest_of};
@@ -13,11 +14,13 @@ use crate::queue::discover::zone::offsets;
 use crate::queue::profile::{
     Clock, Column, Finish, Hold, Kind, Role, STATES, UNITS, literals, spell_like, usual_state,
 };
-use crate::text::{channel_problem, clean, quote_literal};
+use crate::text::{channel_problem, clean, did_you_mean, quote_literal};
 
 pub(super) const ANSWERED: &str = "your answer";
 const HOLD: &str = "What does your application do to a row while its job runs?";
 const MAX_LISTED: usize = 8;
+/// More wouldn't fit on a small screen. A person types the name of another.
+const MAX_COLUMNS: usize = 13;
 const USUAL_LIMITS: [i64; 3] = [3, 5, 10];
 /// Parts of unusual words that hint at a state. The first that fits counts.
 const HINTS: [(&str, JobState); 6] = [
@@ -42,6 +45,7 @@ pub(super) enum Meaning {
     /// A word, a column, a zone or a channel.
     Name(String),
     Hold(Hold),
+    Role(Role),
     Delete,
     Nothing,
     /// The person says that the table doesn't show it.
@@ -91,6 +95,8 @@ impl Draft {
                 )
             }
             Topic::Channel => ("Which channel do producers notify?".to_owned(), true),
+            Topic::Columns => ("Which column does pgwake read wrongly?".to_owned(), true),
+            Topic::Column(name) => (format!("What does the column {name} say?"), false),
         };
         let choices = self.choices(topic);
         let default = self.default_meaning(topic);
@@ -193,6 +199,18 @@ impl Draft {
                 all.extend(self.listened.iter().take(MAX_LISTED).map(|name| named(name)));
                 all.push(choice("there is none", Meaning::Nothing));
             }
+            Topic::Columns => {
+                for Column { name, .. } in self.correctable_columns().take(MAX_COLUMNS) {
+                    let text = format!("{name}: {}", self.role_of(name).map_or("not used", meaning_of));
+                    all.push(choice(&text, Meaning::Name(name.clone())));
+                }
+            }
+            Topic::Column(name) => {
+                for role in self.shape.column(name).map(possible_roles).unwrap_or_default() {
+                    all.push(choice(meaning_of(role), Meaning::Role(role)));
+                }
+                all.push(choice(UNUSED, Meaning::Nothing));
+            }
         }
         let likely = self.likely(topic);
         if let Meaning::Name(name) = &likely
@@ -247,6 +265,8 @@ impl Draft {
             Topic::Dropouts => return self.likely_for_dropouts(),
             Topic::Wordless(state) => self.likely_word(*state),
             Topic::Hold => return self.likely_hold(),
+            Topic::Columns => self.correctable_columns().next().map(|column| column.name.clone()),
+            Topic::Column(name) => return self.role_of(name).map_or(Meaning::Nothing, Meaning::Role),
             Topic::Deletion if layout.deletes_done() => return Meaning::Delete,
             Topic::Deletion => None,
             Topic::Marker if layout.every_row_waits => None,
@@ -478,6 +498,18 @@ impl Draft {
                     number.parse().ok().filter(|limit| *limit > 0).ok_or("give a number from 1 up")?;
                 self.amend(|layout| layout.attempt_limit = Some(limit));
             }
+            (Topic::Columns, Meaning::Name(name)) => {
+                if self.correctable_columns().all(|column| column.name != name) {
+                    let names = self.correctable_columns().map(|column| column.name.as_str());
+                    return Err(clean(&format!(
+                        "the table has no such column{}",
+                        did_you_mean(&name, names)
+                    )));
+                }
+                self.asked_column = Some(name);
+            }
+            (Topic::Column(name), Meaning::Role(role)) => self.set_role(name, Some(role)),
+            (Topic::Column(name), Meaning::Nothing) => self.set_role(name, None),
             (Topic::Channel, Meaning::Nothing) => self.set_channel(None),
             (Topic::Channel, Meaning::Name(channel)) => {
                 channel_problem(&channel).map_or(Ok(()), Err)?;

@@ -10,8 +10,9 @@ use super::memory::Memory;
 use super::sample::{Group, Sample, ServerTime};
 use super::score::{self, CLOSE, SURE};
 use super::states::known_words;
+use super::text_times::find_forms;
 use super::topic::Proposal;
-use super::{assumptions, clocks, names, records, waiting};
+use super::{assumptions, clocks, life, names, records, waiting};
 use crate::model::{JobState, ReadingLine};
 use crate::postgres::{Error, Session};
 use crate::queue::discover::writes::fit;
@@ -27,6 +28,8 @@ pub(crate) struct Draft {
     pub(super) listened: Vec<String>,
     pub(super) groups: Vec<Group>,
     pub(super) proposals: Vec<Proposal>,
+    /// The column that a person wants to correct.
+    pub(super) asked_column: Option<String>,
     /// The evidence for the keys that [`Draft::fit_writes`] has added.
     why_key: BTreeMap<String, String>,
     points: i32,
@@ -37,13 +40,26 @@ impl Draft {
     /// Reads a sample, and guesses the rest. `shape` must have its details.
     pub(super) async fn guess(
         session: &Session,
-        shape: Shape,
+        mut shape: Shape,
         statements: &Statements,
         memory: Memory,
     ) -> Result<Self, Error> {
+        let mut stored = Layout { is_guessed: true, forms: memory.forms.clone(), ..Layout::default() };
+        find_forms(session, &shape, &mut stored).await?;
+        shape.read_as(&stored);
         let mut sample = Sample::read(session, &shape, &names::assign(&shape, true)).await?;
         sample.memory = memory;
-        let reading = guess::read(&shape, &sample);
+        let mut reading = guess::read(&shape, &sample, &stored);
+        if life::do_attempts_start_at_one(&shape, &sample, &reading.layout) {
+            stored.attempts_from = Some(1);
+            reading.layout.attempts_from = Some(1);
+            shape.read_as(&reading.layout);
+            sample = Sample {
+                memory: sample.memory,
+                ..Sample::read(session, &shape, &names::assign(&shape, true)).await?
+            };
+            reading = guess::read(&shape, &sample, &stored);
+        }
         let score = score::weigh(
             &shape,
             &reading.layout,
@@ -59,6 +75,7 @@ impl Draft {
             listened,
             groups: sample.groups,
             proposals: Vec::new(),
+            asked_column: None,
             why_key: BTreeMap::new(),
             points,
             doubt,
@@ -68,9 +85,15 @@ impl Draft {
     }
 
     /// The draft of a profile that names columns.
-    pub(super) async fn of_layout(session: &Session, shape: Shape, layout: &Layout) -> Result<Self, Error> {
+    pub(super) async fn of_layout(
+        session: &Session,
+        mut shape: Shape,
+        layout: &Layout,
+    ) -> Result<Self, Error> {
         let mut layout = layout.clone();
         name_state_column(&mut layout, &shape);
+        find_forms(session, &shape, &mut layout).await?;
+        shape.read_as(&layout);
         let sample = Sample::read(session, &shape, &layout).await?;
         let status = layout.column(Role::Status).and_then(|name| shape.column(name));
         let words = status.map(|status| known_words(&shape, status, &sample)).unwrap_or_default();
@@ -93,6 +116,7 @@ impl Draft {
             listened,
             groups: sample.groups,
             proposals: Vec::new(),
+            asked_column: None,
             why_key: BTreeMap::new(),
             points: SURE,
             doubt: None,
@@ -165,6 +189,8 @@ impl Draft {
     pub(crate) fn keep_reasons(&mut self, earlier: &Self) {
         self.reading.why_word.extend(earlier.reading.why_word.clone());
         self.reading.why_clock.extend(earlier.reading.why_clock.clone());
+        self.reading.why_column.extend(earlier.reading.why_column.clone());
+        self.asked_column.clone_from(&earlier.asked_column);
         if self.layout().is_guessed {
             self.proposals.clone_from(&earlier.proposals);
         }
@@ -263,7 +289,7 @@ impl Draft {
     }
 
     pub(crate) fn to_toml(&self) -> String {
-        let Reading { layout, words, why_word, why_clock } = &self.reading;
+        let Reading { layout, words, why_word, why_clock, why_column } = &self.reading;
         let note = |key: &str| {
             match key.split_once('.') {
             _ if self.why_key.contains_key(key) => self.why_key.get(key).cloned(),
@@ -287,6 +313,7 @@ impl Draft {
             {
                 Some("No column for a due time was found, so the table can't hold a delay.".to_owned())
             }
+            Some(("columns", key)) => Some((*why_column.get(layout.column(Role::from_word(key)?)?)?).to_owned()),
             Some(("times", column)) => why_clock.get(column.trim_matches('"')).map(|why| (*why).to_owned()),
             Some(("conditions", "unclear")) if layout.conditions.unclear.is_some() => Some(
                 "If such jobs are over, call this key done or failed. If they still wait, remove it."
@@ -301,6 +328,9 @@ impl Draft {
             }
             Some(("assumed", "attempt_limit")) if layout.is_limit_assumed() => {
                 Some("A worker stops at the first failure, until you add: attempt_limit = N".to_owned())
+            }
+            None if key == "attempts_from" && layout.attempts_from.is_some() => {
+                Some("A job that was never tried has this many attempts.".to_owned())
             }
             None if key == "channel" && layout.channel.is_none() && !layout.no_channel => {
                 Some("If producers send NOTIFY, add: channel = \"NAME\"".to_owned())

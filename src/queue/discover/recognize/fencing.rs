@@ -30,6 +30,7 @@ pub(in crate::queue) fn choose_fencing(layout: &mut Layout, shape: &Shape) {
         && !layout.has(Role::CancelledAt)
         && layout.conditions == Default::default()
         && layout.unknown.is_empty()
+        && !layout.has_stored_forms()
         && layout.holds_by_word()
         && !layout.deletes_done()
         && (layout.fencing.is_some() || !has_odd_column(layout, shape));

@@ -5,13 +5,16 @@ use std::collections::BTreeMap;
 use super::assumptions::note_assumptions;
 use super::clocks::{self, is_too_small, units_of};
 use super::fencing::choose_fencing;
+use super::life;
 use super::names::{self, fits, is_aside, is_expiry, starts_unset};
 use super::order::{find_order, is_default_order};
 use super::retries::MANY_ATTEMPTS;
 use super::sample::{Group, Sample};
 use super::states::{LOCKS, PARTLY_RETRIED, USUAL, Words, known_words, missing_usual_words};
 use crate::model::JobState;
-use crate::queue::profile::{Column, HAVE_USUAL_WORDS, Kind, Layout, Role, Shape, rank, usual_state};
+use crate::queue::profile::{
+    AttemptsCount, Column, HAVE_USUAL_WORDS, Kind, Layout, Role, Shape, rank, usual_state,
+};
 use crate::text::quote_literal;
 
 const ALIKE: &str = "the table doesn't distinguish running jobs from those that wait for a later time";
@@ -24,6 +27,7 @@ pub(super) struct Reading {
     pub words: Vec<String>,
     pub why_word: BTreeMap<String, &'static str>,
     pub why_clock: BTreeMap<String, &'static str>,
+    pub why_column: BTreeMap<String, &'static str>,
 }
 
 impl Reading {
@@ -40,26 +44,34 @@ impl Reading {
     }
 }
 
-pub(super) fn read(shape: &Shape, sample: &Sample) -> Reading {
-    let with_status = read_as(shape, sample, true);
+/// `stored` has only the keys that `shape` is already read by.
+pub(super) fn read(shape: &Shape, sample: &Sample, stored: &Layout) -> Reading {
+    let with_status = read_as(shape, sample, stored, true);
     let layout = &with_status.layout;
     if layout.has(Role::Status) && layout.states.is_empty() && layout.has(Role::DoneAt) {
         // The column is about something else, such as the order that a message announces.
         let is_text = |name| shape.column(name).is_some_and(|column| column.kind != Kind::Integer);
         if !with_status.words.is_empty() && layout.column(Role::Status).is_some_and(is_text) {
-            return read_as(shape, sample, false);
+            return read_as(shape, sample, stored, false);
         }
     }
     with_status
 }
 
-fn read_as(shape: &Shape, sample: &Sample, with_status: bool) -> Reading {
-    let layout = names::assign(shape, with_status);
+fn read_as(shape: &Shape, sample: &Sample, stored: &Layout, with_status: bool) -> Reading {
+    let layout = Layout {
+        forms: stored.forms.clone(),
+        attempts_from: stored.attempts_from,
+        // The number of the next attempt rises only with a failure.
+        attempts_count: stored.attempts_from.map(|_| AttemptsCount::Failures),
+        ..names::assign(shape, with_status)
+    };
     let mut guess = Guesser { shape, sample, found: Reading { layout, ..Reading::default() } };
     guess.drop_other_numbers();
     guess.read_words();
     guess.read_error_flag();
     guess.find_due_by_values();
+    guess.find_lasting_mark();
     guess.read_lease();
     guess.read_retried_failures();
     guess.read_bad_ends();
@@ -211,6 +223,25 @@ impl<'a> Guesser<'a> {
         }
     }
 
+    /// A time whose name doesn't say that a job is over may still be the last thing that happens to it.
+    fn find_lasting_mark(&mut self) {
+        let (shape, layout) = (self.shape, &self.found.layout);
+        let ends = [Role::Status, Role::DoneAt, Role::FinishedAt, Role::LockedAt];
+        let mut mark = life::lone_mark_of_taking(shape, layout);
+        if !ends.iter().any(|role| layout.has(*role)) {
+            mark = self
+                .unused_times()
+                .find(|column| life::is_indexed_while_unset(shape, column) && !is_expiry(&column.name));
+        }
+        let Some(mark) = mark.filter(|mark| life::do_marked_rows_stay(shape, self.sample, mark)) else {
+            return;
+        };
+        let layout = &mut self.found.layout;
+        layout.columns.remove(&Role::LockedAt);
+        layout.add(Role::DoneAt, &mark.name);
+        self.found.why_column.insert(mark.name.clone(), life::STAYS);
+    }
+
     fn read_lease(&mut self) {
         let is_running = |group: &&Group| {
             let layout = &self.found.layout;
@@ -288,6 +319,8 @@ impl<'a> Guesser<'a> {
         let has_other_marker =
             [Role::RunAt, Role::DoneAt, Role::FinishedAt].iter().any(|role| layout.has(*role));
         (!has_other_marker
+            && !self.sample.memory.do_unlocked_rows_wait
+            && life::lone_mark_of_taking(self.shape, layout).is_none()
             && !groups.is_empty()
             && groups.iter().all(|group| group.marks.contains(&lock.name)))
         .then_some(lock)

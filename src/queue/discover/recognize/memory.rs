@@ -11,6 +11,10 @@ pub(in crate::queue) struct Memory {
     pub words: BTreeMap<String, Option<JobState>>,
     pub due_columns: Vec<String>,
     pub lease_end: Option<String>,
+    pub forms: BTreeMap<String, String>,
+    pub attempts_from: Option<u32>,
+    /// Whether jobs were seen to wait without the mark of a lock.
+    pub do_unlocked_rows_wait: bool,
 }
 
 impl Memory {
@@ -23,6 +27,13 @@ impl Memory {
         }
         let mut due_columns = layout.all(Role::RunAt).to_vec();
         due_columns.retain(|name| layout.column(Role::CreatedAt) != Some(name.as_str()));
-        Self { words, due_columns, lease_end: layout.column(Role::LockedUntil).map(str::to_owned) }
+        Self {
+            words,
+            due_columns,
+            lease_end: layout.column(Role::LockedUntil).map(str::to_owned),
+            forms: layout.forms.clone(),
+            attempts_from: layout.attempts_from,
+            do_unlocked_rows_wait: false,
+        }
     }
 }

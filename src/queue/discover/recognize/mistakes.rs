@@ -4,6 +4,7 @@ use super::clocks::clocks_to_write;
 use super::draft::name_state_column;
 use super::sample::ServerTime;
 use super::states::read_words;
+use super::text_times::find_forms;
 use crate::postgres::{Error, Session};
 use crate::queue::profile::{Column, Kind, Layout, LayoutSql, Profile, Role, STATES, Shape, squash};
 use crate::text::{clean, did_you_mean};
@@ -15,16 +16,23 @@ pub(crate) async fn find_mistakes(session: &Session, profile: &Profile) -> Resul
     else {
         return Ok(Vec::new());
     };
-    let Some(shape) = Shape::find(session, &profile.relation()).await?.filter(|shape| shape.may_read)
+    let Some(mut shape) = Shape::find(session, &profile.relation()).await?.filter(|shape| shape.may_read)
     else {
         return Ok(Vec::new());
     };
     let mut layout = layout.clone();
     name_state_column(&mut layout, &shape);
+    if layout.fencing.is_none() {
+        find_forms(session, &shape, &mut layout).await?;
+    }
+    shape.read_as(&layout);
     let mut mistakes: Vec<String> =
         layout.roles().filter_map(|(role, name)| of_column(&shape, role, name)).collect();
     let unused = layout.times.keys().filter(|name| shape.column(name).is_none());
     mistakes.extend(unused.map(|name| format!("times: the table has no column {name}")));
+    let unused =
+        layout.forms.keys().filter(|name| !shape.column(name).is_some_and(Column::is_time_as_text));
+    mistakes.extend(unused.map(|name| format!("forms: the table has no text column {name}")));
     let clocks = clocks_to_write(&layout, &shape, &ServerTime::read(session).await?);
     mistakes.extend(LayoutSql { layout: &layout, shape: &shape, clocks: &clocks }.write_mistakes());
     if let Some(status) = layout.column(Role::Status).and_then(|name| shape.column(name)) {

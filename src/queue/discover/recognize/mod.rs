@@ -8,11 +8,13 @@ mod assumptions;
 mod channel;
 mod channel_finder;
 mod clocks;
+mod column_roles;
 mod defaults;
 mod draft;
 mod fencing;
 mod guess;
 mod holding;
+mod life;
 mod memory;
 mod mistakes;
 mod names;
@@ -26,6 +28,7 @@ mod score;
 mod state_table;
 mod states;
 mod suggest;
+mod text_times;
 mod topic;
 mod waiting;
 
@@ -48,11 +51,12 @@ pub(super) use memory::Memory;
 pub(crate) use mistakes::find_mistakes;
 pub(super) use names::{fits, is_cancel_mark, is_lease_end, is_step_of_work, may_name_worker};
 pub(super) use order::{find_order, is_default_order};
-pub(crate) use revision::Revision;
+pub(crate) use revision::{Revision, Seen};
 pub(in crate::queue) use sample::ServerTime;
 pub(super) use sample::sampled_rows;
 pub(super) use states::read_words;
 pub use suggest::read_table_shape;
+pub(super) use text_times::find_forms;
 pub(super) use waiting::Waiting;
 
 /// Number of tables whose columns are read.

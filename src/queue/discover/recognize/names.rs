@@ -184,6 +184,20 @@ pub(in crate::queue) fn may_hold_times(column: &Column) -> bool {
     fits(&column.name, EPOCH) || has_epoch_default(column) || is_wide && fits(&column.name, WIDE_EPOCH)
 }
 
+/// For a text, whose values decide.
+pub(super) fn is_named_like_a_time(column: &Column) -> bool {
+    let last_word = column.name.rsplit(|c: char| !c.is_alphanumeric()).next().unwrap_or_default();
+    // Without its own word, `on` would also fit `reason` and `description`.
+    let ends_with_on =
+        last_word.eq_ignore_ascii_case("on") || fits(last_word, "edon$") || last_word.ends_with("On");
+    column.labels.is_empty()
+        && (ends_with_on
+            || fits(
+                &column.name,
+                "at$+!format+!chat+!seat+!lat$ time$ date$+!candidate until$ after$ utc$ timestamp ^ts$ ^created$ ^updated$ ^modified$ expires$ expiry$ ^eta$ ^due$ ^nextrun$ ^nextretry$ ^nextattempt$",
+            ))
+}
+
 /// Whether a number starts out as the present. An id that's made from the time doesn't count.
 pub(super) fn has_epoch_default(column: &Column) -> bool {
     !fits(&column.name, "id$ version")
@@ -361,6 +375,9 @@ impl<'a> Roles<'a> {
         let is_token = |c: &Column| matches!(c.kind, Kind::Text | Kind::Uuid);
         let is_content = |c: &Column| matches!(c.kind, Kind::Text | Kind::Data);
         self.take(Role::MaxAttempts, COUNT, |c| is_count(c) && fits(&c.name, LIMIT));
+        // Beside a count that starts at 0, one that starts higher is the limit, or what's left of it.
+        let starts_higher = |c: &Column| c.default_value().is_some_and(|first| first != "0");
+        self.take(Role::Attempts, COUNT, |c| is_count(c) && !fits(&c.name, LIMIT) && !starts_higher(c));
         self.take(Role::Attempts, COUNT, |c| is_count(c) && !fits(&c.name, LIMIT));
         self.take(Role::LeaseToken, TOKEN, is_token);
         if self.layout.has(Role::LockedUntil) {

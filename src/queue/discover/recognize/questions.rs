@@ -9,7 +9,7 @@ use crate::model::{Counted, JobState, ReadingLine, WriteNeed};
 use crate::queue::profile::{
     Basis, Clock, Column, Hold, LayoutSql, Role, Rule, STATES, Unknown, usual_state,
 };
-use crate::text::{clean, quote_ident, quote_literal, sql_name};
+use crate::text::{clean, quote_literal, sql_name};
 
 struct Line {
     shown: ReadingLine,
@@ -85,6 +85,7 @@ impl Draft {
             ),
             None => line("channel", "none is known, so wake-ups aren't counted", "", Some(Topic::Channel)),
         });
+        lines.push(line("columns", "see or correct what each one says", "", Some(Topic::Columns)));
         lines
     }
 
@@ -108,7 +109,9 @@ impl Draft {
         if self.lack().is_some() {
             return lines.into_iter().find(|line| line.shown.is_unclear)?.topic;
         }
-        let mut topics = Vec::new();
+        // A release, or a worker, would run finished jobs again.
+        let mut topics =
+            Vec::from_iter(self.open_column().map(|column| Topic::Column(column.name.clone())));
         if matches!(need, WriteNeed::Work | WriteNeed::Failures) {
             if self.is_hold_open() {
                 // Its rows may be due, and a failure may have to write it.
@@ -214,7 +217,10 @@ impl Draft {
                         line(state.word(), &text, "", None)
                     }
                 }
-                Basis::Column(_) => line(state.word(), &text, "", wordless.clone()),
+                Basis::Column(role) => {
+                    let why = self.layout().column(role).and_then(|name| self.reading.why_column.get(name));
+                    line(state.word(), &text, why.unwrap_or(&""), wordless.clone())
+                }
                 Basis::Rest if self.layout().every_row_waits && self.layout().conditions.done.is_none() => {
                     line(state.word(), &text, "finished rows get deleted", Some(Topic::Marker))
                 }
@@ -255,6 +261,15 @@ impl Draft {
         for (name, _) in sql.clocks.iter().filter(|(_, clock)| **clock == Clock::Unknown) {
             lines.push(unclear(&format!("the times in {name}"), "", Topic::Clock(name.clone())));
         }
+        if let Some(name) = &self.asked_column {
+            lines.push(unclear(&format!("the column {name}"), "", Topic::Column(name.clone())));
+        } else if let Some(Column { name, .. }) = self.open_column() {
+            lines.push(unclear(
+                &format!("the column {name}"),
+                "it may mean running or done",
+                Topic::Column(name.clone()),
+            ));
+        }
         lines.sort_by_cached_key(|line| Reverse(line.topic.as_ref().map(|topic| self.usefulness(topic))));
         lines
     }
@@ -269,6 +284,7 @@ impl Draft {
                 Some(JobState::Ready | JobState::Running | JobState::Failed) => 4,
                 _ => 3,
             },
+            Topic::Column(_) => 8,
             Topic::Marker => 7,
             Topic::Clock(name) if self.layout().all(Role::RunAt).contains(name) => 6,
             Topic::Dropouts => 5,
@@ -279,7 +295,9 @@ impl Draft {
     /// A condition without the quotes and prefixes that a person wouldn't write.
     pub(super) fn readable(&self, sql: &str) -> String {
         let plain = |text: String, column: &Column| {
-            text.replace(&format!("t.{}", quote_ident(&column.name)), &sql_name(&column.name))
+            let name = sql_name(&column.name);
+            let text = if column.is_time_as_text() { text.replace(&column.sql(), &name) } else { text };
+            text.replace(&column.stored_sql(), &name)
         };
         let text = self.shape.columns.iter().fold(sql.to_owned(), plain);
         if text == "true" { "every row".to_owned() } else { text }

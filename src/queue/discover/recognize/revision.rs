@@ -14,6 +14,14 @@ pub(crate) struct Revision {
     pub news: String,
 }
 
+/// What a watch has seen under the present guess.
+#[derive(Default)]
+pub(crate) struct Seen {
+    /// Of rows without a state.
+    pub unknown_words: Vec<String>,
+    pub has_waiting_jobs: bool,
+}
+
 impl Revision {
     /// What differs between two guesses of a table. `None` if no figure does, or if one of them is no guess.
     pub(crate) fn news_between(old: &Profile, new: &Profile) -> Option<String> {
@@ -24,24 +32,27 @@ impl Revision {
         (!news.is_empty()).then(|| clean(&news.join(", ")))
     }
 
-    /// `given` is the profile that the queue was opened with, and `open` the guess that came of it. `words` were just seen in
-    /// rows without a state. `None` if the guess still holds.
+    /// `given` is the profile that the queue was opened with, and `open` the guess that came of it. `None` if that
+    /// still holds.
     pub(crate) async fn find(
         session: &Session,
         given: &Profile,
         open: &Profile,
-        words: &[String],
+        seen: &Seen,
     ) -> Result<Option<Self>, Error> {
         let Some((stated, old)) = given.layout.as_deref().zip(open.layout.as_deref()) else {
             return Ok(None);
         };
         let Some(shape) = Shape::find(session, &open.relation()).await? else { return Ok(None) };
         let mut memory = Memory::of(old);
-        for word in words.iter().filter(|word| usual_state(word).is_some()) {
+        memory.do_unlocked_rows_wait = seen.has_waiting_jobs && old.has(Role::LockedAt);
+        let known_words = memory.words.len();
+        for word in seen.unknown_words.iter().filter(|word| usual_state(word).is_some()) {
             memory.words.entry(word.clone()).or_default();
         }
+        let has_new_word = memory.words.len() > known_words;
         let mut draft = Draft::guess(session, shape, &Statements::default(), memory).await?;
-        if draft.groups.is_empty() || draft.lack().is_some() {
+        if draft.groups.is_empty() && !has_new_word || draft.lack().is_some() {
             return Ok(None);
         }
         draft.reading.layout = merge(old, draft.layout());
@@ -107,6 +118,12 @@ fn describe(old: &Layout, new: &Layout) -> Vec<String> {
     }
     for (role, name) in old.roles().filter(|(role, name)| !new.is(name, &[*role])) {
         news.push(format!("{name} is no longer read as {}", role.key()));
+    }
+    for name in new.forms.keys().filter(|name| new.uses(name) && !old.forms.contains_key(*name)) {
+        news.push(format!("{name} has times as text"));
+    }
+    if let Some(first) = new.attempts_from.filter(|_| old.attempts_from.is_none()) {
+        news.push(format!("attempts start at {first}"));
     }
     if new.conditions != old.conditions {
         news.push("the rule for jobs that are over has changed".to_owned());

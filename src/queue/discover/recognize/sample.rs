@@ -48,10 +48,13 @@ pub(super) struct Group {
     pub are_attempts_used_up: bool,
     /// Whether their due time is after their last change.
     pub is_due_again: bool,
+    /// Whether they were changed after their creation. `None` if the table's times can't say.
+    pub is_updated: Option<bool>,
     /// Up to [`MAX_ATTEMPTS`].
     pub attempts: i64,
     /// The largest value of each time column. A time without a zone is read as UTC.
     pub latest: BTreeMap<String, f64>,
+    pub earliest: BTreeMap<String, f64>,
     /// The fewest seconds between the creation of a row and each of its other times without a zone.
     pub least_lag: BTreeMap<String, f64>,
 }
@@ -167,10 +170,13 @@ impl<'a> Wanted<'a> {
             .chain(self.marks.iter().map(|column| column.marks(true)));
         let flags: Vec<String> = flags.map(|flag| format!("({flag}) is true")).collect();
         let created = column(Role::CreatedAt).filter(|created| created.kind == Kind::Timestamp);
-        let latest = self.times.iter().map(|column| match column.kind {
-            Kind::Integer | Kind::Number => format!("max({})::float8", column.sql()),
-            _ => format!("date_part('epoch', max({}))", column.sql()),
-        });
+        let extreme = |function: &str| {
+            let of = |column: &&Column| match column.kind {
+                Kind::Integer | Kind::Number => format!("{function}({})::float8", column.sql()),
+                _ => format!("date_part('epoch', {function}({}))", column.sql()),
+            };
+            self.times.iter().map(of).collect::<Vec<_>>().join(", ")
+        };
         let lags = self.times.iter().map(|column| match created {
             Some(created) if column.kind == Kind::Timestamp && created != *column => {
                 format!("min(date_part('epoch', {}) - date_part('epoch', {}))", column.sql(), created.sql())
@@ -179,11 +185,13 @@ impl<'a> Wanted<'a> {
         });
         format!(
             "select count(*), {word}, array[{flags}], least({attempts}, {MAX_ATTEMPTS})::int8,\n       \
-             array[{latest}]::float8[], array[{lags}]::float8[]\n\
-             from ({rows}) t\ngroup by 2, 3, 4\norder by 1 desc limit {MAX_GROUPS}",
+             array[{latest}]::float8[], array[{lags}]::float8[], array[{earliest}]::float8[], {is_updated}\n\
+             from ({rows}) t\ngroup by 2, 3, 4, 8\norder by 1 desc limit {MAX_GROUPS}",
             flags = flags.join(", "),
             attempts = number(Role::Attempts).map_or("0".to_owned(), |made| format!("coalesce({made}, 0)")),
-            latest = latest.collect::<Vec<_>>().join(", "),
+            latest = extreme("max"),
+            earliest = extreme("min"),
+            is_updated = is_updated(shape, layout),
             lags = lags.collect::<Vec<_>>().join(", "),
             rows = sampled_rows(shape),
         )
@@ -206,7 +214,23 @@ impl<'a> Wanted<'a> {
             attempts: row.field::<Option<i64>>(3)?.unwrap_or(0),
             latest: by_time(4)?,
             least_lag: by_time(5)?,
+            earliest: by_time(6)?,
+            is_updated: row.field(7)?,
         })
+    }
+}
+
+/// The condition that a row was changed after its creation. In whole seconds, a quick job would look unchanged.
+fn is_updated(shape: &Shape, layout: &Layout) -> String {
+    let fine_time = |role| {
+        shape.column(layout.column(role)?).filter(|c| c.kind.is_time() && !(0..3).contains(&c.precision))
+    };
+    match (fine_time(Role::CreatedAt), fine_time(Role::UpdatedAt)) {
+        // An application may read its clock once for each column.
+        (Some(created), Some(updated)) if created.kind == updated.kind => {
+            format!("date_part('epoch', {}) - date_part('epoch', {}) > 0.002", updated.sql(), created.sql())
+        }
+        _ => "null::bool".to_owned(),
     }
 }
 

@@ -101,7 +101,13 @@ pub(super) fn weigh(shape: &Shape, layout: &Layout, words: &[String], is_claimed
             "its name",
         ),
         (4, columns(RECURRING) > 0, "it looks like a list of schedules"),
-        (3, words.iter().any(|word| is_set_by_people(word) && word != "todo"), "people set its states"),
+        (
+            3,
+            words
+                .iter()
+                .any(|word| is_set_by_people(word) && layout.state_of(word).is_none() && word != "todo"),
+            "people set its states",
+        ),
         (3, is_waiting_room, "its rows look like people who wait"),
         (2, columns(FOR_PEOPLE) > 0 && !is_queue_by_name(&shape.table), "it has columns for people"),
         (2, columns(FOR_PEOPLE) > 1, "it has columns for people"),

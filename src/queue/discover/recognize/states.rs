@@ -74,7 +74,10 @@ impl Words<'_> {
                 {
                     (None, "it may mean running or done")
                 }
-                Some(state) => (Some(state), USUAL),
+                Some(state) => self.of_taking_word(word).unwrap_or((Some(state), USUAL)),
+                None if self.is_rejection_by_worker(word) => {
+                    (Some(JobState::Failed), "a worker rejects what it can't run")
+                }
                 None => {
                     self.in_comment(word).map_or((None, ""), |state| (Some(state), "the column's comment"))
                 }
@@ -97,6 +100,7 @@ impl Words<'_> {
         }
         self.add_by_rows(&mut all);
         self.add_by_due_times(&mut all);
+        self.add_by_life(&mut all);
         for (word, meaning) in &mut all {
             if let Some(Some(state)) = self.sample.memory.words.get(word)
                 && *meaning == (None, "")
@@ -122,7 +126,7 @@ impl Words<'_> {
     }
 
     /// The number of known words that usually mean this state.
-    fn count(&self, state: JobState) -> usize {
+    pub(super) fn count(&self, state: JobState) -> usize {
         self.known.iter().filter(|word| self.usual(word) == Some(state)).count()
     }
 
@@ -130,7 +134,7 @@ impl Words<'_> {
         group.has_any(self.layout, &ENDS)
     }
 
-    fn is_held(&self, group: &Group) -> bool {
+    pub(super) fn is_held(&self, group: &Group) -> bool {
         let has_end = ENDS.iter().any(|role| self.layout.has(*role));
         let has_started = has_end && group.has(self.layout, Role::StartedAt);
         (group.has_any(self.layout, &LOCKS) || has_started)
@@ -164,6 +168,16 @@ impl Words<'_> {
             return (Some(JobState::Scheduled), USUAL);
         }
         (Some(JobState::Ready), USUAL)
+    }
+
+    /// People reject things, too, but then they also approve some.
+    fn is_rejection_by_worker(&self, word: &str) -> bool {
+        let mut others = self.known.iter().filter(|other| *other != word);
+        squash(self.sample.name_of(word)) == "rejected"
+            && self.layout.has(Role::Payload)
+            && self.count(JobState::Failed) == 0
+            && self.known.iter().any(|other| ["queued", "enqueued"].contains(&squash(other).as_str()))
+            && others.all(|other| self.usual(other).is_some())
     }
 
     /// Reads a comment such as `0: pending, 1 = sending, done (2)`.

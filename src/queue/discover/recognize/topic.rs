@@ -21,6 +21,9 @@ pub(super) enum Topic {
     /// Whether the worker may delete the rows of done jobs.
     Deletion,
     Channel,
+    /// Which column is read wrongly.
+    Columns,
+    Column(String),
 }
 
 /// A default that pgwake has taken without a question.

@@ -156,12 +156,12 @@ fn after(table: LayoutSql<'_>, update: &Update<'_>, rows: &str) -> String {
         if update.columns().any(|written| written.name == column.name) {
             items.push(format!(
                 "({})::{} as {}",
-                update.value_of(column),
+                column.to_stored(&update.value_of(column)),
                 column.type_name,
                 quote_ident(&column.name)
             ));
         } else {
-            items.push(column.sql());
+            items.push(column.stored_sql());
         }
     }
     format!("select {} from ({rows}) t, (select false as expired) d", items.join(", "))
