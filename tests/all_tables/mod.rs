@@ -5,11 +5,18 @@ mod claims;
 use pgwake::queue::profile::BUILTIN;
 
 use crate::effort::effort;
-use crate::suite::{FIRST_PROFILES, FIRST_SEEDS, ask_built_in, ask_hand_written, ask_with_enter_alone};
+use crate::suite::{
+    FIRST_PROFILES, FIRST_SEEDS, ask_built_in, ask_hand_written, ask_the_guess, ask_with_enter_alone,
+};
 
 #[test]
 fn hand_written_tables() {
     ask_hand_written(seeds());
+}
+
+#[test]
+fn a_guess_is_right_or_says_that_it_does_not_know() {
+    ask_the_guess(seeds());
 }
 
 #[test]

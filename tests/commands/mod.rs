@@ -20,6 +20,7 @@ mod fleet;
 mod fleet_closed;
 mod fleet_logins;
 mod fleet_servers;
+mod guessed_by_rows;
 mod guessed_rules;
 mod guessed_tables;
 mod hand_over;

@@ -65,3 +65,9 @@ pub fn ask_with_enter_alone(seeds: impl IntoIterator<Item = u64>) {
     }
     ask_all(cases, async |case| questions::enter_alone::ask(&case.store().await).await);
 }
+
+pub fn ask_the_guess(seeds: impl IntoIterator<Item = u64>) {
+    let mut cases = Vec::from_iter(seeds.into_iter().map(|seed| Unprofiled { seed, is_quiet: false }));
+    cases.retain(Unprofiled::has_guessable_zone);
+    ask_all(cases, async |case| questions::guess::ask(&case.store().await).await);
+}

@@ -2,7 +2,9 @@
 
 mod live;
 
-use crate::suite::{FIRST_PROFILES, FIRST_SEEDS, ask_built_in, ask_hand_written, ask_with_enter_alone};
+use crate::suite::{
+    FIRST_PROFILES, FIRST_SEEDS, ask_built_in, ask_hand_written, ask_the_guess, ask_with_enter_alone,
+};
 
 #[test]
 fn hand_written_tables() {
@@ -12,6 +14,11 @@ fn hand_written_tables() {
 #[test]
 fn built_in_profiles() {
     ask_built_in(&FIRST_PROFILES);
+}
+
+#[test]
+fn a_guess_is_right_or_says_that_it_does_not_know() {
+    ask_the_guess(FIRST_SEEDS);
 }
 
 #[test]

@@ -33,6 +33,8 @@ fn column(role: &str, definition: &str, value: &str) -> Column {
 
 impl Design {
     pub fn name(&self, role: &str) -> String {
+        let is_taken_for_good = self.has_unclear_names && self.marks == Marks::Times && !self.marks_running;
+        let role = if role == "done_at" && is_taken_for_good { "dequeued_at" } else { role };
         if self.quotes_names { format!("The {role}") } else { role.to_owned() }
     }
 
@@ -43,10 +45,15 @@ impl Design {
     /// The value of the state column for a state, or for `retry`.
     pub fn word(&self, state: &str) -> String {
         let at = WORDS.iter().position(|(known, _)| *known == state).unwrap();
+        let word = match state {
+            "running" if self.has_unclear_names && !self.deletes_done => "consumed",
+            "done" if self.has_unclear_names => "done",
+            _ => WORDS[at].1,
+        };
         match self.marks {
             Marks::Numbers => at.to_string(),
-            Marks::Capitals => WORDS[at].1.to_uppercase(),
-            _ => WORDS[at].1.to_owned(),
+            Marks::Capitals => word.to_uppercase(),
+            _ => word.to_owned(),
         }
     }
 
@@ -66,6 +73,9 @@ impl Design {
             Clock::Local(zone) => format!("(({time}) at time zone '{zone}')"),
             Clock::Seconds => format!("floor(extract(epoch from {time}))::int"),
             Clock::Milliseconds => format!("floor(extract(epoch from {time}) * 1000)::bigint"),
+            Clock::Text => {
+                format!("to_char(({time}) at time zone 'UTC', 'YYYY-MM-DD\"T\"HH24:MI:SS.MS\"Z\"')")
+            }
         }
     }
 
@@ -75,6 +85,7 @@ impl Design {
             Clock::Local(_) => "timestamp",
             Clock::Seconds => "int",
             Clock::Milliseconds => "bigint",
+            Clock::Text => "text",
         };
         Column { is_time: true, ..column(role, &format!("{kind} {constraints}"), &self.stored(value)) }
     }
@@ -107,6 +118,7 @@ impl Design {
         let is_locked = format!("(state = 'running' or {} and {finished})", self.keeps_finished_locks);
         let if_locked = |value: &str| format!("case when {is_locked} then {value} end");
         let limit = MOST_ATTEMPTS.to_string();
+        let first = self.first_attempt;
         for (is_there, column) in [
             (self.has_type, column("job_type", "varchar(40) not null", "kind")),
             (self.has_error, column("last_error", "text", "error")),
@@ -115,7 +127,14 @@ impl Design {
             (self.due == DueTime::Always, self.time("run_at", &always, "due")),
             (self.due == DueTime::IfLater, self.time("run_at", "", "nullif(due, added)")),
             (self.due == DueTime::IfLaterWithDefault, self.time("run_at", &default, "nullif(due, added)")),
-            (self.has_attempts, column("attempts", "smallint not null default 0", "attempts")),
+            (
+                self.has_attempts,
+                column(
+                    "attempts",
+                    &format!("smallint not null default {first}"),
+                    &format!("attempts + {first}"),
+                ),
+            ),
             (
                 self.has_max_attempts,
                 column("max_attempts", &format!("int not null default {limit}"), &limit),
@@ -192,7 +211,9 @@ impl Design {
             true => format!("t.{}", self.quoted("max_attempts")),
             false => MOST_ATTEMPTS.to_string(),
         };
-        format!("t.{} >= {limit}", self.quoted("attempts"))
+        let first =
+            if self.first_attempt > 0 { format!(" + {}", self.first_attempt) } else { String::new() };
+        format!("t.{} >= {limit}{first}", self.quoted("attempts"))
     }
 
     /// The state of the row `t`.

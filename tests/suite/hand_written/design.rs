@@ -31,6 +31,8 @@ pub enum Clock {
     Local(&'static str),
     Seconds,
     Milliseconds,
+    /// ISO 8601 in UTC.
+    Text,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -104,6 +106,10 @@ pub struct Design {
     pub has_full_profile: bool,
     /// Otherwise pgwake connects as an ordinary role, which may read and change the table.
     pub is_superuser: bool,
+    /// The attempts of a new job.
+    pub first_attempt: u32,
+    /// Running jobs are `consumed`. Or the time of being done is `dequeued_at`, and nothing marks a running job.
+    pub has_unclear_names: bool,
 }
 
 fn one_of<T: Copy>(random: &mut Rng, all: &[T]) -> T {
@@ -185,7 +191,12 @@ impl Design {
             quotes_names: percent(25),
             has_full_profile: percent(50),
             is_superuser: percent(15),
+            first_attempt: percent(20).into(),
+            has_unclear_names: percent(25),
         };
+        if percent(35) && design.clock == Clock::WithZone {
+            design.clock = Clock::Text;
+        }
         design.make_consistent();
         design
     }

@@ -78,6 +78,11 @@ impl std::fmt::Display for Unprofiled {
 }
 
 impl Unprofiled {
+    /// Old rows can't show a zone that's neither UTC nor the server's. A guess then says that it assumes one.
+    pub fn has_guessable_zone(&self) -> bool {
+        !matches!(Design::draw(self.seed).clock, Clock::Local(zone) if zone != "UTC")
+    }
+
     pub async fn store(&self) -> Table {
         let (mut table, design) = (store(self.seed).await, Design::draw(self.seed));
         table.options.splice(..2, ["--table".to_owned(), design.relation()]);
@@ -149,7 +154,9 @@ impl Design {
         let has_lease = self.has_lease_end && (self.has_token || self.has_holder);
         let has_id = !matches!(self.key, Key::None | Key::TenantAndNumber);
         let has_due_time = self.due == DueTime::Always || self.due != DueTime::None && self.has_added;
-        self.has_four_words() && has_id && has_lease && has_due_time && !has_markers
+        let is_stored_plainly =
+            self.clock != Clock::Text && (self.first_attempt == 0 || !self.has_attempts);
+        is_stored_plainly && self.has_four_words() && has_id && has_lease && has_due_time && !has_markers
     }
 
     fn profile(&self) -> String {
@@ -160,6 +167,9 @@ impl Design {
         ];
         if let Clock::Local(zone) = self.clock {
             lines.push(format!("zone = '{zone}'"));
+        }
+        if self.has_attempts && self.first_attempt > 0 {
+            lines.push(format!("attempts_from = {}", self.first_attempt));
         }
         if self.deletes_done && !self.has_status() {
             lines.push("every_row_waits = true".to_owned());
@@ -201,6 +211,10 @@ impl Design {
                 lines.push(format!("writes.give_up.'{name}' = 'clear'"));
             }
             match self.clock {
+                // Otherwise the rows show it.
+                Clock::Text if column.is_time && self.has_full_profile => {
+                    lines.push(format!("forms.'{name}' = 'YYYY-MM-DDThh:mm:ss.sssZ'"))
+                }
                 Clock::Seconds if column.is_time => lines.push(format!("times.'{name}' = 'seconds'")),
                 Clock::Milliseconds if column.is_time => {
                     lines.push(format!("times.'{name}' = 'milliseconds'"))

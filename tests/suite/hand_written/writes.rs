@@ -35,7 +35,7 @@ impl Design {
         if self.has_max_attempts {
             add(&[Retry], "max_attempts", &(MOST_ATTEMPTS + 1).to_string());
         } else if self.failures == Failures::UsedUp {
-            add(&[Retry], "attempts", "0");
+            add(&[Retry], "attempts", &self.first_attempt.to_string());
         }
 
         let stopped = if self.cancels { State::Cancelled } else { State::Failed }.word();

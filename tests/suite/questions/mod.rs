@@ -6,6 +6,7 @@ mod drain;
 pub mod enter_alone;
 mod exam;
 mod figures;
+pub mod guess;
 mod jobs;
 mod lists;
 mod screens;
