@@ -9,6 +9,9 @@ use crate::diagnosis::state::facts::Facts;
 use crate::model::{Holder, Lease, Quality};
 use crate::text::{age, counted};
 
+/// A longer id would push the rest out of a title.
+const SHORT_ID: usize = 12;
+
 /// The jobs whose worker is gone or whose lease has ended.
 pub(in crate::diagnosis) fn abandoned_jobs(facts: Facts<'_>) -> Option<StuckJobs> {
     let mut judge = LeaseJudge::new(facts);
@@ -68,10 +71,14 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     let Some(longest) = longest else { return vec![row] };
     let stuck = StuckJobs { are_workers_replaced, ..collect(&leases, false) };
     row.jobs = leases.len() as u64;
-    if row.jobs > 1 {
-        let probably = if longest.dated_by == DatedBy::OtherTimes { " probably" } else { "" };
-        row.title =
-            format!("{} are{probably} stuck", facts.sample.quality_of_leases().counted(row.jobs, "job"));
+    let probably = if longest.dated_by == DatedBy::OtherTimes { " probably" } else { "" };
+    match leases[..] {
+        [only] if only.id.len() <= SHORT_ID => row.title = format!("job {} is{probably} stuck", only.id),
+        [_] => {}
+        _ => {
+            let jobs = facts.sample.quality_of_leases().counted(row.jobs, "job");
+            row.title = format!("{jobs} are{probably} stuck");
+        }
     }
     let compared = match longest.limit.basis {
         Basis::OwnPast { usual_s } => format!("usually {}", age(usual_s.max(0.1))),
