@@ -7,7 +7,7 @@ use super::known_onsets::Onsets;
 use super::open_questions::OpenQuestions;
 use super::verdicts::Verdicts;
 use crate::diagnosis::findings::{FINDINGS, find, numbers_stale, unknown_state};
-use crate::diagnosis::rule::finding::{Finding, Gap, Judged, Needs, Scope, Verdict};
+use crate::diagnosis::rule::finding::{Finding, Gap, Judged, LeadsTo, Needs, Scope, Verdict};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{FACT_IS_OVER_S, JUST_NOW_S};
 use crate::model::{Reading, Sample, Trouble};
@@ -230,6 +230,10 @@ fn has_lost_its_subject(alert: &Finding, judged: &Judged, facts: Facts<'_>) -> b
     if alert.scope != Scope::Queue || !matches!(verdict, Verdict::NotApplicable(_)) {
         return false;
     }
+    // The same for the rule by which they ran.
+    if matches!(alert.leads_to, LeadsTo::Leases) && !is_about_waiting && is_unrecorded(&counts.running) {
+        return true;
+    }
     // Once every row has a state, nothing looks for others.
     if *alert == unknown_state::FINDING {
         return counts.ready.is_current();
@@ -249,7 +253,7 @@ mod tests {
     use crate::config::Thresholds;
     use crate::diagnosis::Watch;
     use crate::diagnosis::findings::calm;
-    use crate::model::{Hidden, OtherState, OtherStates, Session, SessionMark};
+    use crate::model::{Hidden, JobState, Lease, OtherState, OtherStates, Session, SessionMark};
     use proptest::prelude::*;
 
     const BAD: Verdict = Verdict::Bad;
@@ -331,15 +335,28 @@ mod tests {
     }
 
     #[test]
+    fn an_alert_about_leases_ends_once_no_column_marks_them() {
+        let mut stuck = calm("jobs");
+        let at = stuck.taken_at;
+        let lease = Lease { id: "1".to_owned(), since: Some(at - TimeDelta::hours(3)), ..Lease::default() };
+        stuck.counts.running = Reading::exact(1, at);
+        stuck.leases = Reading::exact(vec![lease], at);
+        for (why, fires) in
+            [(Trouble::TimedOut, true), (Trouble::NotApplicable("no column".to_owned()), false)]
+        {
+            let mut later = stuck.clone();
+            later.counts.running = Reading::unknown(why.clone());
+            later.leases = Reading::unknown(why);
+            assert_eq!(outlasts("job-runs-long", &stuck, &later), fires);
+        }
+    }
+
+    #[test]
     fn an_alert_outlasts_a_question_about_its_rows_but_not_an_older_one() {
         let mut late = calm("jobs");
         late.counts.ready = Reading::exact(30, late.taken_at);
         late.vitals.oldest_ready = Reading::exact(Some(90.0), late.taken_at);
-        let words = vec![OtherState {
-            word: "ready".to_owned(),
-            jobs: 30,
-            may_be: Some(crate::model::JobState::Ready),
-        }];
+        let words = vec![OtherState { word: "ready".to_owned(), jobs: 30, may_be: Some(JobState::Ready) }];
         let mut unclear = calm("jobs");
         unclear.activity.other_states = Reading::exact(OtherStates { words, more: false }, late.taken_at);
         assert!(outlasts("oldest-ready", &late, &unclear));
