@@ -119,8 +119,14 @@ impl QueueAlerts {
         self.questions.follow(sample);
     }
 
+    pub(in crate::diagnosis) fn judge(&self, facts: Facts<'_>) -> Verdicts {
+        let mut verdicts = Verdicts::new(facts);
+        verdicts.doubt(|finding| self.is_in_question(finding), "some rows are in an unknown state");
+        verdicts
+    }
+
     /// Whether the alert fires, and its jobs may since have become rows in an unknown state.
-    pub(super) fn is_in_question(&self, finding: &Finding) -> bool {
+    fn is_in_question(&self, finding: &Finding) -> bool {
         let Phase::Firing { since } = self.phase_of(finding) else { return false };
         finding.scope == Scope::Queue
             && *finding != unknown_state::FINDING

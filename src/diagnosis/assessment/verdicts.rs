@@ -1,6 +1,5 @@
 //! What each finding says about one sample.
 
-use super::alerts::QueueAlerts;
 use crate::diagnosis::findings::FINDINGS;
 use crate::diagnosis::rule::finding::{Finding, Judged, Scope, Verdict};
 use crate::diagnosis::state::facts::Facts;
@@ -14,14 +13,13 @@ impl Verdicts {
         Self(FINDINGS.iter().map(|finding| finding.judge(facts)).collect())
     }
 
-    /// What an open question may hide can't be judged.
-    pub(in crate::diagnosis) fn beside(mut self, alerts: &QueueAlerts) -> Self {
+    /// Those of these findings that don't hold can't be judged.
+    pub(super) fn doubt(&mut self, is_in_doubt: impl Fn(&Finding) -> bool, why: &str) {
         for (finding, judged) in FINDINGS.iter().zip(&mut self.0) {
-            if judged.verdict != Verdict::Bad && alerts.is_in_question(finding) {
-                *judged = Judged::unknown("some rows are in an unknown state");
+            if judged.verdict != Verdict::Bad && is_in_doubt(finding) {
+                *judged = Judged::unknown(why);
             }
         }
-        self
     }
 
     pub(crate) fn all(&self) -> impl Iterator<Item = (&'static Finding, &Judged)> {

@@ -15,7 +15,6 @@ use crate::diagnosis::assessment::alerts::{Change, QueueAlerts};
 use crate::diagnosis::assessment::grounds::Grounds;
 use crate::diagnosis::assessment::headline::{Diagnosis, unless_disconnected};
 use crate::diagnosis::assessment::problem_log::ProblemLog;
-use crate::diagnosis::assessment::verdicts::Verdicts;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::memo::{Data, Memo, Recent};
 use crate::diagnosis::state::series::Series;
@@ -131,7 +130,7 @@ impl<V: Default> QueueWatch<V> {
         let mut log = std::mem::take(&mut self.problems);
         let facts = self.facts_of(sample, &rules.limits, rules.fallback_s, mono);
         alerts.follow_questions(sample);
-        let verdicts = Verdicts::new(facts).beside(&alerts);
+        let verdicts = alerts.judge(facts);
         let changes = alerts.advance(facts, &verdicts);
         let missing_link = facts.link_missing_now();
         let grounds = Grounds { facts, verdicts: &verdicts, alerts: &alerts, series: &self.series, mono };
@@ -212,7 +211,7 @@ impl<V: Default> QueueWatch<V> {
     /// `facts` are those of [`QueueWatch::facts_of`]. It's made again if the backlog is newer, or the sample is stale.
     pub(crate) fn assess(&self, facts: Facts<'_>, mono: Duration) -> Arc<Assessment> {
         let make = || {
-            let verdicts = Verdicts::new(facts).beside(&self.alerts);
+            let verdicts = self.alerts.judge(facts);
             let grounds =
                 Grounds { facts, verdicts: &verdicts, alerts: &self.alerts, series: &self.series, mono };
             Assessment::new(grounds, &self.problems)

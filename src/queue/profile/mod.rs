@@ -29,6 +29,7 @@ mod partner;
 mod sections;
 mod shape;
 mod stored;
+mod stored_form;
 mod template;
 mod update;
 mod vocabulary;
@@ -70,7 +71,7 @@ pub use parse::ProfileError;
 pub(in crate::queue) use partner::{FoundPartner, Partner};
 pub(in crate::queue) use sections::{BlockedSql, HistorySql, LookupSql, RecurringSql};
 pub(super) use shape::{COLUMNS, Code, Column, Index, Kind, Shape, literals};
-pub(in crate::queue) use stored::{ISO_TIME, TextForm};
+pub(in crate::queue) use stored_form::{ISO_TIME, TextForm};
 pub(in crate::queue) use template::JOB_ID;
 pub(in crate::queue) use update::Update;
 pub(super) use vocabulary::{

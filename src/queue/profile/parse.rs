@@ -7,7 +7,7 @@ use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
 
 use super::absent::no_time;
-use super::stored::TextForm;
+use super::stored_form::TextForm;
 use super::vocabulary::HAVE_USUAL_WORDS;
 use super::{
     AttemptsCount, BUILTIN, Columns, Layout, Library, Profile, Role, STATES, States, Transition, Written,

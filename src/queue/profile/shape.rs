@@ -5,7 +5,7 @@ use serde::de::DeserializeOwned;
 use tokio_postgres::Row;
 use tokio_postgres::types::{Json, Type};
 
-use super::stored::Stored;
+use super::stored_form::Stored;
 use super::vocabulary::is_flag_name;
 use crate::postgres::{Error, Fields, Param, Session};
 use crate::text::{qualified, quote_ident};

@@ -8,7 +8,7 @@ use super::column_roles::{UNUSED, meaning_of, possible_roles};
 use super::draft::Draft;
 use super::names::{fits, may_take_rows_out};
 use super::sample::{Group, Sample, latest_of};
-use super::topic::Topic;
+use super::topic::{ANSWERED, Topic};
 use crate::model::{JobState, Question};
 use crate::queue::discover::zone::offsets;
 use crate::queue::profile::{
@@ -16,7 +16,6 @@ use crate::queue::profile::{
 };
 use crate::text::{channel_problem, clean, did_you_mean, quote_literal};
 
-pub(super) const ANSWERED: &str = "your answer";
 const HOLD: &str = "What does your application do to a row while its job runs?";
 const MAX_LISTED: usize = 8;
 /// More wouldn't fit on a small screen. A person types the name of another.

@@ -1,7 +1,7 @@
 //! What a person can say that a column holds, and what that changes.
 
-use super::answers::ANSWERED;
 use super::draft::Draft;
+use super::topic::ANSWERED;
 use super::{life, names};
 use crate::model::JobState;
 use crate::queue::profile::{Column, Kind, Role};

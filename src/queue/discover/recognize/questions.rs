@@ -2,9 +2,8 @@
 
 use std::cmp::Reverse;
 
-use super::answers::ANSWERED;
 use super::draft::Draft;
-use super::topic::Topic;
+use super::topic::{ANSWERED, Topic};
 use crate::model::{Counted, JobState, ReadingLine, WriteNeed};
 use crate::queue::profile::{
     Basis, Clock, Column, Hold, LayoutSql, Role, Rule, STATES, Unknown, usual_state,

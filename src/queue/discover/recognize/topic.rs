@@ -2,6 +2,9 @@
 
 use crate::model::JobState;
 
+/// The evidence for what a person has said.
+pub(super) const ANSWERED: &str = "your answer";
+
 /// What a line asks about.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Topic {
