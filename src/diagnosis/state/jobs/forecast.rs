@@ -35,11 +35,6 @@ impl Facts<'_> {
         if self.sample.survey.is_some() && self.standstill().is_some() {
             return None;
         }
-        let surplus = |rates: Rates| {
-            let done = rates.done?;
-            let surplus = done - rates.arrived?;
-            (surplus > RATE_NOISE * done).then_some(surplus)
-        };
         let by_now = surplus(self.trend.now)?;
         // The longer average may be from before the backlog, when little was done.
         let rate = if self.trend.is_long { surplus(self.trend.longer).unwrap_or(by_now) } else { by_now };
@@ -88,11 +83,22 @@ impl Facts<'_> {
         let is_backlog = self.oldest() > self.shortest_patience(None);
         let stays =
             is_backlog && !self.trend.has_shrunk && self.sample.counts.ready.quality() == Quality::Exact;
-        if stays || self.trend.ready_growth.is_some_and(|growth| growth > 0.0) {
+        let has_rates = self.trend.now.done.is_some() && self.trend.now.arrived.is_some();
+        if stays
+            || has_rates && surplus(self.trend.now).is_none()
+            || self.trend.ready_growth.is_some_and(|growth| growth > 0.0)
+        {
             return None;
         }
         self.backlog_lasts_s()
     }
+}
+
+/// By how many jobs a second more get done than arrive, if that's more than noise.
+fn surplus(rates: Rates) -> Option<f64> {
+    let done = rates.done?;
+    let surplus = done - rates.arrived?;
+    (surplus > RATE_NOISE * done).then_some(surplus)
 }
 
 /// Rounds a forecast coarsely so that it doesn't flicker: `<10s`, `~40s`, `~3m`, `~25m`, `~2h`, `~3d`. If the job count is
