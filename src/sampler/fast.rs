@@ -43,7 +43,8 @@ pub(super) struct History {
 }
 
 const USAGE_GROWTH_PERIOD: TimeDelta = TimeDelta::seconds(30);
-const MAX_LOCK_CHECKS: i64 = 20;
+const FIRST_LOCK_CHECKS: i64 = 20;
+const MAX_LOCK_CHECKS: i64 = 1000;
 /// Seconds after which a due job is checked for a row lock. A healthy worker claims it sooner.
 const LOCK_CHECK_AFTER: f64 = 1.0;
 /// Minimum age in seconds before a transaction is blamed for dead rows.
@@ -141,7 +142,7 @@ impl History {
         let (jobs, workers, locked, row_changes) = join!(
             Box::pin(self.readings.ask(context, queue)),
             workers,
-            only_if(checks_locks, queue.locked_rows(session, MAX_LOCK_CHECKS)),
+            only_if(checks_locks, check_row_locks(session, queue)),
             only_if(needs_rollbacks, queue.row_changes(session)),
         );
         let others = OtherAnswers { arrived: jobs.arrived(), workers, locked, row_changes };
@@ -155,6 +156,16 @@ impl History {
                 || last.holders.value().is_some_and(|all| !all.is_empty())
         })
     }
+}
+
+/// Checks the first due rows for locks. Where row locks are the leases and all of those are held, it looks further,
+/// because only the first row that nobody holds says how long jobs wait.
+async fn check_row_locks(session: &Session, queue: &Queue) -> Result<LockedRows, Error> {
+    let first = queue.locked_rows(session, FIRST_LOCK_CHECKS).await?;
+    if queue.holds_by_lock() && first.locked() >= FIRST_LOCK_CHECKS.unsigned_abs() {
+        return queue.locked_rows(session, MAX_LOCK_CHECKS).await;
+    }
+    Ok(first)
 }
 
 /// The histories of these queues, in their order.

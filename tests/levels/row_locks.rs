@@ -118,7 +118,7 @@ async fn a_held_row_is_late_only_after_its_longest_run() {
                               created_at timestamptz not null, published_at timestamptz);
          insert into outbox (created_at, published_at)
          select t, case when n <= 60 then t + interval '1 s' end
-         from generate_series(1, 61) n, lateral (select now() - (70 - n) * interval '1 min' t) s",
+         from generate_series(1, 110) n, lateral (select now() - (70 - least(n, 61)) * interval '1 min' t) s",
     )
     .await;
     let exit_code = |options: &[&str]| {

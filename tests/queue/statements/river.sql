@@ -656,7 +656,8 @@ with due as materialized (
   where o.vxid is null
   group by o.place, l.vxid
 ), held as (
-  select h.vxid, (select min(l.pid) from locks l where l.vxid = h.vxid) as pid, bool_and(h.is_probable) as is_probable,
+  select h.vxid, (select min(l.pid) from locks l where l.vxid = h.vxid) as pid,
+         bool_and(h.is_probable) or bool_or(h.is_probable and h.is_likeliest) as is_probable,
          count(*) filter (where h.is_likeliest) as n
   from holders h join due on due.place = h.place
   group by h.vxid
@@ -1076,7 +1077,8 @@ with due as materialized (
   where o.vxid is null
   group by o.place, l.vxid
 ), held as (
-  select h.vxid, (select min(l.pid) from locks l where l.vxid = h.vxid) as pid, bool_and(h.is_probable) as is_probable,
+  select h.vxid, (select min(l.pid) from locks l where l.vxid = h.vxid) as pid,
+         bool_and(h.is_probable) or bool_or(h.is_probable and h.is_likeliest) as is_probable,
          count(*) filter (where h.is_likeliest) as n
   from holders h join due on due.place = h.place
   group by h.vxid
