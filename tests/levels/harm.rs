@@ -89,7 +89,7 @@ async fn ten_overtaken_jobs_are_leftovers_and_eleven_are_very_late() {
     let own = table(&[waiting(10, "export", "2 days"), done("70 s", "1 s")]).await;
     expect(&own, "leftovers", &[]);
     add(&own, &waiting(1, "export", "2 days")).await;
-    expect(&own, "nothing-starts", &["very-late"]);
+    expect(&own, "type-waits", &["very-late"]);
 }
 
 #[tokio::test]
