@@ -29,6 +29,7 @@ mod lesson;
 mod lesson_script;
 mod libpq_keyword;
 mod limited;
+mod missed_read;
 mod moment;
 mod operation;
 mod past;
@@ -93,6 +94,7 @@ pub use lesson_script::*;
 #[doc(hidden)]
 pub use libpq_keyword::*;
 pub(crate) use limited::{Limited, rows_to_read};
+pub(crate) use missed_read::{MissedRead, Subject};
 #[doc(hidden)]
 pub use moment::Moment;
 pub(crate) use moment::{clock_span, end_after, start_before};

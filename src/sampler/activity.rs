@@ -11,19 +11,19 @@ use tokio::join;
 use super::ends::EndsReader;
 use super::fast::Histories;
 use super::first_jobs::FirstJobsReader;
-use super::pacer::{Pacer, Read};
+use super::pacer::{Pacer, Periodic, Read, SmallRead};
 use super::past::{Allowance, PastReader};
 use super::readings::{Audience, Budget};
 use super::{server_figures, standby};
 use crate::config::Sampling;
 use crate::estimate::Followed;
 use crate::model::constants::WAITS_S;
-use crate::model::{Activity, Attempts, Limits, Reading, Sample, SlowClaims, Trouble, WorkerSessions};
+use crate::model::{
+    Activity, Attempts, Limits, Reading, Sample, SlowClaims, Subject, Trouble, WorkerSessions,
+};
 use crate::postgres::{Error, Session, end_on_tick};
 use crate::queue::{ActivityPlan, Connected, Ends, Queue};
 
-/// A table that has grown may need another statement.
-const PLAN_EVERY: Duration = Duration::from_secs(300);
 /// Seconds after which a ready job counts as waiting.
 const WAITS: f64 = 1.0;
 /// Seconds that the oldest job waits before the growth of the backlog is measured. The burst that began the backlog
@@ -32,7 +32,7 @@ const BACKLOG: f64 = Attempts::RATE_SPAN_S + 0.5;
 
 #[derive(Default)]
 struct Watch {
-    plan: Option<(ActivityPlan, Instant)>,
+    plan: Periodic<ActivityPlan>,
     /// The queue whose statements the plan has.
     planned_for: Option<Queue>,
     read_again_at: Option<Instant>,
@@ -42,6 +42,7 @@ struct Watch {
     /// The counts at the last read and its time, unless jobs have come or waited since.
     still: Option<(StillCounts, Instant)>,
     first_jobs: FirstJobsReader,
+    last_give_up_s: Periodic<Option<f64>>,
     ends_reader: EndsReader,
     past_reader: PastReader,
     /// These two are for the next sample.
@@ -93,7 +94,10 @@ impl ActivityWatch {
 
     /// The queues were opened again, so their statements may be others.
     pub(super) fn forget_plans(&mut self) {
-        self.queues.values_mut().for_each(|watch| (watch.plan, watch.read_again_at) = (None, None));
+        for watch in self.queues.values_mut() {
+            watch.plan = Periodic::default();
+            watch.read_again_at = None;
+        }
     }
 
     /// The server's time for the first jobs of these queues in the last pass. Without an index, it sorts all that wait.
@@ -180,10 +184,9 @@ impl Watch {
                 sample.counts.given_up.as_ref().is_some_and(|jobs| jobs.exact_value().is_some());
             let waits = sample.vitals.oldest_ready.current().copied().flatten() >= Some(WAITS_S);
             if is_counted && !sample.counts.has_earlier(sample.taken_at) || !waits {
-                return None;
+                return Ok(None);
             }
-            // Without an answer, the jobs count as work.
-            queue.last_give_up_s(context.session).await.ok()?
+            queue.last_give_up_s(context.session).await
         };
         let read = async {
             if is_due {
@@ -194,7 +197,7 @@ impl Watch {
                 self.last = Activity::default();
                 self.ends = Some(Ok(None));
                 self.ends_reader.restart();
-            } else if let Some((plan, _)) = &self.plan
+            } else if let Some(plan) = self.plan.value()
                 && self.last.other_states.is_current()
                 && history.is_some_and(|history| history.estimator.wants_other_states())
             {
@@ -209,6 +212,9 @@ impl Watch {
             queue.library_workers(context.session),
             Box::pin(queue.why_elsewhere(context.session))
         );
+        // Without an answer, the jobs count as work.
+        let last_give_up_s = self.last_give_up_s.keep(last_give_up_s).map_or(None, Option::take);
+        let missed = reader.missed().into_iter().chain(self.last_give_up_s.missed(Subject::GivenUpJobs));
         self.first_jobs = reader;
         Followed {
             ways,
@@ -217,6 +223,7 @@ impl Watch {
             shares_ids: queue.profile().only_queue.is_some(),
             activity: Activity {
                 are_leases_cut: are_leases_cut(sample, context.sampling),
+                missed: missed.collect(),
                 ..self.last.clone()
             },
             library_workers: optional(workers, sample.taken_at),
@@ -292,7 +299,7 @@ impl Watch {
             sessions
         };
         if ends.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut) {
-            self.plan = None;
+            self.plan = Periodic::default();
         }
         self.ends = Some(ends.map_err(|e| why_unread(&e)));
         Activity {
@@ -320,7 +327,7 @@ impl Watch {
         followed: &mut Followed,
         reads_all: bool,
     ) {
-        let Some((plan, _)) = self.plan.as_ref().filter(|_| why_not_now(sample).is_none()) else { return };
+        let Some(plan) = self.plan.value().filter(|_| why_not_now(sample).is_none()) else { return };
         let history = context.histories.get(queue.name());
         let allowance = Allowance {
             session: context.session,
@@ -333,6 +340,7 @@ impl Watch {
         let found = self.past_reader.read(allowance, queue, plan, sample).await;
         followed.past = found.past;
         followed.schedules = found.schedules;
+        followed.activity.missed.extend(self.past_reader.missed());
     }
 
     fn follow(
@@ -348,16 +356,16 @@ impl Watch {
 
     async fn plan(&mut self, session: &Session, queue: &Queue) -> Result<ActivityPlan, Error> {
         if self.planned_for.replace(queue.clone()).is_none_or(|planned| !planned.is_copy_of(queue)) {
-            self.plan = None;
+            self.plan = Periodic::default();
             self.past_reader.restart();
         }
-        if let Some((plan, _)) = self.plan.as_ref().filter(|(_, made)| made.elapsed() < PLAN_EVERY) {
+        if let Some(plan) = self.plan.value().filter(|_| !self.plan.is_due()) {
             return Ok(plan.clone());
         }
-        let plan = Box::pin(queue.plan_activity(session)).await?;
-        self.plan = Some((plan.clone(), Instant::now()));
+        let plan =
+            self.plan.run_small(SmallRead::ActivityPlan, Box::pin(queue.plan_activity(session))).await?;
         self.ends_reader.restart();
-        Ok(plan)
+        Ok(plan.clone())
     }
 }
 

@@ -3,31 +3,31 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use chrono::{DateTime, TimeDelta, Utc};
+use chrono::TimeDelta;
 use tokio::join;
 
+use super::pacer::{Periodic, SmallRead};
 use crate::estimate::FirstJobs;
-use crate::model::Sample;
 use crate::model::constants::{FORGOTTEN_AFTER, MOST_LEFTOVERS};
-use crate::postgres::Session;
+use crate::model::{MissedRead, Sample, Subject};
+use crate::postgres::{Error, Session};
 use crate::queue::{FirstInLine, Queue};
 
 /// One more than may be leftovers, so that the first job behind them is known.
 const LIMIT: i64 = MOST_LEFTOVERS as i64 + 1;
-/// A table that has grown may need an index.
-const PLAN_EVERY: TimeDelta = TimeDelta::minutes(1);
 
 #[derive(Default)]
 pub(super) struct FirstJobsReader {
-    /// Whether the ids have an index. `None` until that's needed.
-    can_find: Option<bool>,
-    planned_at: DateTime<Utc>,
+    /// Whether the ids have an index. It's asked once that's needed.
+    can_find: Periodic<bool>,
+    first: Periodic<Option<FirstJobs>>,
     took: Duration,
 }
 
 impl FirstJobsReader {
     pub(super) fn begin_pass(&mut self) {
         self.took = Duration::ZERO;
+        self.first.set_aside();
     }
 
     /// The server's time for finding the first jobs in this pass.
@@ -35,7 +35,11 @@ impl FirstJobsReader {
         self.took
     }
 
-    /// `None` if the jobs can't be followed in this pass. The figures of the first round report why a table can't be read.
+    pub(super) fn missed(&self) -> Option<MissedRead> {
+        self.first.missed(Subject::FirstJobs)
+    }
+
+    /// `None` if the jobs can't be followed in this pass.
     pub(super) async fn read(
         &mut self,
         session: &Session,
@@ -47,21 +51,32 @@ impl FirstJobsReader {
         if sample.pauses.value().is_some_and(|all| !all.is_empty()) {
             return None;
         }
-        if !ids.is_empty() && (sample.taken_at - self.planned_at).abs() > PLAN_EVERY {
-            self.can_find = Some(Box::pin(queue.can_find_jobs(session)).await.ok()?);
-            self.planned_at = sample.taken_at;
+        let answer = self.follow(session, queue, sample, ids).await;
+        self.first.keep(answer).map_or(None, Option::take)
+    }
+
+    async fn follow(
+        &mut self,
+        session: &Session,
+        queue: &Queue,
+        sample: &Sample,
+        ids: &[String],
+    ) -> Result<Option<FirstJobs>, Error> {
+        if !ids.is_empty() && self.can_find.is_due() {
+            self.can_find.run_small(SmallRead::LookupPlan, Box::pin(queue.can_find_jobs(session))).await?;
         }
         let find = async {
-            match self.can_find {
+            match self.can_find.value() {
+                // Without an answer, the line alone shows what has moved.
                 Some(true) => queue.find_jobs(session, ids).await.ok(),
                 Some(false) => None,
                 None => Some(HashMap::new()),
             }
         };
         let (first, found) = join!(read_first(session, queue, sample), find);
-        let First { line, skips_forgotten } = first?;
+        let Some(First { line, skips_forgotten }) = first? else { return Ok(None) };
         self.took = line.took;
-        Some(FirstJobs { jobs: line.jobs, skips_forgotten, found })
+        Ok(Some(FirstJobs { jobs: line.jobs, skips_forgotten, found }))
     }
 }
 
@@ -71,23 +86,27 @@ struct First {
     skips_forgotten: bool,
 }
 
-async fn read_first(session: &Session, queue: &Queue, sample: &Sample) -> Option<First> {
+async fn read_first(session: &Session, queue: &Queue, sample: &Sample) -> Result<Option<First>, Error> {
     let oldest_s = match queue.lacks_due_times() {
         // No index is known to give them, so they're read only where a count is affordable.
-        true => (*sample.counts.ready.exact_value()? > 0).then_some(0.0),
-        false => *sample.vitals.oldest_ready.exact_value()?,
+        true => sample.counts.ready.exact_value().map(|jobs| (*jobs > 0).then_some(0.0)),
+        false => sample.vitals.oldest_ready.exact_value().copied(),
     };
-    let Some(oldest_s) = oldest_s else { return Some(First::default()) };
-    let from = sample.taken_at.checked_sub_signed(TimeDelta::try_seconds((oldest_s + 2.0) as i64)?)?;
-    let mut line = queue.first_in_line(session, from, LIMIT).await.ok()??;
+    let Some(oldest_s) = oldest_s else { return Ok(None) };
+    let Some(oldest_s) = oldest_s else { return Ok(Some(First::default())) };
+    let waited = TimeDelta::try_seconds((oldest_s + 2.0) as i64);
+    let Some(from) = waited.and_then(|waited| sample.taken_at.checked_sub_signed(waited)) else {
+        return Ok(None);
+    };
+    let Some(mut line) = queue.first_in_line(session, from, LIMIT).await? else { return Ok(None) };
     let week_ago = sample.taken_at - FORGOTTEN_AFTER;
     let can_skip = queue.is_ordered_by_due() || sample.counts.ready.exact_value().is_some();
     let skips_forgotten = can_skip && line.jobs.len() > MOST_LEFTOVERS && line.jobs[0].due < week_ago;
     if skips_forgotten {
-        let newer = queue.first_in_line(session, week_ago, LIMIT).await.ok()??;
+        let Some(newer) = queue.first_in_line(session, week_ago, LIMIT).await? else { return Ok(None) };
         line.jobs.retain(|job| job.due < week_ago);
         line.jobs.extend(newer.jobs);
         line.took += newer.took;
     }
-    Some(First { line, skips_forgotten })
+    Ok(Some(First { line, skips_forgotten }))
 }

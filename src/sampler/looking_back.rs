@@ -7,28 +7,28 @@ use tokio::join;
 
 use super::answers::reading;
 use super::opened::Opened;
+use super::pacer::{Periodic, SmallRead};
 use super::readings::Surveys;
 use crate::estimate::last_hour;
-use crate::model::{Event, FEW_QUEUES, LastHour, Reading, Rebuilt, Sink, Trouble};
-use crate::postgres::{Error, Session, end_on_tick};
+use crate::model::{Audited, Event, FEW_QUEUES, LastHour, Reading, Rebuilt, Sink, Trouble};
+use crate::postgres::{Error, Session};
 use crate::queue::{self, AuditTrail, Queue, Span};
 
 /// Rows that are read from each source. The second limit is used only if the first doesn't cover the hour.
 const ROWS: [i64; 2] = [2_000, 30_000];
-const AUDIT_EVERY: Duration = Duration::from_secs(4);
-/// How often a failed read is repeated, and a database without audit tables is checked for them.
+/// How often a failed read of the last hour is repeated.
 const AGAIN_AFTER: Duration = Duration::from_secs(60);
 
 pub(super) struct LookingBack {
     /// The queues whose past was asked for, and when to try again if that failed.
     asked: HashMap<String, Option<Instant>>,
-    trail: Option<AuditTrail>,
-    audit_at: Instant,
+    trail: Periodic<AuditTrail>,
+    entries: Periodic<Vec<Audited>>,
 }
 
 impl LookingBack {
     pub(super) fn new() -> Self {
-        Self { asked: HashMap::new(), trail: None, audit_at: Instant::now() }
+        Self { asked: HashMap::new(), trail: Periodic::default(), entries: Periodic::default() }
     }
 
     /// Reads whatever is due. `shown` is the queue on the screen.
@@ -50,22 +50,23 @@ impl LookingBack {
                 sink.emit(Event::LastHour(Box::new(hour)));
             }
         }
-        if now >= self.audit_at {
-            self.read_audit(&open.session, sink).await;
-        }
+        self.read_audit(&open.session, sink).await;
     }
 
     async fn read_audit(&mut self, session: &Session, sink: &dyn Sink) {
-        let is_first = self.trail.is_none();
-        if is_first {
-            self.trail = AuditTrail::find(session).await.ok().filter(|trail| !trail.is_empty());
+        if self.trail.value().is_none_or(AuditTrail::is_empty) && self.trail.is_due() {
+            _ = self.trail.run_small(SmallRead::AuditTables, AuditTrail::find(session)).await;
         }
-        self.audit_at =
-            end_on_tick(Instant::now(), if self.trail.is_some() { AUDIT_EVERY } else { AGAIN_AFTER });
-        let Some(trail) = &mut self.trail else { return };
-        let entries = trail.read_new(session).await;
-        if is_first || !entries.is_empty() {
-            sink.emit(Event::Audited(entries));
+        let Some(trail) = self.trail.value_mut().filter(|trail| !trail.is_empty()) else { return };
+        if !self.entries.is_due() {
+            return;
+        }
+        let is_first = !self.entries.has_run();
+        let read = async { Ok(trail.read_new(session).await) };
+        if let Ok(entries) = self.entries.run_small(SmallRead::AuditEntries, read).await
+            && (is_first || !entries.is_empty())
+        {
+            sink.emit(Event::Audited(std::mem::take(entries)));
         }
     }
 }

@@ -127,7 +127,7 @@ impl Passes {
         }
         for (sample, queue) in samples.iter_mut().zip(&queues) {
             if let Some(history) = self.histories.get_mut(&sample.queue) {
-                sample.activity.unserved = history.unserved.read(session, pacer, queue, sample).await;
+                history.unserved.add_to(sample, session, pacer, queue).await;
             }
         }
         note_dead_holders(&mut self.histories, &samples, thresholds);

@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
 
-use super::pacer::Read;
+use super::pacer::{Periodic, Read};
 use super::readings::{Audience, Budget};
 use super::schedules::ScheduleReader;
 use crate::estimate::PastRead;
 use crate::model::constants::LAST_JOBS;
-use crate::model::{Limited, Reach, Sample, Trouble};
+use crate::model::{Limited, MissedRead, Reach, Sample, Subject, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, PastPart, PastSource, Queue, StoredSchedule};
 
@@ -30,7 +30,6 @@ const COSTLY_PART: u64 = 10;
 /// No slice begins later than this in a look, or in one pass of a lasting watch.
 const LOOK_TAKES: Duration = Duration::from_millis(700);
 const PASS_TAKES: Duration = Duration::from_millis(80);
-const RETRY_AFTER: Duration = Duration::from_secs(60);
 
 /// What a pass allows.
 #[derive(Clone, Copy)]
@@ -52,7 +51,9 @@ pub(super) struct PastReader {
     /// How the last complete round read the rows.
     meaning: String,
     last_round: Option<LastRound>,
-    rests_until: Option<Instant>,
+    slices: Periodic<Option<PastRead>>,
+    /// Why a look has ended its round early. What it has read is fresh.
+    cut_short: Option<Trouble>,
     has_had_pass: bool,
     schedules: ScheduleReader,
 }
@@ -120,23 +121,29 @@ impl PastReader {
             false if allowance.budget.is_lasting() => ROWS_OF_WATCH,
             false => ROWS_OF_LOOK,
         };
-        Box::pin(self.schedules.read_newest(allowance.session, queue, sample)).await;
+        Box::pin(self.schedules.read_newest(allowance.session, &allowance.budget.pacer, queue, sample))
+            .await;
         let began = Instant::now();
         if !self.is_due(allowance, sample) {
             let schedules = self.schedules.finish_pass(allowance.session, sample.taken_at).await;
             return Found { past: None, schedules };
         }
-        let past = self.go_on(allowance, queue, plan, sample, most_rows, began).await;
-        let now = Instant::now();
+        let mut slices = std::mem::take(&mut self.slices);
+        let read = Box::pin(self.go_on(allowance, queue, plan, sample, most_rows, began));
+        let past = slices.run(&allowance.budget.pacer, Read::Past, read).await.map(Option::take);
+        self.slices = slices;
         if let Some(last) = &mut self.last_round {
-            last.took += now - began;
+            last.took += began.elapsed();
         }
-        self.rests_until = Some(match past {
-            Ok(_) => allowance.budget.pacer.next_after(Read::Past, now - began, now),
-            Err(_) => now + RETRY_AFTER,
-        });
         let schedules = self.schedules.finish_pass(allowance.session, sample.taken_at).await;
         Found { past: past.map_err(|e| e.trouble()).transpose(), schedules }
+    }
+
+    pub(super) fn missed(&self) -> Option<MissedRead> {
+        match &self.cut_short {
+            Some(why) => MissedRead::new(Subject::OlderFinishedJobs, why, Some(0.0)),
+            None => self.slices.missed(Subject::FinishedJobs),
+        }
     }
 
     /// A read of the ends has only the newest rows. It misses an old job that ends, and a retry among many failed jobs.
@@ -144,10 +151,10 @@ impl PastReader {
         if allowance.reads_all {
             return self.round.is_some() || self.last_round.is_none();
         }
-        let now = Instant::now();
-        if self.rests_until.is_some_and(|until| now < until) {
+        if !self.slices.is_due() {
             return false;
         }
+        let now = Instant::now();
         let (None, Some(last)) = (&self.round, &self.last_round) else { return true };
         let failed = failed_jobs(sample);
         let have_many_gone = last.failed_jobs.zip(failed).is_some_and(|(was, is)| was >= is + LAST_JOBS);
@@ -185,16 +192,22 @@ impl PastReader {
         let is_lasting = allowance.budget.is_lasting();
         let deadline = began + if is_lasting && !allowance.is_needed { PASS_TAKES } else { LOOK_TAKES };
         let mut parts = Vec::new();
+        let gives_up = !is_lasting && !allowance.reads_all;
+        self.cut_short = None;
         let is_over = loop {
             match round.step(session, queue, most_rows / part, &mut parts, &mut self.schedules).await {
                 Ok(true) => break true,
                 Ok(false) if parts.len() > 1 && Instant::now() >= deadline => {
-                    break !is_lasting && !allowance.reads_all;
+                    self.cut_short = gives_up.then_some(Trouble::TimedOut);
+                    break gives_up;
                 }
                 Ok(false) => {}
                 Err(e) if parts.is_empty() || e.is_session_lost() => return Err(e),
                 // What was read still holds, and the next pass meets the error again.
-                Err(_) => break !is_lasting && !allowance.reads_all,
+                Err(e) => {
+                    self.cut_short = gives_up.then(|| e.trouble());
+                    break gives_up;
+                }
             }
         };
         let meaning = queue.meaning_of_ends();

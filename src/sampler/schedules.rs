@@ -1,16 +1,14 @@
 //! Reads the schedules, and their zones. Where only jobs tell of them, it decides which jobs are read.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
 
+use super::pacer::{Pacer, Periodic, Read};
 use crate::model::{Limited, Recurring, RunResult, Sample, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{JobRange, Queue, StoredSchedule, ZONE_AGES, zone_offsets};
 
-const EVERY: Duration = Duration::from_secs(10);
-const RETRY_AFTER: Duration = Duration::from_secs(60);
 /// The newest job rows that are read at first, and from then on beside those that have arrived.
 const MOST_JOBS: i64 = 30_000;
 const FEWEST_JOBS: i64 = 2_000;
@@ -19,7 +17,7 @@ const ZONES_HOLD_S: i64 = 900;
 
 #[derive(Default)]
 pub(super) struct ScheduleReader {
-    due: Option<Instant>,
+    newest: Periodic<Option<Limited<StoredSchedule>>>,
     /// What this pass has found.
     found: Option<Result<Vec<StoredSchedule>, Trouble>>,
     is_cut: bool,
@@ -33,25 +31,35 @@ pub(super) struct ScheduleReader {
 }
 
 impl ScheduleReader {
-    pub(super) async fn read_newest(&mut self, session: &Session, queue: &Queue, sample: &Sample) {
+    pub(super) async fn read_newest(
+        &mut self,
+        session: &Session,
+        pacer: &Pacer,
+        queue: &Queue,
+        sample: &Sample,
+    ) {
         if let Some(before) = self.sampled_at.replace(sample.taken_at) {
             self.arrived +=
                 sample.flow.arrived.current().unwrap_or(&0.0) * (sample.taken_at - before).as_seconds_f64();
         }
-        if self.due.is_some_and(|at| Instant::now() < at) {
+        if !self.newest.is_due() {
             return;
         }
         let arrived = std::mem::take(&mut self.arrived) as i64;
-        let rows = if self.due.is_none() { MOST_JOBS } else { arrived.clamp(0, MOST_JOBS) + FEWEST_JOBS };
+        let is_first = !self.newest.has_run();
+        let rows = if is_first { MOST_JOBS } else { arrived.clamp(0, MOST_JOBS) + FEWEST_JOBS };
         let may_change = self.last_runs.values().filter(|row| row.result != Some(RunResult::Succeeded));
         let ids: Vec<i64> = may_change.filter_map(|row| row.job).collect();
         let range = JobRange { rows, below_id: i64::MAX, further_ids: &ids };
-        let mut read = queue.schedules(session, range).await;
-        if self.due.is_none() && read.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut) {
-            read = queue.schedules(session, JobRange { rows: FEWEST_JOBS, ..range }).await;
-        }
-        self.due = Some(Instant::now() + if read.is_ok() { EVERY } else { RETRY_AFTER });
-        match read {
+        let read = async {
+            match queue.schedules(session, range).await {
+                Err(e) if is_first && e.trouble() == Trouble::TimedOut => {
+                    queue.schedules(session, JobRange { rows: FEWEST_JOBS, ..range }).await
+                }
+                answer => answer,
+            }
+        };
+        match self.newest.run(pacer, Read::Schedules, read).await.map(Option::take) {
             Ok(Some(rows)) => {
                 let mut rows = rows.into_items(&mut self.is_cut);
                 for known in self.last_runs.values() {

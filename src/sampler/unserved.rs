@@ -1,33 +1,27 @@
 //! Looks for cancelled jobs when work has been missing for longer than the oldest job has waited.
 
-use std::time::Instant;
-
 use chrono::{DateTime, Utc};
 
-use super::pacer::{Pacer, Read};
+use super::pacer::{Pacer, Periodic, Read};
 use crate::model::constants::{STOPPED_AFTER_S, WAITS_S};
-use crate::model::{Sample, Unserved};
+use crate::model::{Sample, Subject, Unserved};
 use crate::postgres::Session;
 use crate::queue::Queue;
 
 const LONGEST_SPAN_S: f64 = 86_400.0;
 
 #[derive(Default)]
-pub(super) struct UnservedReader {
-    found: Option<Unserved>,
-    due: Option<Instant>,
-}
+pub(super) struct UnservedReader(Periodic<Option<Unserved>>);
 
 impl UnservedReader {
-    /// A read that fails changes nothing.
-    pub(super) async fn read(
+    pub(super) async fn add_to(
         &mut self,
+        sample: &mut Sample,
         session: &Session,
         pacer: &Pacer,
         queue: &Queue,
-        sample: &Sample,
-    ) -> Option<Unserved> {
-        let pace = sample.activity.pace.as_ref()?;
+    ) {
+        let Some(pace) = &sample.activity.pace else { return };
         let last_resume = sample.activity.resumed.first().map(|resumed| resumed.at);
         let since = |at: Option<DateTime<Utc>>| {
             at.map_or(LONGEST_SPAN_S, |at| (sample.taken_at - at).as_seconds_f64().min(LONGEST_SPAN_S))
@@ -35,21 +29,22 @@ impl UnservedReader {
         let span_s = since(pace.only_restarts_since.or(pace.last_progress).max(last_resume));
         // The cancelled jobs may have been paused.
         if span_s <= STOPPED_AFTER_S || sample.pauses.value().is_some_and(|all| !all.is_empty()) {
-            self.found = None;
-            return None;
+            return self.0.set_aside();
         }
         let oldest_s = sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
         let may_be_hidden = (WAITS_S..STOPPED_AFTER_S).contains(&oldest_s);
-        let began = Instant::now();
-        if (may_be_hidden || self.found.is_some()) && self.due.is_none_or(|due| due <= began) {
-            if let Ok(found) =
-                Box::pin(queue.unserved(session, span_s, since(pace.known_since), sample.survey.is_some()))
-                    .await
-            {
-                self.found = found.filter(Unserved::goes_on);
-            }
-            self.due = Some(pacer.next_after(Read::Unserved, began.elapsed(), began));
+        if !may_be_hidden && self.found().is_none() {
+            return self.0.set_aside();
         }
-        self.found
+        if self.0.is_due() {
+            let read = queue.unserved(session, span_s, since(pace.known_since), sample.survey.is_some());
+            _ = self.0.run(pacer, Read::Unserved, Box::pin(read)).await;
+        }
+        sample.activity.unserved = self.found();
+        sample.activity.missed.extend(self.0.missed(Subject::CancelledJobs));
+    }
+
+    fn found(&self) -> Option<Unserved> {
+        self.0.value()?.filter(Unserved::goes_on)
     }
 }

@@ -2,6 +2,7 @@
 
 mod failure_levels;
 mod harm;
+mod missed_reads;
 mod proof;
 mod recovery;
 mod row_locks;

@@ -5,7 +5,7 @@ use crate::support::own_table::Own;
 use crate::support::queue::migrated;
 
 /// A job became due every 2 s for two hours, at `t`, and was cancelled at `end`. So many hide the last success.
-fn cancelled(end: &str) -> String {
+pub fn cancelled(end: &str) -> String {
     format!(
         "insert into jobs (status, run_at, finished_at)
          select 'cancelled', t, {end} from generate_series(now() - interval '119 min', now() - interval '3 min', '2 s') t;"

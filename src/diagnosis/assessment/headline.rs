@@ -232,7 +232,7 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     parts.extend(health.remarks.iter().cloned());
     // How soon a claim follows a wake-up says nothing about the jobs of a backlog.
     parts.extend(facts.about_wake_ups().filter(|_| !has_backlog || !facts.do_wake_ups_work()));
-    if health.answers() == [&Answer::Idle; 3] {
+    if [&health.starts, &health.succeeds, &health.ends] == [&Answer::Idle; 3] {
         parts.push(next_scheduled(facts));
     }
     let detail = parts.join(" · ");

@@ -1,5 +1,6 @@
 //! The evidence that a queue without a finding is healthy: do jobs start, do they succeed, and do they end?
 
+use super::missed_reads::{makes_unknown, missed_reads};
 use super::verdicts::Verdicts;
 use crate::diagnosis::findings::{job_runs_long, no_success};
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
@@ -35,6 +36,8 @@ pub(crate) struct Health {
     pub(in crate::diagnosis) starts: Answer,
     pub(in crate::diagnosis) succeeds: Answer,
     pub(in crate::diagnosis) ends: Answer,
+    /// Whether the other reads work.
+    reads: Answer,
     /// Whether jobs wait, and nothing shows that any will start. That's neither healthy nor an alarm yet.
     pub awaits_a_start: bool,
     /// What a healthy line adds: the deaths of the last hour, and recurring jobs that have failed or are absent.
@@ -81,6 +84,7 @@ impl Health {
             starts,
             succeeds: succeeds(facts, verdicts),
             ends: ends(facts, verdicts),
+            reads: reads(facts.sample),
         }
     }
 
@@ -101,8 +105,8 @@ impl Health {
         }
     }
 
-    pub(in crate::diagnosis) fn answers(&self) -> [&Answer; 3] {
-        [&self.starts, &self.succeeds, &self.ends]
+    pub(in crate::diagnosis) fn answers(&self) -> [&Answer; 4] {
+        [&self.starts, &self.succeeds, &self.ends, &self.reads]
     }
 
     /// What needs a person, and then what pgwake can't see.
@@ -179,13 +183,20 @@ fn remarks(facts: Facts<'_>) -> Vec<String> {
         };
         remarks.push(format!("{}{others}", first.remark(facts.sample.taken_at)));
     }
-    let recurring = &facts.sample.activity.recurring;
-    if !recurring.is_unread() && !recurring.is_current() {
-        remarks.push("can't see the schedules".to_owned());
-    } else if recurring.is_bound() {
+    if facts.sample.activity.recurring.is_bound() {
         remarks.push(format!("only {} of the schedules are checked", schedules.len()));
     }
+    for read in missed_reads(facts.sample).iter().filter(|read| !makes_unknown(read)) {
+        remarks.push(format!("can't see {}", read.subject.words()));
+    }
     remarks
+}
+
+fn reads(sample: &Sample) -> Answer {
+    match missed_reads(sample).into_iter().find(makes_unknown) {
+        Some(read) => Answer::NotGot { what: read.subject.words(), why: read.why.to_string() },
+        None => Answer::Idle,
+    }
 }
 
 fn starts(facts: Facts<'_>) -> Answer {

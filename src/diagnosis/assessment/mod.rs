@@ -12,6 +12,7 @@ pub(super) mod grounds;
 pub(super) mod headline;
 pub(super) mod health;
 mod known_onsets;
+mod missed_reads;
 pub(super) mod onset;
 mod open_questions;
 pub(super) mod problem;

@@ -2,6 +2,7 @@
 //!
 //! Each account has a share, and may borrow what the others haven't used lately. The callers bring the time.
 
+mod periodic;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -11,8 +12,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-pub(super) use table::Read;
+pub(super) use periodic::Periodic;
 use table::{Account, PACED};
+pub(super) use table::{Read, SmallRead};
 
 use crate::config::Sampling;
 use crate::postgres::end_on_tick;

@@ -55,6 +55,7 @@ pub(in crate::sampler) enum Read {
     Recount,
     /// Deaths are near a warning, or many were retried or deleted.
     UrgentRecount,
+    Schedules,
     SlowPass,
     SlowPassBesideSurvey,
     CatalogStamp,
@@ -103,6 +104,7 @@ impl Read {
             Self::Past                 => row(Account::Past,       0.30, 0.0,     600,  600),
             Self::Recount              => row(Account::Past,       0.01, 60.0,    3600, 3600),
             Self::UrgentRecount        => row(Account::Past,       0.10, 10.0,    600,  600),
+            Self::Schedules            => row(Account::Past,       0.20, 10.0,    30,   60),
             Self::SlowPass             => row(Account::SlowPasses, 0.80, 0.0,     300,  300),
             Self::SlowPassBesideSurvey => row(Account::SlowPasses, 0.05, 0.0,     300,  300),
             Self::CatalogStamp         => row(Account::Catalog,    0.20, 5.0,     30,   30),
@@ -111,6 +113,14 @@ impl Read {
             Self::SearchAfterError     => row(Account::Catalog,    0.80, 0.0,     20,   20),
             // 70 ms don't divide a second, so that the reads don't keep missing jobs that a timer adds.
             Self::Glimpse              => row(Account::Glimpses,   0.80, 0.07,    30,   30),
+        }
+    }
+
+    /// The least pause after a failure.
+    pub(super) fn pause_after_error(self) -> Duration {
+        match self {
+            Self::Past | Self::Schedules => Duration::from_secs(60),
+            _ => Duration::ZERO,
         }
     }
 
@@ -125,5 +135,29 @@ impl Read {
     /// For a read that adapts its size instead of its pause.
     pub(in crate::sampler) fn usual_part(self) -> f64 {
         self.row().usual
+    }
+}
+
+/// Reads that cost too little to be timed.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::sampler) enum SmallRead {
+    /// A table that has grown may need another statement.
+    ActivityPlan,
+    /// Whether jobs can be found by their ids. A table that has grown may need an index.
+    LookupPlan,
+    TableSize,
+    AuditTables,
+    AuditEntries,
+}
+
+impl SmallRead {
+    pub(super) fn pause(self, has_succeeded: bool) -> Duration {
+        Duration::from_secs(match self {
+            Self::ActivityPlan | Self::LookupPlan if !has_succeeded => 0,
+            Self::ActivityPlan => 300,
+            Self::LookupPlan | Self::AuditTables => 60,
+            Self::TableSize => 5,
+            Self::AuditEntries => 4,
+        })
     }
 }

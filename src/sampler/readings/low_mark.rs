@@ -14,7 +14,7 @@ use super::method::{KEEPS_TIMING_OUT, RETRY_AFTER};
 use crate::model::{OldSnapshot, Trouble, VacuumBlocker};
 use crate::postgres::Session;
 use crate::queue::{DeadPages, Extent, Groups, Mark, Question, Queue, ReadFrom, Rows};
-use crate::sampler::pacer::{Pacer, Read};
+use crate::sampler::pacer::{Pacer, Periodic, Read, SmallRead};
 
 /// Dead pages are counted if a read takes this much longer than its jobs explain.
 const SLOW: Duration = Duration::from_millis(20);
@@ -27,7 +27,7 @@ const SOME_PAGES: u64 = 1_000;
 const MANY_PAGES: u64 = 5_000;
 /// If even that count times out, this many dead rows in the server's statistics are the reason.
 const MANY_ROWS: u64 = 100_000;
-/// How often the VACUUM blockers and the table's size are read while there are dead rows.
+/// How often the VACUUM blockers are read while there are dead rows.
 const BLOCKERS_EVERY: Duration = Duration::from_secs(5);
 /// Marks trail the first job by this much, because concurrent producers don't commit in due order.
 const SLACK: Duration = Duration::from_secs(2);
@@ -60,7 +60,7 @@ pub(in crate::sampler) struct LowMark {
     blockers_read_at: Option<Instant>,
     /// No VACUUM blocker was found, so autovacuum is only behind.
     has_no_blocker: bool,
-    extent: Option<(Option<Extent>, Instant)>,
+    extent: Periodic<Extent>,
 }
 
 /// The time that the indexes took beyond what the jobs that they gave explain.
@@ -115,11 +115,11 @@ impl LowMark {
 
     /// The size of the job table. `None` for a view.
     pub(super) async fn extent(&mut self, session: &Session, queue: &Queue) -> Option<Extent> {
-        if self.extent.is_none_or(|(_, at)| at.elapsed() >= BLOCKERS_EVERY) {
-            let extent = queue.extent(session, &queue.scan_of_job_table()?).await.ok();
-            self.extent = Some((extent, Instant::now()));
+        if self.extent.is_due() {
+            let scan = queue.scan_of_job_table()?;
+            _ = self.extent.run_small(SmallRead::TableSize, queue.extent(session, &scan)).await;
         }
-        self.extent?.0
+        self.extent.value().copied()
     }
 
     /// Follows a pass: counts the dead pages if it was slow, and moves the marks. `limit` is the statement timeout.
