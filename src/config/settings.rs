@@ -117,7 +117,7 @@ impl Default for Thresholds {
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Sampling {
     pub interval: Duration,
-    /// Counting stops here, and larger numbers come from the table's pages. With the default, `sampler::readings` decides that.
+    /// Counting stops here, and larger numbers come from the table's pages. With the default, `sampler::reads::readings` decides that.
     pub cap: i64,
     pub leases: i64,
     /// `statement_timeout` of every query of the sampler. Its `lock_timeout` is a tenth of that, 20 to 50 ms.

@@ -34,8 +34,8 @@ const SHARED: &[&str] = &["profile", "statement", "sql", "plans", "mark", "own_s
 const NAMESAKES: &[(&str, &str)] = &[
     ("queue", "query"),
     ("queue::act::sql", "wake"),
-    ("sampler::readings::survey::page_map", "tally"),
-    ("sampler::readings::survey::results", "next_due"),
+    ("sampler::reads::readings::survey::page_map", "tally"),
+    ("sampler::reads::readings::survey::results", "next_due"),
     ("worker", "set_paused"),
 ];
 

@@ -1,0 +1,161 @@
+//! What a sampler finds out once about a database: the server's details, and the queues.
+
+use std::time::{Duration, Instant};
+
+use chrono::{DateTime, Utc};
+use futures_util::future::try_join_all;
+use tokio::join;
+
+use crate::model::{Reading, Role, Server, Trouble, describe_unlisted};
+use crate::postgres::{Error, Session};
+use crate::queue::profile::Profile;
+use crate::queue::{self, BATCH, CatalogStamp, Found, Queue, QueueError, Skipped};
+use crate::sampler::reads::server_figures::{self, ReadOnlyDefault};
+use crate::sampler::reads::standby;
+use crate::sampler::setup::Setup;
+
+pub(in crate::sampler) struct Known {
+    pub server: Server,
+    pub queues: Vec<Queue>,
+    pub read_only_default: Option<ReadOnlyDefault>,
+    /// The catalog just before the search. `None` if it couldn't be read, or if the search should be repeated.
+    pub stamp: Option<CatalogStamp>,
+    pub skipped: Vec<Skipped>,
+    release_warnings: Vec<String>,
+}
+
+/// Gives a session the short time limits of a pass.
+pub(in crate::sampler) async fn limit_passes(session: &Session, probe: Duration) -> Result<(), Error> {
+    server_figures::set_limits(session, probe.as_millis(), server_figures::lock_limit(probe).as_millis())
+        .await
+}
+
+/// Gives a session the limits of a search for queues, which may take longer than a pass allows. The server gives up before
+/// pgwake does, so that the session stays usable.
+pub(in crate::sampler) async fn limit_search(session: &Session, probe: Duration) -> Result<(), Error> {
+    let lock_limit = server_figures::lock_limit(probe).as_millis().to_string();
+    session
+        .set(&[
+            ("lock_timeout", &lock_limit),
+            ("statement_timeout", "'9s'"),
+            ("enable_bitmapscan", "default"),
+            ("enable_seqscan", "default"),
+        ])
+        .await
+}
+
+impl Known {
+    /// Leaves the session ready for passes. `before` are the queues that were open until now.
+    pub(in crate::sampler) async fn find(
+        session: &Session,
+        setup: &Setup,
+        profiles: &[Profile],
+        before: &[Queue],
+    ) -> Result<Self, QueueError> {
+        // In this order: the limits hold for all, and the stamp is older than the listing.
+        let (limited, server, read_only_default, stamp, found, release_warnings) = join!(
+            biased;
+            limit_search(session, setup.sampling.probe_timeout),
+            server_figures::server(session),
+            server_figures::read_only_default(session),
+            CatalogStamp::read(session),
+            Box::pin(queue::find_queues(session, profiles, before)),
+            Box::pin(queue::release_warnings(session, profiles)),
+        );
+        let ((version, _, in_recovery), read_only_default) = (server?, read_only_default.ok());
+        limited?;
+        let found = found?;
+        let stamp = if found.is_provisional { None } else { stamp.ok() };
+        let Found { queues, skipped, unlisted, .. } = found;
+        if queues.is_empty() {
+            return Err(QueueError::NoQueue(crate::text::clean(&setup.conninfo.dbname)));
+        }
+        limit_passes(session, setup.sampling.probe_timeout).await?;
+        let read_only = setup.read_only.clone().or_else(|| {
+            if in_recovery {
+                return Some("this server is a standby".to_owned());
+            }
+            if read_only_default.as_ref().is_some_and(ReadOnlyDefault::is_on) {
+                return Some("default_transaction_read_only is on".to_owned());
+            }
+            // actions are off only if they are off for every queue
+            let mut why = queues.iter().map(Queue::why_read_only).collect::<Option<Vec<_>>>()?;
+            (!why.is_empty()).then(|| why.remove(0))
+        });
+        let server = Server {
+            address: match setup.conninfo.hosts.len() {
+                1 => setup.conninfo.address(),
+                _ => setup.conninfo.address_at(session.place()),
+            },
+            version,
+            role: if in_recovery { Role::Standby } else { Role::Primary },
+            read_only,
+            pid: session.pid(),
+            queues: queues.iter().map(Queue::facts).collect(),
+            unlisted,
+            denied: Vec::new(),
+            unread: Vec::new(),
+            why_unencrypted: session.privacy().why_fell_back.clone(),
+        };
+        let mut known =
+            Self { server, queues, read_only_default, stamp, skipped: Vec::new(), release_warnings };
+        for queue in skipped {
+            known.add_skipped(queue);
+        }
+        Ok(known)
+    }
+
+    pub(in crate::sampler) fn add_skipped(&mut self, queue: Skipped) {
+        let unread = queue.unread();
+        if unread.is_denied {
+            self.server.denied.push(unread.name.clone());
+        }
+        self.server.unread.push(unread);
+        self.skipped.push(queue);
+    }
+
+    /// Warnings about queues that couldn't be opened.
+    pub(in crate::sampler) fn unopened(&self, session: &Session) -> Vec<String> {
+        Skipped::warnings(&self.skipped, session.left_out())
+    }
+
+    /// Warnings about all queues that aren't read, and about unsupported releases of libraries.
+    pub(in crate::sampler) fn left_out(&self, session: &Session) -> Vec<String> {
+        let mut lines = self.unopened(session);
+        lines.extend(describe_unlisted(self.server.unlisted));
+        lines.extend_from_slice(&self.release_warnings);
+        lines
+    }
+
+    /// The names of the queues whose rows now call for another time zone. `until` says how long to wait for a queue's
+    /// new rows.
+    pub(in crate::sampler) async fn in_other_zones(
+        &self,
+        session: &Session,
+        until: impl Fn(&Queue) -> Instant,
+    ) -> Result<Vec<String>, Error> {
+        let mut names = Vec::new();
+        for batch in self.queues.chunks(BATCH) {
+            let looks = try_join_all(batch.iter().map(|queue| queue.has_other_zone(session, until(queue))));
+            for (queue, has_other_zone) in batch.iter().zip(looks.await?) {
+                if has_other_zone {
+                    names.push(queue.name().to_owned());
+                }
+            }
+        }
+        Ok(names)
+    }
+
+    /// Whether new sessions are read-only. Stays current, because the sampler reconnects when the setting
+    /// changes.
+    pub(in crate::sampler) fn is_read_only(&self, at: DateTime<Utc>) -> Reading<bool> {
+        match &self.read_only_default {
+            _ if self.server.role == Role::Standby => Reading::unknown(standby::only_primary_knows()),
+            Some(default) if default.is_only_for_this_role() => Reading::unknown(Trouble::NotApplicable(
+                "this role is set to read-only, and others may not be".to_owned(),
+            )),
+            Some(default) => Reading::exact(default.is_on(), at),
+            None => Reading::default(),
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Replaces the unsaved guesses that new rows contradict. All sessions of the watch then open their queues again.
+
+use tokio::sync::watch;
+
+use super::guess_watch::{GuessWatch, Suspect};
+use super::known::{limit_passes, limit_search};
+use super::opened::Opened;
+use crate::model::{Event, Note, Sample, Sink};
+use crate::postgres::Error;
+use crate::queue::profile::Profile;
+use crate::queue::{Queue, Revision};
+use crate::sampler::setup::Setup;
+
+#[derive(Default)]
+pub(in crate::sampler) struct NewGuesses {
+    /// The sender for [`Setup::live_profiles`].
+    pub profiles: watch::Sender<Vec<Profile>>,
+    watch: GuessWatch,
+}
+
+impl NewGuesses {
+    /// Returns whether it has replaced a guess, so that these samples are out of date.
+    pub(in crate::sampler) async fn follow(
+        &mut self,
+        open: &Opened,
+        setup: &Setup,
+        samples: &[Sample],
+        sink: &dyn Sink,
+    ) -> Result<bool, Error> {
+        let mut has_replaced = false;
+        for Suspect { queue, seen } in self.watch.suspects(&open.known.queues, samples) {
+            let is_its_guess = |profile: &&Profile| profile.name == queue.name() && profile.is_guessed();
+            let Some(given) = open.profiles.iter().find(is_its_guess) else { continue };
+            limit_search(&open.session, setup.sampling.probe_timeout).await?;
+            let found = Box::pin(Revision::find(&open.session, given, queue.profile(), &seen)).await;
+            limit_passes(&open.session, setup.sampling.probe_timeout).await?;
+            let note = match found {
+                Ok(None) => continue,
+                Ok(Some(Revision { profile, news })) => {
+                    self.watch.forget_words(queue.name());
+                    if !self.replace(given, profile) {
+                        continue;
+                    }
+                    has_replaced = true;
+                    guessed_again(&queue, &news)
+                }
+                Err(error) if error.is_session_lost() => return Err(error),
+                Err(error) => Note {
+                    warn: true,
+                    text: format!("{}: can't check the guess against new rows: {error}", queue.name()),
+                },
+            };
+            sink.emit(Event::Note(note));
+        }
+        Ok(has_replaced)
+    }
+
+    /// Returns false if a person has changed or saved the profile meanwhile.
+    fn replace(&self, old: &Profile, new: Profile) -> bool {
+        self.profiles.send_if_modified(|all| {
+            let Some(place) = all.iter_mut().find(|profile| **profile == *old) else { return false };
+            *place = new;
+            true
+        })
+    }
+}
+
+/// A table that was only named is also guessed again whenever it's opened, as after a change of the catalog.
+pub(in crate::sampler) fn describe_new_guesses(before: &[Queue], after: &[Queue]) -> Vec<Note> {
+    let mut notes = Vec::new();
+    for new in after {
+        if let Some(old) = before.iter().find(|old| old.name() == new.name())
+            && let Some(news) = Revision::news_between(old.profile(), new.profile())
+        {
+            notes.push(guessed_again(new, &news));
+        }
+    }
+    notes
+}
+
+fn guessed_again(queue: &Queue, news: &str) -> Note {
+    Note { warn: false, text: format!("{}: guessed again from new rows: {news}", queue.name()) }
+}

@@ -1,0 +1,728 @@
+//! Runs the fast pass in a loop on a read-only session, and reconnects when the session is lost.
+
+use std::convert::Infallible;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use chrono::{DateTime, Utc};
+use tokio::join;
+use tokio::sync::watch;
+use tokio::time::{sleep, sleep_until, timeout};
+
+use super::attention::{Attention, Shown};
+use super::looking_back::read_last_hour;
+use super::passes::{Extent, Passes, Site};
+use crate::model::{
+    Audited, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink, Trouble,
+    WorkerRow,
+};
+use crate::postgres::{Backoff, Error, Slots, end_on_tick, read_waiting_wake_ups, sqlstate};
+use crate::queue::profile::Profile;
+use crate::queue::{self, AuditTrail, BATCH, Queue, QueueError};
+use crate::sampler::catalog::channel_watch::ChannelWatch;
+use crate::sampler::catalog::known::Known;
+use crate::sampler::catalog::new_guesses::{NewGuesses, describe_new_guesses};
+use crate::sampler::catalog::opened::{Opened, open};
+use crate::sampler::catalog::queue_changes::describe_changes;
+use crate::sampler::pacer::{Pacer, Read};
+use crate::sampler::reads::deeds::NewDeeds;
+use crate::sampler::reads::fast::Batch;
+use crate::sampler::reads::readings::{Audience, Surveys};
+use crate::sampler::reads::standby::Lag;
+use crate::sampler::setup::Setup;
+
+/// Maximum number of statements that a pass runs per queue, and for the server-wide figures.
+const MAX_STATEMENTS: u32 = Queue::STATEMENTS_IN_PASS + OTHER_STATEMENTS;
+/// Room for the statements beside a queue's own, such as those for its workers and pauses.
+const OTHER_STATEMENTS: u32 = 7;
+/// Time that a pass may take in addition to the time limits of its statements.
+const EXTRA_TIME: Duration = Duration::from_secs(2);
+/// Passes between checks of whether the server is read-only. The check costs more than reading a figure.
+const READ_ONLY_CHECK_EVERY: u64 = 2;
+/// The queues that aren't on the screen are read after this long for each of them, but within these bounds.
+const PER_UNSEEN_QUEUE: Duration = Duration::from_millis(200);
+const UNSEEN_EVERY: (Duration, Duration) = (Duration::from_secs(4), Duration::from_secs(10));
+/// After an outage, workers may take this long to reconnect and to report again.
+const WORKERS_RETURN: Duration = Duration::from_secs(15);
+/// The pass after an action follows the one before no sooner than this, or its rates would be noise.
+const BEFORE_RECOUNT: Duration = Duration::from_millis(250);
+const MIN_INTERVAL: Duration = Duration::from_millis(100);
+const MAX_INTERVAL: Duration = Duration::from_secs(30);
+/// The first passes fill the session's caches, and may spend a survey's reserve.
+const WARM_UP_PASSES: u64 = 2;
+
+pub struct Sampler {
+    setup: Setup,
+    slots: Slots,
+    pacer: Pacer,
+    open: Opened,
+    /// Wake-up channels of the open queues.
+    channels: watch::Sender<Vec<String>>,
+    channel_watch: ChannelWatch,
+    guesses: NewGuesses,
+    /// `None` without a dashboard.
+    attention: Option<Attention>,
+    audience: Audience,
+    reads_errors: bool,
+    passes: Passes,
+    /// Changes when somebody has changed jobs.
+    recounts: watch::Receiver<()>,
+    successful: u64,
+    /// The session is lost, and that has been reported.
+    is_lost: bool,
+    /// End of the last outage, and the server's time at the last sample before it.
+    outage: Option<(Instant, DateTime<Utc>)>,
+    /// How long the last three passes took. Starts as zeros, so the first two passes, which warm the session's caches,
+    /// never stretch the interval.
+    recent_ms: [f64; 3],
+}
+
+impl Sampler {
+    pub async fn connect(setup: Setup) -> Result<Self, QueueError> {
+        let slots = Slots::default();
+        let pacer = Pacer::new(&setup.sampling);
+        let open = open_for_passes(&setup, &slots, &pacer, &[]).await?;
+        let passes = Passes::default();
+        Ok(Self {
+            slots,
+            pacer,
+            setup,
+            channels: watch::Sender::new(queue::channels(&open.known.queues)),
+            channel_watch: ChannelWatch::default(),
+            guesses: NewGuesses::default(),
+            attention: None,
+            open,
+            audience: Audience::Look,
+            reads_errors: true,
+            recounts: passes.surveys.recounts(),
+            passes,
+            successful: 0,
+            is_lost: false,
+            outage: None,
+            recent_ms: [0.0; 3],
+        })
+    }
+
+    pub(crate) fn setup(&self) -> &Setup {
+        &self.setup
+    }
+
+    /// From now on, it replaces the guesses among these profiles when new rows contradict them.
+    pub(crate) fn revise_guesses_in(&mut self, profiles: watch::Sender<Vec<Profile>>) {
+        self.guesses.profiles = profiles;
+    }
+
+    /// For the other sessions of the same watch.
+    pub(crate) fn slots(&self) -> Slots {
+        self.slots.clone()
+    }
+
+    pub(super) fn pacer(&self) -> Pacer {
+        self.pacer.clone()
+    }
+
+    pub(crate) fn follow_deeds(&mut self, new_deeds: NewDeeds) {
+        self.passes.deeds.follow(new_deeds);
+    }
+
+    /// For a worker in the same process.
+    pub(crate) fn local_reports(&self) -> queue::LocalReports {
+        self.passes.rewinds.clients.local.clone()
+    }
+
+    pub fn server(&self) -> &Server {
+        &self.open.known.server
+    }
+
+    /// Warnings about queues that aren't read, and about unsupported releases of libraries.
+    pub fn left_out(&self) -> Vec<String> {
+        let mut lines = self.open.known.left_out(&self.open.session);
+        lines.extend(self.queues().iter().filter_map(Queue::describe_cut_channels));
+        lines
+    }
+
+    /// Warnings about queues that couldn't be opened.
+    pub(crate) fn unopened(&self) -> Vec<String> {
+        self.open.known.unopened(&self.open.session)
+    }
+
+    pub(crate) fn skipped(&self) -> &[crate::queue::Skipped] {
+        &self.open.known.skipped
+    }
+
+    pub fn queues(&self) -> &[Queue] {
+        &self.open.known.queues
+    }
+
+    /// The wake-up channels of the queues, which change when queues come and go.
+    pub(crate) fn channels(&self) -> watch::Receiver<Vec<String>> {
+        self.channels.subscribe()
+    }
+
+    /// From now on, details are read only for what a dashboard shows.
+    pub(crate) fn attention(&mut self) -> Attention {
+        self.attention.get_or_insert_default().clone()
+    }
+
+    /// From now on, samples have no causes of failures.
+    pub(super) fn skip_errors(&mut self) {
+        self.reads_errors = false;
+    }
+
+    /// From now on, passes go on through the finished jobs until they have read them all.
+    pub(crate) fn read_whole_past(&mut self) {
+        self.passes.activity.reads_whole_past = true;
+    }
+
+    /// For the first queue whose finished jobs are still being read.
+    pub(crate) fn past_progress(&self) -> Option<crate::sampler::reads::past::PastProgress> {
+        self.queues().iter().find_map(|queue| self.passes.activity.past_progress(queue.name()))
+    }
+
+    /// For a slow sampler, whose lists need to know where the jobs of a large table are.
+    pub(crate) fn surveys(&self) -> Surveys {
+        self.passes.surveys.clone()
+    }
+
+    fn shown(&self) -> Option<Shown> {
+        self.attention.as_ref().map(|attention| attention.shown.borrow().clone())
+    }
+
+    /// Fails with [`Error::Changed`] if a queue has come or gone, or got a channel. Call it between passes.
+    /// It asks only every few seconds.
+    async fn ensure_same_tables(&mut self) -> Result<(), Error> {
+        self.open.ensure_same_tables(false).await?;
+        if Box::pin(self.channel_watch.has_news(&self.open.session, &self.open.known.queues, &self.pacer))
+            .await?
+        {
+            Box::pin(self.open.ensure_same_queues()).await?;
+        }
+        Ok(())
+    }
+
+    /// Fails with [`Error::Changed`] if these samples went by a guess that their rows refute.
+    pub(super) async fn ensure_same_guesses(
+        &mut self,
+        samples: &[Sample],
+        sink: &dyn Sink,
+    ) -> Result<(), Error> {
+        if Box::pin(self.guesses.follow(&self.open, &self.setup, samples, sink)).await? {
+            self.open.ensure_same_tables(false).await?;
+        }
+        Ok(())
+    }
+
+    /// The queues whose rows now call for another time zone. Waits until `until` for new rows of those that look `late`.
+    pub(crate) async fn in_other_zones(
+        &self,
+        late: &[String],
+        until: Instant,
+    ) -> Result<Vec<String>, Error> {
+        let until = |queue: &Queue| {
+            if late.iter().any(|name| name == queue.name()) { until } else { Instant::now() }
+        };
+        self.open.known.in_other_zones(&self.open.session, until).await
+    }
+
+    /// Samples all queues. Fails with [`Error::Changed`] if it's time for [`Sampler::reopen`].
+    pub async fn sample(&mut self) -> Result<Vec<Sample>, Error> {
+        self.passes.number += 1;
+        let began = Instant::now();
+        let queues = self.open.known.queues.clone();
+        let has_unseen = self.shown().is_some_and(|shown| shown.queue.is_some());
+        let (mut samples, mut took) = (Vec::with_capacity(queues.len()), 0.0);
+        for (at, batch) in queues.chunks(BATCH).enumerate() {
+            let is_due = has_unseen || self.passes.number.is_multiple_of(READ_ONLY_CHECK_EVERY);
+            let read = self.read_batch(batch, Round::All { checks_access: at == 0 && is_due }).await?;
+            took += read.first().map_or(0.0, |s| s.cost.pass_ms);
+            samples.extend(read);
+        }
+        let pause = self.passes.histories.values().map(|history| history.readings.pause()).max();
+        let mut effective = self.stretch(took).max(pause.unwrap_or_default());
+        if queues.len() > BATCH {
+            // The next samples can't arrive sooner, and these must not count as stale until then.
+            effective = effective.max(began.elapsed());
+        }
+        if has_unseen {
+            let queues = u32::try_from(queues.len()).unwrap_or(u32::MAX);
+            effective = effective.max((PER_UNSEEN_QUEUE * queues).clamp(UNSEEN_EVERY.0, UNSEEN_EVERY.1));
+        }
+        self.complete(&mut samples, took, effective);
+        if self.passes.number > 1 && samples.iter().any(is_missing) {
+            self.open.ensure_same_tables(true).await?;
+        }
+        // A lasting watch checks the catalog between its passes.
+        let has_changed = self.audience == Audience::Look && self.open.has_catalog_changed().await;
+        if has_changed || self.open.catalog.is_due() {
+            Box::pin(self.open.ensure_same_queues()).await?;
+        }
+        Ok(samples)
+    }
+
+    /// Rebuilds the last hour of the queue with this name.
+    pub(crate) async fn read_last_hour(&self, name: &str) -> Option<LastHour> {
+        let queue = self.open.known.queues.iter().find(|queue| queue.name() == name)?;
+        Some(read_last_hour(&self.open.session, &self.passes.surveys.queue(queue)).await)
+    }
+
+    /// What people did in the last hour. `None` if the database has no audit table that this role may read.
+    pub(crate) async fn read_audit(&self) -> Option<Vec<Audited>> {
+        let session = &self.open.session;
+        let mut trail = AuditTrail::find(session).await.ok().filter(|trail| !trail.is_empty())?;
+        Some(trail.read_new(session).await)
+    }
+
+    async fn read_batch(&mut self, queues: &[Queue], round: Round) -> Result<Vec<Sample>, Error> {
+        read_waiting_wake_ups();
+        let shown = self.shown();
+        let has_few = self.open.known.queues.len() <= FEW_QUEUES;
+        let on_screen = shown.as_ref().and_then(|shown| shown.queue.clone());
+        let is_wanted = self.reads_errors;
+        let reads_errors =
+            |name: &str| is_wanted && (has_few || on_screen.as_ref().is_none_or(|shown| shown == name));
+        let extent = Extent {
+            audience: self.audience,
+            reads_errors: &reads_errors,
+            checks_history: round != Round::Shown,
+            first_leases: shown.as_ref().and_then(Shown::first_leases),
+            is_unseen: round != Round::Shown && shown.is_some_and(|shown| shown.queue.is_some()),
+            shared: None,
+        };
+        let site = Site {
+            session: &self.open.session,
+            known: &self.open.known,
+            setup: &self.setup,
+            pacer: &self.pacer,
+        };
+        let checks_access = round == Round::All { checks_access: true };
+        let access =
+            async { if checks_access { self.open.ensure_same_write_access().await } else { Ok(()) } };
+        let batch = self.passes.read_batch(site, queues, extent);
+        let deadline = pass_deadline(queues.len(), self.setup.sampling.probe_timeout);
+        let both = timeout(deadline, async { join!(batch, access) });
+        let (batch, access) = both.await.map_err(|_| Error::Deadline(deadline))?;
+        let Batch { samples, is_standby } = batch?;
+        self.open.ensure_same_role(is_standby)?;
+        access?;
+        if self.passes.number > WARM_UP_PASSES
+            && let Some(sample) = samples.first()
+        {
+            self.pacer.spend(
+                Read::Pass,
+                Duration::from_secs_f64(sample.cost.pass_ms / 1e3),
+                Instant::now(),
+            );
+        }
+        if let Some(attention) = &self.attention {
+            attention.note(&samples);
+        }
+        Ok(samples)
+    }
+
+    /// Fills in what only the sampler knows: the cost of the whole pass, and the state of the connection.
+    fn complete(&self, samples: &mut [Sample], took_ms: f64, effective: Duration) {
+        for sample in samples {
+            sample.cost.pass_ms = took_ms;
+            sample.cost.effective_ms = millis(effective);
+            // Workers couldn't report during the outage, so don't show them as dead yet.
+            let is_silent = |w: &WorkerRow, before| {
+                let reported = WorkerRow { connected: None, ..w.clone() };
+                !w.is_alive(sample.taken_at) && reported.is_alive(before)
+            };
+            if let Some((back, before)) = self.outage
+                && back.elapsed() < WORKERS_RETURN
+                && sample.workers.current().is_some_and(|all| all.iter().any(|w| is_silent(w, before)))
+            {
+                let text = "they may still be reconnecting".to_owned();
+                sample.workers = Reading::unknown(Trouble::Failed { sqlstate: None, text });
+            }
+        }
+    }
+
+    /// Interval to the next pass. It gets longer if the passes take more than their share of the time.
+    fn stretch(&mut self, took_ms: f64) -> Duration {
+        self.recent_ms.rotate_left(1);
+        self.recent_ms[2] = took_ms;
+        stretch_interval(self.setup.sampling.interval, self.recent_ms, &self.pacer)
+    }
+
+    /// Samples until stopped, and reconnects whenever the session is lost. `intervals` delivers the user's changes to
+    /// the sampling interval.
+    pub async fn run(
+        self,
+        sink: Arc<dyn Sink>,
+        intervals: watch::Receiver<Duration>,
+        stop: watch::Receiver<bool>,
+    ) {
+        self.announce(sink.as_ref());
+        Box::pin(self.keep_sampling(sink, intervals, stop)).await;
+    }
+
+    /// Does what [`Sampler::run`] does, for a sink that knows the server already.
+    pub(super) async fn keep_sampling(
+        mut self,
+        sink: Arc<dyn Sink>,
+        mut intervals: watch::Receiver<Duration>,
+        mut stop: watch::Receiver<bool>,
+    ) {
+        self.audience = if self.attention.is_some() { Audience::Dashboard } else { Audience::Exporter };
+        let mut backoff = Backoff::default();
+        loop {
+            let before = self.successful;
+            let error = tokio::select! {
+                biased;
+                _ = stop.wait_for(|stop| *stop) => return,
+                Err(error) = self.sample_until_lost(sink.as_ref(), &mut intervals) => error,
+            };
+            let loss = error_details(&error);
+            if !std::mem::replace(&mut self.is_lost, true) {
+                self.outage.take_if(|(back, _)| back.elapsed() >= WORKERS_RETURN);
+                sink.emit(match error {
+                    QueueError::Pg(Error::Changed(what)) => {
+                        Event::Note(Note { warn: false, text: what.to_owned() })
+                    }
+                    _ => Event::Link(Link::Down(loss.clone())),
+                });
+            }
+            if self.successful > before {
+                backoff = Backoff::default();
+                continue;
+            }
+            if pause(&mut backoff, loss, sink.as_ref(), &mut stop).await {
+                return;
+            }
+        }
+    }
+
+    /// Looks for queues again. Opens a new session, unless only they have changed.
+    pub async fn reopen(&mut self) -> Result<(), QueueError> {
+        let before = match Box::pin(self.open.refresh(&self.setup)).await? {
+            Some(before) => before,
+            None => self.replace_session().await?,
+        };
+        self.passes.follow_queues(&before.queues, &self.open.known.queues);
+        self.passes.rewinds.lag = Lag::default();
+        self.passes.rewinds.clients.forget_server();
+        self.attention.iter().for_each(Attention::forget_queues);
+        let channels = queue::channels(&self.open.known.queues);
+        if *self.channels.borrow() != channels {
+            self.channels.send_replace(channels);
+        }
+        Ok(())
+    }
+
+    /// Returns what was known before.
+    async fn replace_session(&mut self) -> Result<Known, QueueError> {
+        let mut open =
+            open_for_passes(&self.setup, &self.slots, &self.pacer, &self.open.known.queues).await?;
+        if open.session.is_guest() && open.known.read_only_default != self.open.known.read_only_default {
+            // Only a new login gets the new default.
+            open.session.hang_up().await;
+            open = open_for_passes(&self.setup, &self.slots, &self.pacer, &self.open.known.queues).await?;
+        }
+        Ok(std::mem::replace(&mut self.open, open).known)
+    }
+
+    async fn reconnect(&mut self, sink: &dyn Sink) -> Result<(), QueueError> {
+        let before = self.open.known.server.queues.clone();
+        let queues = self.open.known.queues.clone();
+        let profiles = self.open.profiles.clone();
+        self.reopen().await?;
+        // Whoever changes a profile has said so already.
+        if self.open.profiles == profiles {
+            for note in describe_new_guesses(&queues, self.queues()) {
+                sink.emit(Event::Note(note));
+            }
+        }
+        self.is_lost = false;
+        // A second disconnect soon after the first belongs to the same outage.
+        let samples = self.passes.histories.values().filter_map(|history| history.last.as_ref());
+        let last = self.outage.map(|(_, last)| last).or(samples.map(|sample| sample.taken_at).max());
+        self.outage = last.map(|last| (Instant::now(), last));
+        self.announce(sink);
+        for note in describe_changes(&before, &self.open.known.server) {
+            sink.emit(Event::Note(note));
+        }
+        Ok(())
+    }
+
+    pub(super) fn announce(&self, sink: &dyn Sink) {
+        sink.emit(Event::Link(Link::Up(Box::new(self.open.known.server.clone()))));
+        for text in self.left_out() {
+            sink.emit(Event::Note(Note { warn: true, text }));
+        }
+    }
+
+    async fn sample_until_lost(
+        &mut self,
+        sink: &dyn Sink,
+        intervals: &mut watch::Receiver<Duration>,
+    ) -> Result<Infallible, QueueError> {
+        if self.is_lost {
+            self.reconnect(sink).await?;
+        }
+        loop {
+            let began = Instant::now();
+            let (samples, pause) = match self.sample().await {
+                // Even the clock query timed out. The figures go stale, but a new session wouldn't help a busy server.
+                Err(e) if e.sqlstate() == Some(sqlstate::QUERY_CANCELED) && self.successful > 0 => {
+                    (Vec::new(), self.stretch(began.elapsed().as_secs_f64() * 1e3))
+                }
+                samples => {
+                    let samples = samples?;
+                    self.successful += 1;
+                    let pause = samples.first().map(|s| Duration::from_millis(s.cost.effective_ms));
+                    (samples, pause.unwrap_or(self.setup.sampling.interval))
+                }
+            };
+            for text in self.passes.rewinds.notes.drain(..) {
+                sink.emit(Event::Note(Note { warn: true, text }));
+            }
+            if let Some(note) = self.open.note.take() {
+                sink.emit(Event::Note(note));
+            }
+            let rhythm = Rhythm {
+                all: pause,
+                pass_took: began.elapsed(),
+                pass_ms: samples.first().map(|s| s.cost.pass_ms),
+            };
+            self.ensure_same_guesses(&samples, sink).await?;
+            let shown = self.shown().and_then(|shown| shown.queue);
+            for mut sample in samples {
+                if shown.as_ref() == Some(&sample.queue) {
+                    sample.cost.effective_ms =
+                        millis(rhythm.of_shown(self.setup.sampling.interval.max(self.pause_of_shown())));
+                }
+                sink.emit(Event::Sample(Box::new(sample)));
+            }
+            self.wait_for_pass(began, rhythm, sink, intervals).await?;
+        }
+    }
+
+    /// Waits until the next pass over all queues is due. Meanwhile, the shown queue is sampled alone.
+    async fn wait_for_pass(
+        &mut self,
+        began: Instant,
+        rhythm: Rhythm,
+        sink: &dyn Sink,
+        intervals: &mut watch::Receiver<Duration>,
+    ) -> Result<(), Error> {
+        let attention = self.attention.clone().unwrap_or_default();
+        let mut shown = attention.shown.subscribe();
+        let mut before = shown.borrow_and_update().queue.clone();
+        let due = end_on_tick(began, rhythm.all);
+        let mut pause = self.setup.sampling.interval.max(self.pause_of_shown());
+        let mut next = end_on_tick(began, pause);
+        loop {
+            self.ensure_same_tables().await?;
+            let glimpse_at = self.passes.histories.values().filter_map(|it| it.glimpses.next_at()).min();
+            let has_room = before.is_some() && next + pause / 2 <= due;
+            tokio::select! {
+                biased;
+                loss = self.open.session.wait_ended() => return Err(Error::Statement(loss)),
+                // the next pass starts at once, so that the screen shows the new interval
+                Ok(()) = intervals.changed() => {
+                    let interval = *intervals.borrow_and_update();
+                    self.setup.sampling.interval = interval.clamp(MIN_INTERVAL, MAX_INTERVAL);
+                    return Ok(());
+                }
+                Ok(()) = self.recounts.changed() => {
+                    self.passes.histories.values_mut().for_each(|history| history.readings.end_rests());
+                    sleep_until((began + BEFORE_RECOUNT).into()).await;
+                    return Ok(());
+                }
+                () = self.open.profiles_changed() => continue,
+                () = sleep_until(due.into()) => return Ok(()),
+                () = sleep_until(next.into()), if has_room => {}
+                () = sleep_until(self.open.list_again_at.into()) => continue,
+                () = sleep_until(glimpse_at.unwrap_or(due).into()), if glimpse_at.is_some() => {
+                    Box::pin(self.glimpse()).await?;
+                    continue;
+                }
+                Ok(()) = shown.changed() => {}
+            }
+            let (name, started) = (shown.borrow_and_update().queue.clone(), Instant::now());
+            // The queue that has left the screen must say that its next sample comes later, or it would seem stale.
+            let left =
+                std::mem::replace(&mut before, name.clone()).filter(|left| Some(left) != name.as_ref());
+            let is_wanted =
+                |queue: &&Queue| [&name, &left].iter().any(|it| it.as_deref() == Some(queue.name()));
+            let queues: Vec<Queue> = self.open.known.queues.iter().filter(is_wanted).cloned().collect();
+            let mut samples = self.read_shown(&queues).await?;
+            let took_ms = samples.first().map_or(0.0, |sample| sample.cost.pass_ms);
+
+            pause = stretch_interval(self.setup.sampling.interval, [took_ms; 3], &self.pacer)
+                .max(self.pause_of_shown());
+            next = end_on_tick(started, pause);
+            self.complete(&mut samples, rhythm.pass_ms.unwrap_or(took_ms), rhythm.all);
+            for mut sample in samples {
+                if name.as_ref() == Some(&sample.queue) {
+                    sample.cost.effective_ms = millis(rhythm.of_shown(pause));
+                }
+                sink.emit(Event::Sample(Box::new(sample)));
+            }
+        }
+    }
+
+    /// Reads the leases of the queues for which that's due between two passes.
+    async fn glimpse(&mut self) -> Result<(), Error> {
+        let deadline = pass_deadline(1, self.setup.sampling.probe_timeout);
+        for queue in &self.open.known.queues {
+            if let Some(history) = self.passes.histories.get_mut(queue.name())
+                && history.glimpses.next_at().is_some_and(|at| at <= Instant::now())
+            {
+                let queue = self.passes.surveys.queue(queue);
+                let read = history.glimpses.read(
+                    &self.open.session,
+                    &queue,
+                    &mut history.estimator,
+                    &self.setup.sampling,
+                    &self.pacer,
+                );
+                timeout(deadline, read).await.map_err(|_| Error::Deadline(deadline))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The shortest time between two samples of the queue on the screen.
+    fn pause_of_shown(&self) -> Duration {
+        let history = self.shown().and_then(|shown| self.passes.histories.get(&shown.queue?));
+        history.map(|history| history.readings.pause()).unwrap_or_default()
+    }
+
+    async fn read_shown(&mut self, queues: &[Queue]) -> Result<Vec<Sample>, Error> {
+        if queues.is_empty() {
+            return Ok(Vec::new());
+        }
+        self.passes.number += 1;
+        let samples = match self.read_batch(queues, Round::Shown).await {
+            Err(e) if e.sqlstate() == Some(sqlstate::QUERY_CANCELED) => Vec::new(),
+            samples => samples?,
+        };
+        if samples.iter().any(is_missing) {
+            self.open.ensure_same_tables(true).await?;
+        }
+        Ok(samples)
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Round {
+    All {
+        checks_access: bool,
+    },
+    /// Only the queue on the screen.
+    Shown,
+}
+
+/// The last pass over all queues.
+#[derive(Clone, Copy)]
+struct Rhythm {
+    /// The time from its start to that of the next.
+    all: Duration,
+    pass_took: Duration,
+    /// The server's share of that.
+    pass_ms: Option<f64>,
+}
+
+impl Rhythm {
+    /// The longest time between two samples of the shown queue, which has to wait for a pass over all.
+    fn of_shown(self, pause: Duration) -> Duration {
+        pause.max(self.pass_took).min(self.all)
+    }
+}
+
+fn millis(time: Duration) -> u64 {
+    u64::try_from(time.as_millis()).unwrap_or(u64::MAX)
+}
+
+fn is_missing(sample: &Sample) -> bool {
+    sample.counts.ready.trouble() == Some(&Trouble::Missing)
+}
+
+/// Reports the error and waits before the next attempt. Returns `true` if `stop` was requested.
+pub async fn pause(
+    backoff: &mut Backoff,
+    loss: ErrorDetails,
+    sink: &dyn Sink,
+    stop: &mut watch::Receiver<bool>,
+) -> bool {
+    let pause = backoff.next_pause();
+    sink.emit(Event::Link(Link::Retry {
+        attempt: backoff.attempts(),
+        after_ms: u64::try_from(pause.as_millis()).unwrap_or(u64::MAX),
+        loss,
+    }));
+    tokio::select! {
+        biased;
+        _ = stop.wait_for(|stop| *stop) => true,
+        () = sleep(pause) => false,
+    }
+}
+
+/// Time limit for a whole pass. It's long enough for a pass in which every statement reaches its own limit.
+fn pass_deadline(queues: usize, statement_limit: Duration) -> Duration {
+    let parts = u32::try_from(queues + 1).unwrap_or(u32::MAX);
+    statement_limit.saturating_mul(MAX_STATEMENTS.saturating_mul(parts)).saturating_add(EXTRA_TIME)
+}
+
+fn error_details(error: &QueueError) -> ErrorDetails {
+    match error {
+        // The hint may be all that says why, as with a password file that others can read.
+        QueueError::Pg(Error::Connect { loss, hint, needs_password: true, .. }) => {
+            ErrorDetails { message: format!("{}{hint}", loss.message), ..loss.clone() }
+        }
+        QueueError::Pg(e) => e.details(),
+        other => ErrorDetails::new(None, other),
+    }
+}
+
+/// Lengthens the interval to keep passes within their share. It goes by the fastest recent pass, so that a single slow
+/// pass doesn't slow down the screen, and a single fast pass restores the interval.
+fn stretch_interval(interval: Duration, recent_ms: [f64; 3], pacer: &Pacer) -> Duration {
+    let took_ms = recent_ms.into_iter().fold(f64::MAX, f64::min);
+    interval.max(pacer.pause(Read::Pass, Duration::from_secs_f64(took_ms / 1e3), Instant::now()))
+}
+
+async fn open_for_passes(
+    setup: &Setup,
+    slots: &Slots,
+    pacer: &Pacer,
+    before: &[Queue],
+) -> Result<Opened, QueueError> {
+    let mut opened = Box::pin(open(setup, slots, pacer, before, setup.sampling.interval)).await?;
+    opened.session.plan_once().await?;
+    Ok(opened)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_pass_may_reach_the_time_limit_of_every_statement() {
+        let limit = Duration::from_millis(500);
+        assert!(pass_deadline(20, limit) >= limit * (20 * 6 + 6));
+    }
+
+    #[test]
+    fn the_interval_grows_only_as_much_as_three_slow_passes_need() {
+        let second = Duration::from_secs(1);
+        for (recent_ms, interval) in [
+            ([2.0; 3], second),
+            ([40.0; 3], second),
+            ([80.0; 3], second * 2),
+            ([60_000.0; 3], MAX_INTERVAL),
+            ([8000.0, 8000.0, 3.0], second),
+            ([3.0, 8000.0, 100.0], second),
+            ([8000.0, 80.0, 8000.0], second * 2),
+        ] {
+            assert_eq!(
+                stretch_interval(second, recent_ms, &Pacer::new(&Default::default())),
+                interval,
+                "{recent_ms:?}"
+            );
+        }
+    }
+}

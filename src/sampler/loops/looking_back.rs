@@ -1,0 +1,107 @@
+//! Reads for a dashboard what happened before it opened, and what other people do meanwhile.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use tokio::join;
+
+use crate::estimate::last_hour;
+use crate::model::{Audited, Event, FEW_QUEUES, LastHour, Reading, Rebuilt, Sink, Trouble};
+use crate::postgres::{Error, Session};
+use crate::queue::{self, AuditTrail, Queue, Span};
+use crate::sampler::catalog::opened::Opened;
+use crate::sampler::pacer::{Periodic, SmallRead};
+use crate::sampler::reads::answers::reading;
+use crate::sampler::reads::readings::Surveys;
+
+/// Rows that are read from each source. The second limit is used only if the first doesn't cover the hour.
+const ROWS: [i64; 2] = [2_000, 30_000];
+/// How often a failed read of the last hour is repeated.
+const AGAIN_AFTER: Duration = Duration::from_secs(60);
+
+pub(super) struct LookingBack {
+    /// The queues whose past was asked for, and when to try again if that failed.
+    asked: HashMap<String, Option<Instant>>,
+    trail: Periodic<AuditTrail>,
+    entries: Periodic<Vec<Audited>>,
+}
+
+impl LookingBack {
+    pub(super) fn new() -> Self {
+        Self { asked: HashMap::new(), trail: Periodic::default(), entries: Periodic::default() }
+    }
+
+    /// Reads whatever is due. `shown` is the queue on the screen.
+    pub(super) async fn read(
+        &mut self,
+        open: &Opened,
+        surveys: &Surveys,
+        shown: Option<&str>,
+        sink: &dyn Sink,
+    ) {
+        let now = Instant::now();
+        for queue in &open.known.queues {
+            let is_wanted = open.known.queues.len() <= FEW_QUEUES || shown == Some(queue.name());
+            let is_due = self.asked.get(queue.name()).is_none_or(|again| again.is_some_and(|at| at <= now));
+            if is_wanted && is_due {
+                let hour = read_last_hour(&open.session, &surveys.queue(queue)).await;
+                self.asked
+                    .insert(hour.queue.clone(), (!hour.rebuilt.is_current()).then(|| now + AGAIN_AFTER));
+                sink.emit(Event::LastHour(Box::new(hour)));
+            }
+        }
+        self.read_audit(&open.session, sink).await;
+    }
+
+    async fn read_audit(&mut self, session: &Session, sink: &dyn Sink) {
+        if self.trail.value().is_none_or(AuditTrail::is_empty) && self.trail.is_due() {
+            _ = self.trail.run_small(SmallRead::AuditTables, AuditTrail::find(session)).await;
+        }
+        let Some(trail) = self.trail.value_mut().filter(|trail| !trail.is_empty()) else { return };
+        if !self.entries.is_due() {
+            return;
+        }
+        let is_first = !self.entries.has_run();
+        let read = async { Ok(trail.read_new(session).await) };
+        if let Ok(entries) = self.entries.run_small(SmallRead::AuditEntries, read).await
+            && (is_first || !entries.is_empty())
+        {
+            sink.emit(Event::Audited(std::mem::take(entries)));
+        }
+    }
+}
+
+pub(super) async fn read_last_hour(session: &Session, queue: &Queue) -> LastHour {
+    let read = Box::pin(rebuild(session, queue)).await;
+    let rebuilt = match queue::server_now(session).await {
+        Ok(now) => reading(read, now),
+        Err(e) => Reading::unknown(e.trouble()),
+    };
+    LastHour { queue: queue.name().to_owned(), rebuilt }
+}
+
+async fn rebuild(session: &Session, queue: &Queue) -> Result<Rebuilt, Error> {
+    let plan = Box::pin(queue.plan_activity(session)).await?;
+    let read = async |rows: i64| {
+        let (ends, open) =
+            join!(queue.ends(session, &plan, Span::all_of(rows), &[]), queue.open_jobs(session, rows));
+        let open = open?;
+        let rebuilt = match ends {
+            Err(why) if why.trouble().is_unasked() => {
+                Rebuilt { gap: Some(why.trouble().to_string()), ..last_hour(None, &open) }
+            }
+            ends => last_hour(ends?, &open),
+        };
+        Ok::<_, Error>((rebuilt, open.is_cut))
+    };
+    let [few, many] = ROWS;
+    let (rebuilt, are_ready_cut) = read(few).await?;
+    if !are_ready_cut && rebuilt.cut_at_s.is_none() {
+        return Ok(rebuilt);
+    }
+    match read(many).await {
+        Ok((further, _)) => Ok(further),
+        Err(e) if e.trouble() == Trouble::TimedOut => Ok(rebuilt),
+        Err(e) => Err(e),
+    }
+}

@@ -1,0 +1,139 @@
+//! Reads the queues of one database pass after pass, and remembers between the passes what it has found out. The caller
+//! brings the session: its own, or one that a fleet shares.
+
+use std::time::Instant;
+
+use crate::postgres::{Error, Session};
+use crate::queue::{BATCH, Queue};
+use crate::sampler::catalog::known::Known;
+use crate::sampler::pacer::Pacer;
+use crate::sampler::reads::activity::{ActivityWatch, Context};
+use crate::sampler::reads::ask_server::SharedFigures;
+use crate::sampler::reads::deeds::{DeedWatch, PassStart};
+use crate::sampler::reads::fast::{Batch, Histories, Pass, Rewinds, note_dead_holders, run_pass};
+use crate::sampler::reads::readings::{Audience, Surveys};
+use crate::sampler::setup::Setup;
+
+#[derive(Default)]
+pub(super) struct Passes {
+    pub histories: Histories,
+    pub surveys: Surveys,
+    pub activity: ActivityWatch,
+    pub rewinds: Rewinds,
+    pub deeds: DeedWatch,
+    /// The number of the current pass.
+    pub number: u64,
+}
+
+/// The database that a pass reads.
+#[derive(Clone, Copy)]
+pub(super) struct Site<'a> {
+    pub session: &'a Session,
+    pub known: &'a Known,
+    pub setup: &'a Setup,
+    pub pacer: &'a Pacer,
+}
+
+/// What a batch may leave out. [`Pass`] and [`Context`] explain the fields.
+#[derive(Clone, Copy)]
+pub(super) struct Extent<'a> {
+    pub audience: Audience,
+    pub reads_errors: &'a (dyn Fn(&str) -> bool + Sync),
+    pub checks_history: bool,
+    pub first_leases: Option<i64>,
+    pub is_unseen: bool,
+    pub shared: Option<&'a SharedFigures>,
+}
+
+impl Passes {
+    /// The queues were opened again. Forgets what was seen of those that are gone, or are now read in another way.
+    pub(super) fn follow_queues(&mut self, before: &[Queue], after: &[Queue]) {
+        for old in before {
+            let is_it = |new: &&Queue| {
+                new.name() == old.name() && new.profile().relation() == old.profile().relation()
+            };
+            let new = after.iter().find(is_it);
+            if new.is_some_and(|new| new.means_the_same_as(old)) {
+                continue;
+            }
+            // Another reading of a table has other counts, which aren't jobs that came or went.
+            if new.is_some_and(|new| {
+                (old.profile().is_guessed() || new.profile().is_guessed()) && new.has_times_of(old)
+            }) {
+                if let Some(history) = self.histories.get_mut(old.name()) {
+                    history.estimator.forget_counts();
+                }
+            } else {
+                self.histories.remove(old.name());
+                self.rewinds.clients.forget(old.name());
+                self.activity.forget(old.name());
+            }
+        }
+        self.surveys.forget_queues();
+        self.activity.forget_plans();
+    }
+
+    pub(super) async fn read_batch(
+        &mut self,
+        site: Site<'_>,
+        queues: &[Queue],
+        extent: Extent<'_>,
+    ) -> Result<Batch, Error> {
+        let Site { session, known, setup, pacer } = site;
+        let Setup { sampling, thresholds, limits, conninfo, .. } = setup;
+        let is_one_of_many = known.queues.len() > BATCH;
+        let pass = Pass {
+            sampling,
+            pacer,
+            thresholds,
+            limits,
+            surveys: &self.surveys,
+            audience: extent.audience,
+            reads_errors: extent.reads_errors,
+            number: self.number,
+            is_one_of_many,
+            checks_history: extent.checks_history,
+            first_leases: extent.first_leases,
+            shared: extent.shared.map(|figures| (figures, conninfo.dbname.as_str())),
+        };
+        let began = Instant::now();
+        // Boxed, because these futures are too large for the stack of a debug build.
+        let Batch { mut samples, is_standby } =
+            Box::pin(run_pass(session, queues, &mut self.histories, &mut self.rewinds, pass)).await?;
+        let context = Context {
+            session,
+            sampling,
+            pacer,
+            limits,
+            histories: &self.histories,
+            is_standby,
+            is_one_of_many,
+            is_unseen: extent.is_unseen,
+            audience: extent.audience,
+        };
+        let queues: Vec<Queue> = queues.iter().map(|queue| self.surveys.queue(queue)).collect();
+        let followed = Box::pin(self.activity.read(context, &queues, &samples)).await;
+        let first_jobs_ms = self.activity.first_jobs_took(&queues).as_secs_f64() * 1e3;
+        // After the ends, so that a release which they show is known, too.
+        if let Some(sample) = samples.first() {
+            let start = PassStart { on_server: sample.taken_at, here: began };
+            self.deeds.tell(session, &known.queues, &mut self.histories, start).await?;
+        }
+        for (sample, followed) in samples.iter_mut().zip(followed) {
+            sample.cost.pass_ms += first_jobs_ms;
+            let history = self.histories.entry(sample.queue.clone()).or_default();
+            history.estimator.follow(sample, followed, thresholds);
+            history.glimpses.plan(history.estimator.wants_glimpses(sample), sample.taken_at);
+        }
+        for (sample, queue) in samples.iter_mut().zip(&queues) {
+            if let Some(history) = self.histories.get_mut(&sample.queue) {
+                history.unserved.add_to(sample, session, pacer, queue).await;
+            }
+        }
+        note_dead_holders(&mut self.histories, &samples, thresholds);
+        for sample in &mut samples {
+            sample.evidence.read_only = known.is_read_only(sample.taken_at);
+        }
+        Ok(Batch { samples, is_standby })
+    }
+}

@@ -1,0 +1,20 @@
+//! The reads of a pass. They run on the session that a loop gives them.
+
+pub(super) mod activity;
+pub(super) mod answers;
+pub(super) mod ask_server;
+pub(super) mod clients;
+pub(super) mod deeds;
+mod ends;
+pub(super) mod fast;
+mod first_jobs;
+mod glimpses;
+pub(super) mod locks;
+pub(super) mod past;
+pub(super) mod readings;
+mod row_holders;
+mod schedules;
+pub(crate) mod server_figures;
+pub(super) mod standby;
+mod unserved;
+pub(super) mod vacuum_blockers;
