@@ -52,7 +52,7 @@ pub(in crate::sampler) struct PastReader {
     meaning: String,
     last_round: Option<LastRound>,
     slices: Periodic<Option<PastRead>>,
-    /// Why a look has ended its round early. What it has read is fresh.
+    /// Why a look has ended its round early.
     cut_short: Option<Trouble>,
     has_had_pass: bool,
     schedules: ScheduleReader,
@@ -141,7 +141,8 @@ impl PastReader {
 
     pub(in crate::sampler) fn missed(&self) -> Option<MissedRead> {
         match &self.cut_short {
-            Some(why) => MissedRead::new(Subject::OlderFinishedJobs, why, Some(0.0)),
+            Some(why @ Trouble::TimedOut) => MissedRead::new(Subject::OlderFinishedJobs, why, None),
+            Some(why) => MissedRead::new(Subject::FinishedJobs, why, None),
             None => self.slices.missed(Subject::FinishedJobs),
         }
     }
