@@ -93,9 +93,15 @@ async fn no_figure_is_exact_while_failed_jobs_may_be_tried_again() {
          update mail_queue set attempts = 3 where status = 'failed';"
     );
     assert_read(&table, "7 3 2 4").await;
-    for change in ["attempts = 1", "updated_at = run_after - interval '1 min'"] {
-        let one = "select min(id) from mail_queue where status = 'failed'";
-        let queue = read(&format!("{table} update mail_queue set {change} where id = ({one})")).await;
+    let one = "id = (select min(id) from mail_queue where status = 'failed')";
+    let due_ahead = format!("update mail_queue set updated_at = run_after - interval '1 min' where {one};");
+    // All have the table's highest count of attempts.
+    assert_read(&format!("{table} {due_ahead}"), "7 3 2 4").await;
+    for change in [
+        format!("update mail_queue set attempts = 1 where {one}"),
+        format!("{due_ahead} update mail_queue set attempts = 1 where status = 'failed'"),
+    ] {
+        let queue = read(&format!("{table} {change}")).await;
         assert_eq!(queue["other_states"]["value"]["failed"], 4, "{change}");
         for figure in ["ready", "scheduled", "failed", "oldest_ready_job_age_seconds"] {
             assert_ne!(queue[figure]["quality"], "exact", "{change}: {figure}");
