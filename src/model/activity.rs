@@ -57,7 +57,7 @@ pub struct Activity {
     /// `None` if the age of the oldest ready job says it all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub line: Option<Line>,
-    /// The failed reads that have no reading of their own here.
+    /// The reads that gave no answer, other than those of the attempts and the schedules.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missed: Vec<super::MissedRead>,
     /// Whether more jobs run than the limit for leases allows to read.

@@ -20,8 +20,12 @@ pub(crate) enum Subject {
     FinishedJobs,
     FirstJobs,
     GivenUpJobs,
+    HeldBackJobs,
     Leader,
     OlderFinishedJobs,
+    OtherStates,
+    OverdueJobs,
+    RepeatedJobs,
     Schedules,
 }
 
@@ -33,8 +37,12 @@ impl Subject {
             Self::FinishedJobs => "the finished jobs",
             Self::FirstJobs => "the first jobs in line",
             Self::GivenUpJobs => "when jobs were given up",
+            Self::HeldBackJobs => "the jobs that are held back",
             Self::Leader => "the workers' leader",
             Self::OlderFinishedJobs => "the older finished jobs",
+            Self::OtherStates => "the rows in unknown states",
+            Self::OverdueJobs => "the overdue jobs",
+            Self::RepeatedJobs => "the jobs that keep coming back",
             Self::Schedules => "the schedules",
         }
     }

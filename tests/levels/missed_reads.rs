@@ -53,8 +53,8 @@ async fn each_failed_read_is_named_by_the_verdict() {
     for case in [
         case!(b"r.first_death", "the finished jobs"),
         case!(b"f(id, due, attempts)", "the first jobs in line"),
-        case!(b"r.age_s", "repeat"),
-        case!(b"from bounds b", "attempts"),
+        case!(b"r.age_s", "coming back"),
+        case!(b"from bounds b", "jobs fail"),
     ] {
         own.execute("update jobs set run_at = now() where status = 'pending'").await;
         own.execute(&done("0 s", "0.01 s")).await;

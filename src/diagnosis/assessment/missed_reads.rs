@@ -11,7 +11,6 @@ pub(super) fn missed_reads(sample: &Sample) -> Vec<MissedRead> {
     let (activity, now) = (&sample.activity, sample.taken_at);
     let mut all = activity.missed.clone();
     all.extend(MissedRead::of_reading(Subject::Schedules, &activity.recurring, now));
-    all.extend(MissedRead::of_reading(Subject::Leader, &activity.leader, now));
     all
 }
 

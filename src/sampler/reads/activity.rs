@@ -18,7 +18,8 @@ use crate::config::Sampling;
 use crate::estimate::Followed;
 use crate::model::constants::WAITS_S;
 use crate::model::{
-    Activity, Attempts, Limits, Reading, Sample, SlowClaims, Subject, Trouble, WorkerSessions,
+    Activity, Attempts, HeldBack, Limits, MissedRead, OtherStates, Overdue, Reading, Repeats, Sample,
+    SlowClaims, Subject, Trouble, WorkerSessions,
 };
 use crate::postgres::{Error, Session, end_on_tick};
 use crate::queue::{ActivityPlan, Connected, Ends, Queue};
@@ -43,6 +44,11 @@ struct Watch {
     still: Option<(StillCounts, Instant)>,
     first_jobs: FirstJobsReader,
     last_give_up_s: Periodic<Option<f64>>,
+    held_back: Periodic<Option<HeldBack>>,
+    repeats: Periodic<Option<Repeats>>,
+    overdue: Periodic<Option<Overdue>>,
+    other_states: Periodic<Option<OtherStates>>,
+    leader: Periodic<Option<Option<String>>>,
     ends_reader: EndsReader,
     past_reader: PastReader,
     /// These two are for the next sample.
@@ -214,7 +220,9 @@ impl Watch {
         );
         // Without an answer, the jobs count as work.
         let last_give_up_s = self.last_give_up_s.keep(last_give_up_s).map_or(None, Option::take);
-        let missed = reader.missed().into_iter().chain(self.last_give_up_s.missed(Subject::GivenUpJobs));
+        let mut missed = self.last.missed.clone();
+        missed.extend(reader.missed());
+        missed.extend(self.last_give_up_s.missed(Subject::GivenUpJobs));
         self.first_jobs = reader;
         Followed {
             ways,
@@ -223,7 +231,7 @@ impl Watch {
             shares_ids: queue.profile().only_queue.is_some(),
             activity: Activity {
                 are_leases_cut: are_leases_cut(sample, context.sampling),
-                missed: missed.collect(),
+                missed,
                 ..self.last.clone()
             },
             library_workers: optional(workers, sample.taken_at),
@@ -303,11 +311,12 @@ impl Watch {
         }
         self.ends = Some(ends.map_err(|e| why_unread(&e)));
         Activity {
-            held_back: optional(held_back, at),
-            repeats: optional(repeats, at),
-            overdue: optional(overdue, at),
-            other_states: optional(other_states, at),
-            leader: optional(leader, at),
+            held_back: optional(self.held_back.keep(held_back).map(Option::take), at),
+            repeats: optional(self.repeats.keep(repeats).map(Option::take), at),
+            overdue: optional(self.overdue.keep(overdue).map(Option::take), at),
+            other_states: optional(self.other_states.keep(other_states).map(Option::take), at),
+            leader: optional(self.leader.keep(leader).map(Option::take), at),
+            missed: self.missed_parts(),
             poll: optional(poll, at),
             became_due: optional(became_due, at),
             sessions: match context.is_standby {
@@ -316,6 +325,18 @@ impl Watch {
             },
             ..Activity::default()
         }
+    }
+
+    /// The finding of a part that the plan leaves out says so itself.
+    fn missed_parts(&self) -> Vec<MissedRead> {
+        let parts = [
+            self.held_back.missed(Subject::HeldBackJobs),
+            self.repeats.missed(Subject::RepeatedJobs),
+            self.overdue.missed(Subject::OverdueJobs),
+            self.other_states.missed(Subject::OtherStates),
+            self.leader.missed(Subject::Leader),
+        ];
+        parts.into_iter().flatten().filter(|read| !read.why.is_unasked()).collect()
     }
 
     async fn read_past(
