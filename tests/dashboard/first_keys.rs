@@ -73,8 +73,10 @@ impl Scene {
 
     /// A worker that starts after the key can do the first job.
     async fn work_goes_on(&self, problem: &str, offer: &str, typed: &str) {
-        let is_free = "status = 'ready' from pgwake.jobs where id = 1 for update";
-        self.is_helped(problem, offer, typed, is_free).await;
+        let is_ready = "status = 'ready' from pgwake.jobs where id = 1";
+        self.is_helped(problem, offer, typed, is_ready).await;
+        // Only now, because a release passes over a row that's locked.
+        self.until(&format!("{is_ready} for update")).await;
         let _worker = self.worker();
         self.until(FIRST_IS_DONE).await;
     }
