@@ -40,6 +40,19 @@ impl<T> Limited<T> {
         }
     }
 
+    pub(crate) fn has(&self, is_it: impl Fn(&T) -> bool) -> bool {
+        self.items.iter().any(is_it)
+    }
+
+    pub(crate) fn items_mut(&mut self) -> &mut [T] {
+        &mut self.items
+    }
+
+    /// For items that go into another list. That one is cut if this one is.
+    pub(crate) fn hand_over_to(self, other: &mut Self) -> Vec<T> {
+        self.into_items(&mut other.is_cut)
+    }
+
     /// Sets the flag that goes with the items if some are missing. It never clears the flag.
     pub(crate) fn into_items(self, is_cut: &mut bool) -> Vec<T> {
         *is_cut |= self.is_cut;

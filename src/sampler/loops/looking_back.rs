@@ -1,7 +1,6 @@
 //! Reads for a dashboard what happened before it opened, and what other people do meanwhile.
 
 use std::collections::HashMap;
-use std::time::{Duration, Instant};
 
 use tokio::join;
 
@@ -16,19 +15,17 @@ use crate::sampler::reads::readings::Surveys;
 
 /// Rows that are read from each source. The second limit is used only if the first doesn't cover the hour.
 const ROWS: [i64; 2] = [2_000, 30_000];
-/// How often a failed read of the last hour is repeated.
-const AGAIN_AFTER: Duration = Duration::from_secs(60);
 
 pub(super) struct LookingBack {
-    /// The queues whose past was asked for, and when to try again if that failed.
-    asked: HashMap<String, Option<Instant>>,
+    /// By queue, whether its last hour was rebuilt. The event says why not.
+    last_hours: HashMap<String, Periodic<bool>>,
     trail: Periodic<AuditTrail>,
     entries: Periodic<Vec<Audited>>,
 }
 
 impl LookingBack {
     pub(super) fn new() -> Self {
-        Self { asked: HashMap::new(), trail: Periodic::default(), entries: Periodic::default() }
+        Self { last_hours: HashMap::new(), trail: Periodic::default(), entries: Periodic::default() }
     }
 
     /// Reads whatever is due. `shown` is the queue on the screen.
@@ -39,14 +36,12 @@ impl LookingBack {
         shown: Option<&str>,
         sink: &dyn Sink,
     ) {
-        let now = Instant::now();
         for queue in &open.known.queues {
             let is_wanted = open.known.queues.len() <= FEW_QUEUES || shown == Some(queue.name());
-            let is_due = self.asked.get(queue.name()).is_none_or(|again| again.is_some_and(|at| at <= now));
-            if is_wanted && is_due {
+            let is_rebuilt = self.last_hours.entry(queue.name().to_owned()).or_default();
+            if is_wanted && is_rebuilt.is_due() && is_rebuilt.value() != Some(&true) {
                 let hour = read_last_hour(&open.session, &surveys.queue(queue)).await;
-                self.asked
-                    .insert(hour.queue.clone(), (!hour.rebuilt.is_current()).then(|| now + AGAIN_AFTER));
+                _ = is_rebuilt.keep_small(SmallRead::LastHour, Ok(hour.rebuilt.is_current()));
                 sink.emit(Event::LastHour(Box::new(hour)));
             }
         }

@@ -14,11 +14,13 @@ pub(in crate::sampler) struct Periodic<T> {
     value: Option<T>,
     succeeded_at: Option<Instant>,
     trouble: Option<Trouble>,
+    /// The server's time for the last two reads, if the caller has measured it.
+    took: [Duration; 2],
 }
 
 impl<T> Default for Periodic<T> {
     fn default() -> Self {
-        Self { due: None, value: None, succeeded_at: None, trouble: None }
+        Self { due: None, value: None, succeeded_at: None, trouble: None, took: [Duration::ZERO; 2] }
     }
 }
 
@@ -29,6 +31,29 @@ impl<T> Periodic<T> {
 
     pub(in crate::sampler) fn is_due(&self) -> bool {
         self.due.is_none_or(|due| due <= Instant::now())
+    }
+
+    pub(in crate::sampler) fn due_at(&self) -> Instant {
+        self.due.unwrap_or_else(Instant::now)
+    }
+
+    pub(in crate::sampler) fn make_due(&mut self) {
+        self.due = None;
+    }
+
+    /// For a read whose pause the pacer can't know by itself.
+    pub(in crate::sampler) fn rest(&mut self, from: Instant, pause: Duration) {
+        self.due = Some(end_on_tick(from, pause));
+    }
+
+    /// For a read that shares its round trip with others, and whose caller charges them all.
+    pub(in crate::sampler) fn note_time(&mut self, took: Duration) {
+        self.took = [self.took[1], took];
+    }
+
+    /// One slow read may have planned its statements, or waited for a busy processor. So it's the quicker of the last two.
+    pub(in crate::sampler) fn usual_time(&self) -> Duration {
+        self.took[0].min(self.took[1])
     }
 
     pub(in crate::sampler) fn has_run(&self) -> bool {
@@ -44,8 +69,19 @@ impl<T> Periodic<T> {
     ) -> Result<&mut T, Error> {
         let began = Instant::now();
         let answer = read.await;
+        self.keep_timed(pacer, kind, began.elapsed(), answer)
+    }
+
+    /// The same for a read that has run already, and `took` the server this long.
+    pub(in crate::sampler) fn keep_timed(
+        &mut self,
+        pacer: &Pacer,
+        kind: Read,
+        took: Duration,
+        answer: Result<T, Error>,
+    ) -> Result<&mut T, Error> {
         let ended = Instant::now();
-        let mut due = pacer.next_after(kind, ended - began, ended);
+        let mut due = pacer.next_after(kind, took, ended);
         if answer.is_err() {
             due = due.max(ended + kind.pause_after_error());
         }
@@ -59,17 +95,48 @@ impl<T> Periodic<T> {
         kind: SmallRead,
         read: impl Future<Output = Result<T, Error>>,
     ) -> Result<&mut T, Error> {
-        let answer = read.await;
-        self.due = Some(end_on_tick(Instant::now(), kind.pause(answer.is_ok())));
+        self.keep_small(kind, read.await)
+    }
+
+    /// The same for a read that has run already.
+    pub(in crate::sampler) fn keep_small(
+        &mut self,
+        kind: SmallRead,
+        answer: Result<T, Error>,
+    ) -> Result<&mut T, Error> {
+        self.rest(Instant::now(), kind.pause(answer.is_ok()));
         self.keep(answer)
     }
 
     /// Takes the answer of a read that goes out with every pass.
     pub(in crate::sampler) fn keep(&mut self, answer: Result<T, Error>) -> Result<&mut T, Error> {
         self.trouble = answer.as_ref().err().map(Error::trouble);
-        let value = answer?;
-        self.succeeded_at = Some(Instant::now());
-        Ok(self.value.insert(value))
+        Ok(self.keep_value(answer?))
+    }
+
+    /// The same for a read whose parts each have their own failure.
+    pub(in crate::sampler) fn keep_value(&mut self, value: T) -> &mut T {
+        (self.succeeded_at, self.trouble) = (Some(Instant::now()), None);
+        self.value.insert(value)
+    }
+
+    pub(in crate::sampler) fn succeeded_at(&self) -> Option<Instant> {
+        self.succeeded_at
+    }
+
+    /// Whether it has succeeded within this time.
+    pub(in crate::sampler) fn is_newer_than(&self, age: Duration) -> bool {
+        self.succeeded_at.is_some_and(|at| at.elapsed() < age)
+    }
+
+    /// Why the last read failed.
+    pub(in crate::sampler) fn trouble(&self) -> Option<&Trouble> {
+        self.trouble.as_ref()
+    }
+
+    /// The value, unless the last read has failed.
+    pub(in crate::sampler) fn current(&self) -> Option<&T> {
+        self.value.as_ref().filter(|_| self.trouble.is_none())
     }
 
     /// The last value, however old.

@@ -146,18 +146,44 @@ pub(in crate::sampler) enum SmallRead {
     /// Whether jobs can be found by their ids. A table that has grown may need an index.
     LookupPlan,
     TableSize,
+    /// The sizes of the tables whose states have no index.
+    ScanSizes,
+    /// The statements for a table whose indexes are too slow.
+    PlansWithoutIndexes,
+    /// Only after a slow read.
+    DeadPages,
+    /// Only while there are dead rows. It costs as much as all other figures together.
+    VacuumBlockers,
+    /// The history remembers what a read of older ends has found. The level may depend on one that has failed.
+    OlderEnds,
+    /// Only once, unless it fails.
+    LastHour,
+    /// The server builds the list of all its settings for it.
+    WriteAccess,
+    /// Before PostgreSQL 15, each read makes the server write a file of statistics.
+    LostConnections,
+    /// The server copies all entries of pg_stat_statements for each read.
+    StatementCounts,
+    /// The first few follow each other at once, for commands that look only briefly.
+    FirstStatementCounts,
+    /// The texts are in a file of up to several megabytes.
+    StatementTexts,
     AuditTables,
     AuditEntries,
 }
 
 impl SmallRead {
     pub(super) fn pause(self, has_succeeded: bool) -> Duration {
-        Duration::from_secs(match self {
-            Self::ActivityPlan | Self::LookupPlan if !has_succeeded => 0,
-            Self::ActivityPlan => 300,
-            Self::LookupPlan | Self::AuditTables => 60,
-            Self::TableSize => 5,
-            Self::AuditEntries => 4,
+        Duration::from_secs_f64(match self {
+            Self::ActivityPlan | Self::LookupPlan | Self::ScanSizes if !has_succeeded => 0.0,
+            Self::OlderEnds if !has_succeeded => 30.0,
+            Self::ActivityPlan | Self::OlderEnds => 300.0,
+            Self::LookupPlan | Self::AuditTables | Self::LastHour | Self::StatementTexts => 60.0,
+            Self::DeadPages => 30.0,
+            Self::LostConnections | Self::StatementCounts => 10.0,
+            Self::TableSize | Self::ScanSizes | Self::VacuumBlockers | Self::PlansWithoutIndexes => 5.0,
+            Self::AuditEntries | Self::WriteAccess => 4.0,
+            Self::FirstStatementCounts => 0.5,
         })
     }
 }

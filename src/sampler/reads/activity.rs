@@ -21,7 +21,7 @@ use crate::model::{
     Activity, Attempts, HeldBack, Limits, MissedRead, OtherStates, Overdue, Reading, Repeats, Sample,
     SlowClaims, Subject, Trouble, WorkerSessions,
 };
-use crate::postgres::{Error, Session, end_on_tick};
+use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, Connected, Ends, Queue};
 use crate::sampler::pacer::{Pacer, Periodic, Read, SmallRead};
 
@@ -36,12 +36,10 @@ struct Watch {
     plan: Periodic<ActivityPlan>,
     /// The queue whose statements the plan has.
     planned_for: Option<Queue>,
-    read_again_at: Option<Instant>,
-    /// The server's time for the last read of the whole batch.
-    took_ms: f64,
-    last: Activity,
-    /// The counts at the last read and its time, unless jobs have come or waited since.
-    still: Option<(StillCounts, Instant)>,
+    /// Its time is that of the whole batch.
+    activity: Periodic<Activity>,
+    /// The counts at the last read, unless jobs have come or waited since.
+    still: Option<StillCounts>,
     first_jobs: FirstJobsReader,
     last_give_up_s: Periodic<Option<f64>>,
     held_back: Periodic<Option<HeldBack>>,
@@ -102,7 +100,7 @@ impl ActivityWatch {
     pub(in crate::sampler) fn forget_plans(&mut self) {
         for watch in self.queues.values_mut() {
             watch.plan = Periodic::default();
-            watch.read_again_at = None;
+            watch.activity.make_due();
         }
     }
 
@@ -124,12 +122,13 @@ impl ActivityWatch {
         let now = Instant::now();
         for (watch, (queue, sample)) in watches.iter_mut().zip(queues.iter().zip(samples.iter())) {
             let has_arrivals = sample.flow.arrived.current() != Some(&0.0);
-            watch.still.take_if(|(counts, _)| has_arrivals || still_counts(queue, sample) != Some(*counts));
+            watch.still.take_if(|counts| has_arrivals || still_counts(queue, sample) != Some(*counts));
         }
         let is_due = |watch: &Watch, sample: &Sample| {
             let rests = context.is_unseen
-                && watch.still.is_some_and(|(_, at)| now - at < Read::Activity.longest_pause());
-            watch.read_again_at.is_none_or(|at| at <= now) && !rests && !context.skips(sample)
+                && watch.still.is_some()
+                && watch.activity.is_newer_than(Read::Activity.longest_pause());
+            watch.activity.is_due() && !rests && !context.skips(sample)
         };
         let due: Vec<bool> =
             watches.iter().zip(samples.iter()).map(|(w, sample)| is_due(w, sample)).collect();
@@ -141,13 +140,12 @@ impl ActivityWatch {
             let (all, took_ms) =
                 server_figures::measure(context.session, context.sampling.probe_timeout, reads).await;
             let read = kind_of_read(samples);
-            context.pacer.spend(read, Duration::from_secs_f64(took_ms / 1e3), now);
+            let took = Duration::from_secs_f64(took_ms / 1e3);
+            context.pacer.spend(read, took, now);
             for (watch, _) in watches.iter_mut().zip(&due).filter(|(_, is_due)| **is_due) {
-                // One slow read may have planned its statements, or waited for a busy processor.
-                let usual_ms = std::mem::replace(&mut watch.took_ms, took_ms).min(took_ms);
-                let usual_ms = if context.is_one_of_many { took_ms } else { usual_ms };
-                let pause = context.pacer.pause(read, Duration::from_secs_f64(usual_ms / 1e3), now);
-                watch.read_again_at = Some(end_on_tick(now, pause));
+                watch.activity.note_time(took);
+                let usual = if context.is_one_of_many { took } else { watch.activity.usual_time() };
+                watch.activity.rest(now, context.pacer.pause(read, usual, now));
             }
             all
         } else {
@@ -196,18 +194,19 @@ impl Watch {
         };
         let read = async {
             if is_due {
-                self.last = self.read(context, queue, sample).await;
+                let activity = self.read(context, queue, sample).await;
+                self.activity.keep_value(activity);
                 let is_read = matches!(self.ends, Some(Ok(_)));
-                self.still = still_counts(queue, sample).filter(|_| is_read).zip(Some(Instant::now()));
+                self.still = still_counts(queue, sample).filter(|_| is_read);
             } else if context.skips(sample) {
-                self.last = Activity::default();
+                self.activity.set_aside();
                 self.ends = Some(Ok(None));
                 self.ends_reader.restart();
             } else if let Some(plan) = self.plan.value()
-                && self.last.other_states.is_current()
+                && let Some(last) = self.activity.value_mut().filter(|last| last.other_states.is_current())
                 && history.is_some_and(|history| history.estimator.wants_other_states())
             {
-                self.last.other_states =
+                last.other_states =
                     optional(queue.other_states(context.session, plan).await, sample.taken_at);
             }
         };
@@ -220,7 +219,8 @@ impl Watch {
         );
         // Without an answer, the jobs count as work.
         let last_give_up_s = self.last_give_up_s.keep(last_give_up_s).map_or(None, Option::take);
-        let mut missed = self.last.missed.clone();
+        let last = self.activity.value().cloned().unwrap_or_default();
+        let mut missed = last.missed.clone();
         missed.extend(reader.missed());
         missed.extend(self.last_give_up_s.missed(Subject::GivenUpJobs));
         self.first_jobs = reader;
@@ -229,11 +229,7 @@ impl Watch {
             first_jobs,
             last_give_up_s,
             shares_ids: queue.profile().only_queue.is_some(),
-            activity: Activity {
-                are_leases_cut: are_leases_cut(sample, context.sampling),
-                missed,
-                ..self.last.clone()
-            },
+            activity: Activity { are_leases_cut: are_leases_cut(sample, context.sampling), missed, ..last },
             library_workers: optional(workers, sample.taken_at),
             connected: self.connected.take(),
             ends: self.ends.take(),
@@ -335,6 +331,7 @@ impl Watch {
             self.overdue.missed(Subject::OverdueJobs),
             self.other_states.missed(Subject::OtherStates),
             self.leader.missed(Subject::Leader),
+            self.ends_reader.missed(),
         ];
         parts.into_iter().flatten().filter(|read| !read.why.is_unasked()).collect()
     }

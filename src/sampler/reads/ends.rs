@@ -1,21 +1,16 @@
 //! Decides how much of the ends is read: usually only the new ones, and further back while that leaves a question open.
 
-use std::time::Duration;
-
-use tokio::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::estimate::History;
 use crate::model::constants::{FAILURES_ARE_OLD_S, FEW_FAILED, LAST_JOBS, STOPPED_AFTER_S};
-use crate::model::{JobState, Limits, Sample};
+use crate::model::{JobState, Limits, MissedRead, Sample, Subject};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, Ends, LISTED_JOBS, Queue, Span};
+use crate::sampler::pacer::{Periodic, SmallRead};
 
 /// Rows of the record of attempts. Each further read happens only if the one before leaves a question open.
 const DEPTHS: [i64; 3] = [1_000, 6_000, 30_000];
-/// The history remembers what such a read found.
-const FURTHER_EVERY: Duration = Duration::from_secs(300);
-/// One that has failed is tried again sooner, because the level may depend on it.
-const FURTHER_AFTER_ERROR: Duration = Duration::from_secs(30);
 /// An end may be committed this long after the time that it records. A later one waits for the next whole read.
 const COMMIT_S: f64 = 10.0;
 const WHOLE_EVERY: Duration = Duration::from_secs(60);
@@ -28,35 +23,37 @@ const MANY_WAITING: i64 = 20_000;
 
 #[derive(Default)]
 pub(super) struct EndsReader {
-    last: Option<LastRead>,
-    /// No further read happens before this time.
-    further_at: Option<Instant>,
+    newest: Option<Newest>,
+    /// The failed jobs at the last whole read.
+    whole: Periodic<Option<u64>>,
+    older: Periodic<()>,
     /// By the last whole read.
     failed_lately: usize,
 }
 
 #[derive(Clone, Copy)]
-struct LastRead {
-    at: Instant,
-    whole_at: Instant,
-    /// The failed jobs at that time.
-    failed: Option<u64>,
+struct Newest {
+    /// The next read goes on from here.
+    began: Instant,
     has_few_rows: bool,
-}
-
-impl LastRead {
-    /// `None` if the older ends are due, too. If failed jobs are fewer, some were retried or purged.
-    fn newer_than_s(self, failed: Option<u64>) -> Option<f64> {
-        let every = if failed == self.failed { WHOLE_EVERY } else { WHOLE_WHILE_FAILING_EVERY };
-        let is_due = self.has_few_rows || failed < self.failed || self.whole_at.elapsed() >= every;
-        (!is_due).then(|| self.at.elapsed().as_secs_f64() + COMMIT_S)
-    }
 }
 
 impl EndsReader {
     /// The history starts anew, so the next read must be whole.
     pub(super) fn restart(&mut self) {
-        self.last = None;
+        self.newest = None;
+    }
+
+    pub(super) fn missed(&self) -> Option<MissedRead> {
+        self.older.missed(Subject::OlderEnds)
+    }
+
+    /// `None` if the older ends are due, too. If failed jobs are fewer, some were retried or purged.
+    fn newer_than_s(&self, last: Newest, failed: Option<u64>) -> Option<f64> {
+        let failed_before = *self.whole.value()?;
+        let every = if failed == failed_before { WHOLE_EVERY } else { WHOLE_WHILE_FAILING_EVERY };
+        let is_due = last.has_few_rows || failed < failed_before || !self.whole.is_newer_than(every);
+        (!is_due).then(|| last.began.elapsed().as_secs_f64() + COMMIT_S)
     }
 
     /// `None` if the table says nothing about how attempts end.
@@ -94,45 +91,48 @@ impl EndsReader {
         sample: &Sample,
         limits: &[Limits],
     ) -> Result<Option<Ends>, Error> {
-        let now = Instant::now();
+        let began = Instant::now();
         let counts = &sample.counts;
         let given_up = counts.given_up.as_ref().and_then(|jobs| jobs.exact_value()).unwrap_or(&0);
         let failed = counts.failed.exact_value().map(|jobs| jobs.saturating_sub(*given_up));
-        let last = self.last.take();
-        let newer_than_s = last.and_then(|last| last.newer_than_s(failed));
+        let newer_than_s = self.newest.take().and_then(|last| self.newer_than_s(last, failed));
         let named_types = Limits::named_types(limits, queue.name());
         let span = Span { rows: DEPTHS[0], newer_than_s, waiting: waiting_jobs_to_read(sample) };
         let Some(mut read) = queue.ends(session, plan, span, &named_types).await? else {
             return Ok(None);
         };
-        let has_few_rows = read.rows < FEW_ROWS;
-        if let Some(last) = last.filter(|_| newer_than_s.is_some()) {
-            self.last = Some(LastRead { at: now, has_few_rows, ..last });
+        self.newest = Some(Newest { began, has_few_rows: read.rows < FEW_ROWS });
+        if newer_than_s.is_some() {
             return Ok(Some(read));
         }
-        if read.record.has_successes && self.further_at.is_none_or(|at| at <= now) {
+        self.whole.keep_value(failed);
+        if read.record.has_successes && self.older.is_due() {
+            self.older.set_aside();
+            let mut was_cut = false;
             for rows in further_depths(read.oldest_at.map(|at| read.now - at)) {
                 if !History::new(read.clone()).may_show_more() {
                     break;
                 }
-                // Reading further back costs little if there's nothing more, and may then be repeated.
-                if read.is_cut {
-                    self.further_at = Some(now + FURTHER_EVERY);
-                }
-                match queue
-                    .ends(session, plan, Span { rows, newer_than_s: None, ..span }, &named_types)
-                    .await
-                {
-                    Ok(further) => read = further.unwrap_or(read),
-                    Err(e) if e.is_session_lost() => return Err(e),
-                    Err(_) => {
-                        self.further_at = Some(now + FURTHER_AFTER_ERROR);
-                        break;
+                let span = Span { rows, newer_than_s: None, ..span };
+                was_cut |= read.is_cut;
+                let answer = queue.ends(session, plan, span, &named_types).await.map(|further| {
+                    if let Some(further) = further {
+                        read = further;
                     }
+                });
+                match self.older.keep_small(SmallRead::OlderEnds, answer) {
+                    Err(e) if e.is_session_lost() => {
+                        self.newest = None;
+                        self.older = Periodic::default();
+                        return Err(e);
+                    }
+                    Err(_) => break,
+                    // Reading further back costs little if there's nothing more, and may then be repeated.
+                    Ok(()) if !was_cut => self.older.make_due(),
+                    Ok(()) => {}
                 }
             }
         }
-        self.last = Some(LastRead { at: now, whole_at: now, failed, has_few_rows });
         Ok(Some(read))
     }
 }

@@ -10,7 +10,7 @@ use crate::estimate::FirstJobs;
 use crate::model::constants::{FORGOTTEN_AFTER, MOST_LEFTOVERS};
 use crate::model::{MissedRead, Sample, Subject};
 use crate::postgres::{Error, Session};
-use crate::queue::{FirstInLine, Queue};
+use crate::queue::{FirstInLine, FoundJob, Queue};
 use crate::sampler::pacer::{Periodic, SmallRead};
 
 /// One more than may be leftovers, so that the first job behind them is known.
@@ -21,6 +21,7 @@ pub(super) struct FirstJobsReader {
     /// Whether the ids have an index. It's asked once that's needed.
     can_find: Periodic<bool>,
     first: Periodic<Option<FirstJobs>>,
+    followed: Periodic<Option<HashMap<String, FoundJob>>>,
     took: Duration,
 }
 
@@ -28,6 +29,7 @@ impl FirstJobsReader {
     pub(super) fn begin_pass(&mut self) {
         self.took = Duration::ZERO;
         self.first.set_aside();
+        self.followed.set_aside();
     }
 
     /// The server's time for finding the first jobs in this pass.
@@ -36,7 +38,7 @@ impl FirstJobsReader {
     }
 
     pub(super) fn missed(&self) -> Option<MissedRead> {
-        self.first.missed(Subject::FirstJobs)
+        self.first.missed(Subject::FirstJobs).or_else(|| self.followed.missed(Subject::FirstJobs))
     }
 
     /// `None` if the jobs can't be followed in this pass.
@@ -67,13 +69,14 @@ impl FirstJobsReader {
         }
         let find = async {
             match self.can_find.value() {
-                // Without an answer, the line alone shows what has moved.
-                Some(true) => queue.find_jobs(session, ids).await.ok(),
-                Some(false) => None,
-                None => Some(HashMap::new()),
+                Some(true) => queue.find_jobs(session, ids).await.map(Some),
+                Some(false) => Ok(None),
+                None => Ok(Some(HashMap::new())),
             }
         };
         let (first, found) = join!(read_first(session, queue, sample), find);
+        // Without an answer, the line alone shows what has moved.
+        let found = self.followed.keep(found).map_or(None, Option::take);
         let Some(First { line, skips_forgotten }) = first? else { return Ok(None) };
         self.took = line.took;
         Ok(Some(FirstJobs { jobs: line.jobs, skips_forgotten, found }))

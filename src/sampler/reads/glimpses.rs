@@ -8,9 +8,10 @@ use chrono::{DateTime, Utc};
 use super::server_figures::measure;
 use crate::config::Sampling;
 use crate::estimate::{Estimator, MOST_GLIMPSED};
+use crate::model::Lease;
 use crate::postgres::Session;
 use crate::queue::Queue;
-use crate::sampler::pacer::{Pacer, Read};
+use crate::sampler::pacer::{Pacer, Periodic, Read};
 
 /// A queue gets this many reads in a period.
 const READS: u32 = 150;
@@ -20,13 +21,14 @@ const PERIOD: Duration = Duration::from_secs(300);
 pub(in crate::sampler) struct Glimpses {
     reads_left: u32,
     period_began: Option<Instant>,
-    next: Option<Next>,
+    /// `None` while no reads are wanted.
+    last_sample: Option<LastSample>,
+    leases: Periodic<Vec<Lease>>,
 }
 
 #[derive(Clone, Copy)]
-struct Next {
-    at: Instant,
-    /// The last sample, by the server's clock and by ours.
+struct LastSample {
+    /// By the server's clock and by ours.
     taken_at: DateTime<Utc>,
     arrived_at: Instant,
 }
@@ -39,15 +41,12 @@ impl Glimpses {
             self.period_began = Some(now);
             self.reads_left = READS;
         }
-        self.next = is_wanted.then_some(Next {
-            at: now + Read::Glimpse.shortest_pause(),
-            taken_at,
-            arrived_at: now,
-        });
+        self.last_sample = is_wanted.then_some(LastSample { taken_at, arrived_at: now });
+        self.leases.rest(now, Read::Glimpse.shortest_pause());
     }
 
     pub(in crate::sampler) fn next_at(&self) -> Option<Instant> {
-        if self.reads_left > 0 { self.next.map(|next| next.at) } else { None }
+        (self.reads_left > 0 && self.last_sample.is_some()).then(|| self.leases.due_at())
     }
 
     /// A read that fails is the last of its period. The next pass reports the error.
@@ -59,15 +58,14 @@ impl Glimpses {
         sampling: &Sampling,
         pacer: &Pacer,
     ) {
-        let Some(next) = &mut self.next else { return };
+        let Some(last) = self.last_sample else { return };
         let reads_left = std::mem::take(&mut self.reads_left);
         let (leases, took_ms) =
             measure(session, sampling.probe_timeout, queue.leases(session, MOST_GLIMPSED as i64)).await;
-        if let Ok(leases) = leases {
-            estimator.add_glimpse(leases, next.taken_at + next.arrived_at.elapsed());
+        let took = Duration::from_secs_f64(took_ms / 1e3);
+        if let Ok(leases) = self.leases.keep_timed(pacer, Read::Glimpse, took, leases) {
+            estimator.add_glimpse(std::mem::take(leases), last.taken_at + last.arrived_at.elapsed());
             self.reads_left = reads_left.saturating_sub(1);
-            next.at =
-                pacer.next_after(Read::Glimpse, Duration::from_secs_f64(took_ms / 1e3), Instant::now());
         }
     }
 }

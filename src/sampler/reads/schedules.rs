@@ -19,8 +19,7 @@ const ZONES_HOLD_S: i64 = 900;
 pub(super) struct ScheduleReader {
     newest: Periodic<Option<Limited<StoredSchedule>>>,
     /// What this pass has found.
-    found: Option<Result<Vec<StoredSchedule>, Trouble>>,
-    is_cut: bool,
+    found: Option<Result<Limited<StoredSchedule>, Trouble>>,
     /// The jobs that have arrived between the last read and `sampled_at`.
     arrived: f64,
     sampled_at: Option<DateTime<Utc>>,
@@ -60,11 +59,10 @@ impl ScheduleReader {
             }
         };
         match self.newest.run(pacer, Read::Schedules, read).await.map(Option::take) {
-            Ok(Some(rows)) => {
-                let mut rows = rows.into_items(&mut self.is_cut);
+            Ok(Some(mut rows)) => {
                 for known in self.last_runs.values() {
                     let was_open = matches!(known.result, Some(RunResult::Waiting | RunResult::Running));
-                    if was_open && rows.iter().all(|row| row.name != known.name) {
+                    if was_open && !rows.has(|row| row.name == known.name) {
                         rows.push(StoredSchedule { result: None, job: None, ..known.clone() });
                     }
                 }
@@ -87,18 +85,19 @@ impl ScheduleReader {
             && let Some(found) =
                 queue.schedules(session, JobRange { rows, below_id, further_ids: &[] }).await?
         {
-            let found = found.into_items(&mut self.is_cut);
             self.add(found);
         }
         Ok(())
     }
 
     /// Later calls of a pass have older runs.
-    fn add(&mut self, rows: Vec<StoredSchedule>) {
-        let Ok(found) = self.found.get_or_insert(Ok(Vec::new())) else { return };
-        for row in rows {
+    fn add(&mut self, rows: Limited<StoredSchedule>) {
+        let Ok(found) = self.found.get_or_insert(Ok(Limited::new(Vec::new(), Recurring::MOST))) else {
+            return;
+        };
+        for row in rows.hand_over_to(found) {
             if !row.is_stored {
-                if found.iter().any(|newer| newer.name == row.name) {
+                if found.has(|newer| newer.name == row.name) {
                     continue;
                 }
                 let is_followed = match self.last_runs.get(&row.name) {
@@ -121,10 +120,9 @@ impl ScheduleReader {
     ) -> Option<Result<Limited<StoredSchedule>, Trouble>> {
         let mut found = self.found.take()?;
         if let Ok(rows) = &mut found {
-            self.add_offsets(session, rows, now).await;
+            self.add_offsets(session, rows.items_mut(), now).await;
         }
-        let is_cut = std::mem::take(&mut self.is_cut);
-        Some(found.map(|rows| Limited::new(rows, Recurring::MOST).cut_if(is_cut)))
+        Some(found)
     }
 
     async fn add_offsets(&mut self, session: &Session, rows: &mut [StoredSchedule], now: DateTime<Utc>) {

@@ -2,16 +2,14 @@
 //! read that.
 
 use std::collections::VecDeque;
-use std::time::{Duration, Instant};
 
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::listeners::Gap;
 use crate::model::{LostConnections, Reading, Trouble};
 use crate::postgres::{Error, Session, column};
+use crate::sampler::pacer::{Periodic, SmallRead};
 
-/// Before PostgreSQL 15, each read makes the server write a file of statistics.
-const EVERY: Duration = Duration::from_secs(10);
 /// A session that ends adds itself to the statistics within this time.
 const COUNTED_WITHIN: TimeDelta = TimeDelta::seconds(1);
 /// Longer than a session waits for its successor.
@@ -36,7 +34,7 @@ pub(super) struct Losses {
     cuts: Vec<Gap>,
     /// The last reads, oldest first.
     rollbacks: VecDeque<Rollbacks>,
-    read_at: Option<Instant>,
+    statistics: Periodic<()>,
     /// Asking again would only fill the server's log.
     is_refused: bool,
 }
@@ -44,11 +42,11 @@ pub(super) struct Losses {
 impl Losses {
     /// Reads the figures if it's time to.
     pub(super) async fn refresh(&mut self, session: &Session) {
-        if self.is_refused || self.read_at.is_some_and(|at| at.elapsed() < EVERY) {
+        if self.is_refused || !self.statistics.is_due() {
             return;
         }
-        self.read_at = Some(Instant::now());
-        if let Err(e) = self.read(session).await {
+        let answer = self.read(session).await;
+        if let Err(e) = self.statistics.keep_small(SmallRead::LostConnections, answer) {
             self.is_refused = e.is_unsupported() || e.trouble() == Trouble::NoPrivilege;
             self.server_started = Reading::unknown(e.trouble());
             self.lost = Reading::unknown(e.trouble());

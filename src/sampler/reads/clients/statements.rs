@@ -11,14 +11,11 @@ use crate::model::{ClaimRates, Trouble};
 use crate::postgres::{Error, Fields, Param, Session, Used, column, raw_text};
 use crate::queue::profile::{ClaimForm, Profile};
 use crate::queue::{Fact, Queue};
+use crate::sampler::pacer::{Periodic, SmallRead};
 use crate::text::StatementWords;
 
-/// The server copies all its entries for each read, so reads are rare. The first few follow each other at once,
-/// for commands that look only briefly.
-const COUNT_EVERY: Duration = Duration::from_secs(10);
+/// So many reads follow each other at once.
 const QUICK_READS: u32 = 3;
-/// The texts are in a file of up to several megabytes.
-const SEARCH_EVERY: Duration = Duration::from_secs(60);
 /// Two pauses of a worker that polls once a minute.
 const KEPT_FOR: Duration = Duration::from_secs(140);
 /// A statement counts as used for this long after a call.
@@ -100,27 +97,34 @@ pub(super) struct Statements {
     by_id: HashMap<i64, Statement>,
     /// The schemas in which a shared claim may be another queue's.
     shared_schemas: BTreeSet<String>,
-    trouble: Option<Trouble>,
-    searched_at: Option<Instant>,
-    counted_at: Option<Instant>,
+    texts: Periodic<()>,
+    counts: Periodic<()>,
     reads: u32,
 }
 
 impl Statements {
     /// Reads the counters if it's time to.
     pub(super) async fn refresh(&mut self, session: &Session, queues: &[Queue]) {
-        let searches = self.searched_at.is_none_or(|at| at.elapsed() >= SEARCH_EVERY);
-        let pause = if self.reads < QUICK_READS { COUNT_EVERY / 20 } else { COUNT_EVERY };
-        let is_due = !self.by_id.is_empty() && self.counted_at.is_none_or(|at| at.elapsed() >= pause);
-        if searches || is_due {
-            self.trouble = self.read(session, searches, queues).await.err().map(|e| e.trouble());
+        let searches = self.texts.is_due();
+        if !searches && (self.by_id.is_empty() || !self.counts.is_due()) {
+            return;
         }
+        if searches {
+            _ = self.texts.keep_small(SmallRead::StatementTexts, Ok(()));
+        }
+        let answer = self.read(session, searches, queues).await;
+        let kind = if self.reads < QUICK_READS {
+            SmallRead::FirstStatementCounts
+        } else {
+            SmallRead::StatementCounts
+        };
+        // `claims_of` reports a failure.
+        _ = self.counts.keep_small(kind, answer);
     }
 
     async fn read(&mut self, session: &Session, searches: bool, queues: &[Queue]) -> Result<(), Error> {
         let mut before = std::mem::take(&mut self.by_id);
         if searches {
-            self.searched_at = Some(Instant::now());
             self.function = find_function(session).await?;
             self.shared_schemas = find_shared_schemas(session, queues).await?;
         }
@@ -133,7 +137,7 @@ impl Statements {
         let params: [Param<'_>; 3] =
             [(&searches, Type::BOOL), (&ids, Type::INT8_ARRAY), (&likes, Type::TEXT_ARRAY)];
         let rows = session.query(&sql, &params).await?;
-        let read_before = self.counted_at.replace(Instant::now());
+        let read_before = self.counts.succeeded_at();
         let seconds = read_before.map(|at| at.elapsed().as_secs_f64());
         self.reads = self.reads.saturating_add(1);
         for row in rows {
@@ -166,10 +170,10 @@ impl Statements {
         if let Some(why) = queue.lack_of(Fact::Claims) {
             return unknown(why);
         }
-        match &self.trouble {
+        match self.counts.trouble() {
             Some(Trouble::NotApplicable(why)) => return unknown(why),
             Some(trouble) => return unknown(&format!("can't read pg_stat_statements: {trouble}")),
-            None if self.searched_at.is_none() => return Err(Trouble::NotYet),
+            None if !self.counts.has_run() => return Err(Trouble::NotYet),
             None => {}
         }
         let mut by_form: BTreeMap<ClaimForm, Vec<&Statement>> = BTreeMap::new();
@@ -213,7 +217,7 @@ impl Statements {
     /// The claims that each of the last reads has added, the newest first.
     pub(super) fn recent_calls(&self, queue: &Queue) -> Result<Vec<Calls>, Trouble> {
         let (claims, has_rows) = self.claims_of(queue)?;
-        let mut read_at = self.counted_at.ok_or(Trouble::NotYet)?;
+        let mut read_at = self.counts.succeeded_at().ok_or(Trouble::NotYet)?;
         let mut gains: Vec<Gain> =
             claims.iter().flat_map(|statement| statement.gains.iter().copied()).collect();
         gains.sort_by_key(|gain| std::cmp::Reverse(gain.since));

@@ -14,6 +14,7 @@ use crate::config::Sampling;
 use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{Detail, Groups, LeaseLimits, Question, Queue, Ranges, Rows, Wanted};
+use crate::sampler::pacer::Periodic;
 
 const MOST_ATTEMPTS: u32 = 7;
 /// If states are read by one scan, each is charged at most this much for each of its jobs. The rest is the scan's own cost.
@@ -51,8 +52,8 @@ pub(super) struct Attempt {
 #[derive(Debug, Default)]
 pub(super) struct Counting {
     choosers: BTreeMap<JobState, Chooser>,
-    /// Costly states other than the ready and the running jobs are left out until then.
-    rests_until: Option<Instant>,
+    /// Costly states other than the ready and the running jobs are left out until it's due.
+    all_states: Periodic<()>,
 }
 
 /// A sample compares these with those of the sample before, so it waits for them.
@@ -62,7 +63,7 @@ fn is_leading(state: JobState) -> bool {
 
 impl Counting {
     pub(super) fn end_rest(&mut self) {
-        self.rests_until = None;
+        self.all_states.make_due();
     }
 
     pub(super) fn is_slow(&self) -> bool {
@@ -157,7 +158,7 @@ impl Counting {
         let Pauses { of_samples, of_resting } = budget.pauses(leading, resting, Instant::now());
         if has_read_resting {
             // The rest ends a little early, so that it doesn't just miss a sample.
-            self.rests_until = Some(Instant::now() + of_resting.mul_f64(0.9));
+            self.all_states.rest(Instant::now(), of_resting.mul_f64(0.9));
         }
         of_samples
     }
@@ -177,7 +178,7 @@ impl Counting {
 
     fn question(&self, terms: Terms<'_>, fallback: Option<Fallback>) -> Question {
         let Terms { queue, budget, .. } = terms;
-        let is_resting = self.rests_until.is_some_and(|until| Instant::now() < until);
+        let is_resting = !self.all_states.is_due();
         let mut question = Question {
             tells_paused: fallback.is_none() || terms.has_pauses,
             weighs_payloads: fallback.is_none(),

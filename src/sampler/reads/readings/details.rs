@@ -17,7 +17,7 @@ use crate::config::Sampling;
 use crate::model::{Reading, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{Detail, Group, Groups, Question, Queue, Ranges, Rows, Thinning};
-use crate::sampler::pacer::Read;
+use crate::sampler::pacer::{Periodic, Read};
 
 /// The part of the counts' work that one read may be. A person who waits for a command allows more time, and so more work.
 const WORK_PART: f64 = 0.3;
@@ -83,12 +83,11 @@ pub(super) struct DetailReader {
     most_rows: u64,
     /// After a timeout, `most_rows` doesn't grow until then.
     grows_from: Option<Instant>,
-    last: Option<LastRead>,
+    last: Periodic<LastRead>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct LastRead {
-    at: Instant,
     took: Duration,
     pages: f64,
     jobs: u64,
@@ -97,13 +96,18 @@ struct LastRead {
 
 impl Default for DetailReader {
     fn default() -> Self {
-        Self { details: Reading::default(), most_rows: FIRST_ROWS, grows_from: None, last: None }
+        Self {
+            details: Reading::default(),
+            most_rows: FIRST_ROWS,
+            grows_from: None,
+            last: Periodic::default(),
+        }
     }
 }
 
 impl DetailReader {
     pub(super) fn end_rest(&mut self) {
-        self.last = None;
+        self.last.set_aside();
     }
 
     pub(super) async fn follow(&mut self, of: Subject<'_>) {
@@ -114,13 +118,8 @@ impl DetailReader {
         if !self.is_due(of) {
             return;
         }
-        let mut last = LastRead {
-            at: Instant::now(),
-            took: Duration::ZERO,
-            pages: 0.0,
-            jobs: of.jobs(),
-            reads_errors: of.reads_errors,
-        };
+        let mut last =
+            LastRead { took: Duration::ZERO, pages: 0.0, jobs: of.jobs(), reads_errors: of.reads_errors };
         for round in 0..ROUNDS {
             let before = self.most_rows;
             let mut cost = Cost::default();
@@ -152,15 +151,17 @@ impl DetailReader {
             }
         }
         of.budget.pacer.spend(Read::Errors, last.took, Instant::now());
-        self.last = Some(last);
+        self.last.keep_value(last);
     }
 
     fn is_due(&self, of: Subject<'_>) -> bool {
-        let Some(last) = self.last.filter(|last| last.reads_errors == of.reads_errors) else { return true };
+        let Some(last) = self.last.value().filter(|last| last.reads_errors == of.reads_errors) else {
+            return true;
+        };
         let now = Instant::now();
-        let since = now - last.at;
+        let has_rested = |pause| !self.last.is_newer_than(pause);
         let Some(details) = self.details.current() else {
-            return since >= of.budget.pacer.pause(Read::DetailsAfterError, last.took, now);
+            return has_rested(of.budget.pacer.pause(Read::DetailsAfterError, last.took, now));
         };
         if details.count.detail != of.count.detail {
             return true;
@@ -170,7 +171,7 @@ impl DetailReader {
                 .fold((0, 0), |(jobs, version), group| (jobs + group.jobs, version + group.version))
         };
         if of.count.has_types() && version(&details.count) == version(of.count) {
-            return since >= OLDEST;
+            return has_rested(OLDEST);
         }
         // Fewer jobs cost less, so what they contradict is soon replaced.
         let shrinkage = (of.jobs() as f64 / last.jobs.max(1) as f64).min(1.0);
@@ -181,7 +182,7 @@ impl DetailReader {
             false => of.budget.pacer.pause(Read::Types, took, now),
         };
         let pages_s = last.pages * shrinkage / PAGES_PART / of.sampling.pages as f64;
-        since >= rest && since.as_secs_f64() >= pages_s
+        has_rested(rest.max(Duration::try_from_secs_f64(pages_s).unwrap_or(Duration::MAX)))
     }
 
     async fn read(&self, of: Subject<'_>, cost: &mut Cost) -> Result<Details, Error> {

@@ -12,23 +12,19 @@ use chrono::{DateTime, Utc};
 
 use super::method::{KEEPS_TIMING_OUT, RETRY_AFTER};
 use crate::model::{OldSnapshot, Trouble, VacuumBlocker};
-use crate::postgres::Session;
+use crate::postgres::{Error, Session};
 use crate::queue::{DeadPages, Extent, Groups, Mark, Question, Queue, ReadFrom, Rows};
 use crate::sampler::pacer::{Pacer, Periodic, Read, SmallRead};
 
 /// Dead pages are counted if a read takes this much longer than its jobs explain.
 const SLOW: Duration = Duration::from_millis(20);
 const ROW: Duration = Duration::from_micros(2);
-/// That count is good for this long.
-const COUNT_EVERY: Duration = Duration::from_secs(30);
 /// So many dead pages slow down the workers' claims.
 const SOME_PAGES: u64 = 1_000;
 /// So many aren't read in each pass.
 const MANY_PAGES: u64 = 5_000;
 /// If even that count times out, this many dead rows in the server's statistics are the reason.
 const MANY_ROWS: u64 = 100_000;
-/// How often the VACUUM blockers are read while there are dead rows.
-const BLOCKERS_EVERY: Duration = Duration::from_secs(5);
 /// Marks trail the first job by this much, because concurrent producers don't commit in due order.
 const SLACK: Duration = Duration::from_secs(2);
 
@@ -45,9 +41,7 @@ enum DeadRows {
 pub(in crate::sampler) struct LowMark {
     from: ReadFrom,
     dead_rows: DeadRows,
-    /// The server's time for passing them.
-    passing_took: Duration,
-    counted_at: Option<Instant>,
+    dead_pages: Periodic<DeadPages>,
     /// Passes in a row in which even a few rows timed out.
     timeouts: u32,
     /// When to read everything again.
@@ -56,8 +50,8 @@ pub(in crate::sampler) struct LowMark {
     back: Option<Duration>,
     /// Whether the last full read timed out, so that nothing is known about the jobs below the mark.
     is_mark_guessed: bool,
-    blocker: Option<VacuumBlocker>,
-    blockers_read_at: Option<Instant>,
+    /// The oldest.
+    blocker: Periodic<Option<VacuumBlocker>>,
     /// No VACUUM blocker was found, so autovacuum is only behind.
     has_no_blocker: bool,
     extent: Periodic<Extent>,
@@ -132,35 +126,42 @@ impl LowMark {
         pacer: &Pacer,
     ) {
         if found.is_full && self.needs_count(found.took) {
-            match queue.dead_pages(session).await {
-                Ok(dead) => self.note_dead_pages(dead),
-                Err(e) if e.trouble() == Trouble::TimedOut => {
-                    let extent = self.extent(session, queue).await;
-                    if extent.is_some_and(|extent| extent.dead_rows >= MANY_ROWS) {
-                        self.note_dead_pages(DeadPages { pages: MANY_PAGES, took: limit });
-                    }
-                }
-                Err(_) => self.counted_at = Some(Instant::now()),
+            let mut answer = queue.dead_pages(session).await;
+            if answer.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut)
+                && self.extent(session, queue).await.is_some_and(|extent| extent.dead_rows >= MANY_ROWS)
+            {
+                answer = Ok(DeadPages { pages: MANY_PAGES, took: limit });
             }
+            self.note_dead_pages(answer);
         }
         self.update(found, limit, pacer);
     }
 
     fn needs_count(&self, took: Option<Duration>) -> bool {
-        let is_due = self.counted_at.is_none_or(|at| at.elapsed() >= COUNT_EVERY);
         match took {
-            Some(took) => took > SLOW && is_due,
+            Some(took) => took > SLOW && self.dead_pages.is_due(),
             None => !self.is_sick(),
         }
     }
 
-    fn note_dead_pages(&mut self, dead: DeadPages) {
-        self.dead_rows = match dead.pages {
-            MANY_PAGES.. => DeadRows::Many,
-            SOME_PAGES.. => DeadRows::Some,
-            _ => DeadRows::Few,
-        };
-        (self.passing_took, self.counted_at) = (dead.took, Some(Instant::now()));
+    /// Without an answer, the reads stay as they are, and say themselves if they time out.
+    fn note_dead_pages(&mut self, answer: Result<DeadPages, Error>) {
+        if let Ok(dead) = self.dead_pages.keep_small(SmallRead::DeadPages, answer) {
+            self.dead_rows = match dead.pages {
+                MANY_PAGES.. => DeadRows::Many,
+                SOME_PAGES.. => DeadRows::Some,
+                _ => DeadRows::Few,
+            };
+        }
+    }
+
+    /// The server's time for passing the dead rows.
+    fn passing_took(&self) -> Duration {
+        self.dead_pages.value().map(|dead| dead.took).unwrap_or_default()
+    }
+
+    fn blocker(&self) -> Option<&VacuumBlocker> {
+        self.blocker.value()?.as_ref()
     }
 
     fn update(&mut self, found: &Found, limit: Duration, pacer: &Pacer) {
@@ -171,10 +172,10 @@ impl LowMark {
                 self.dead_rows = DeadRows::Few;
             }
             if self.dead_rows == DeadRows::Few {
-                self.blocker = None;
+                self.blocker.set_aside();
             }
             let now = Instant::now();
-            let pause = pacer.pause(Read::PastDeadRows, took.max(self.passing_took), now);
+            let pause = pacer.pause(Read::PastDeadRows, took.max(self.passing_took()), now);
             self.full_at = self.is_sick().then_some(now + pause);
             self.is_mark_guessed = found.took.is_none();
             self.back = self.is_mark_guessed.then_some(SLACK);
@@ -193,10 +194,9 @@ impl LowMark {
         self.from = ReadFrom { ready: mark(found.first_ready), leases: mark(found.first_lease) };
     }
 
-    /// Whether to query the VACUUM blockers again. That query costs as much as all other figures together.
+    /// Whether to query the VACUUM blockers again.
     pub(in crate::sampler) fn needs_blockers(&self) -> bool {
-        let is_due = self.blockers_read_at.is_none_or(|at| at.elapsed() >= BLOCKERS_EVERY);
-        self.dead_rows != DeadRows::Few && is_due
+        self.dead_rows != DeadRows::Few && self.blocker.is_due()
     }
 
     /// Stores the oldest VACUUM blocker. If it's no longer the previous blocker, the next pass is a full read.
@@ -204,17 +204,17 @@ impl LowMark {
         let is_same = |blocker: &VacuumBlocker| {
             oldest.is_some_and(|o| (o.pid, &o.name) == (blocker.pid, &blocker.name))
         };
-        if self.blocker.as_ref().is_some_and(|blocker| !is_same(blocker)) {
-            (self.full_at, self.counted_at) = (None, None);
+        if self.blocker().is_some_and(|blocker| !is_same(blocker)) {
+            self.full_at = None;
+            self.dead_pages.make_due();
         }
         self.has_no_blocker = oldest.is_none();
-        self.blocker = oldest.cloned();
-        self.blockers_read_at = Some(Instant::now());
+        _ = self.blocker.keep_small(SmallRead::VacuumBlockers, Ok(oldest.cloned()));
     }
 
     pub(in crate::sampler) fn old_snapshot(&self) -> Option<OldSnapshot> {
-        let blocker = self.blocker.clone().filter(|_| self.dead_rows != DeadRows::Few)?;
-        Some(OldSnapshot { blocker, read_ms: self.passing_took.as_secs_f64() * 1e3 })
+        let blocker = self.blocker().cloned().filter(|_| self.dead_rows != DeadRows::Few)?;
+        Some(OldSnapshot { blocker, read_ms: self.passing_took().as_secs_f64() * 1e3 })
     }
 }
 
@@ -227,7 +227,7 @@ mod tests {
         let (mut mark, took) = (LowMark::default(), Duration::from_millis(took_ms));
         for _ in 0..3 {
             if mark.needs_count(Some(took)) {
-                mark.note_dead_pages(DeadPages { pages: dead_pages, took });
+                mark.note_dead_pages(Ok(DeadPages { pages: dead_pages, took }));
             }
             let now = DateTime::UNIX_EPOCH;
             let found =

@@ -21,6 +21,7 @@ use crate::config::Sampling;
 use crate::model::{ByType, JobGroups, JobState, Limits, Pause, Quality, Reading, Trouble, as_age};
 use crate::postgres::{Error, Session};
 use crate::queue::{Groups, LeaseLimits, Part, Places, Question, Queue, Rows, SUBCOUNTS};
+use crate::sampler::pacer::{Periodic, SmallRead};
 use crate::sampler::reads::answers::reading;
 
 /// A pass looks for locked jobs on this many pages.
@@ -66,7 +67,7 @@ pub(in crate::sampler) struct Readings {
     states: BTreeMap<JobState, State>,
     pub low_mark: LowMark,
     /// The queue to read while its indexes are too slow.
-    without_indexes: Option<Queue>,
+    without_indexes: Periodic<Queue>,
     survey: Survey,
     /// Of the states that are estimated.
     whereabouts: BTreeMap<JobState, Whereabouts>,
@@ -103,11 +104,12 @@ impl Readings {
     pub(in crate::sampler) fn queue_to_ask(&mut self, opened: &Queue) -> Queue {
         if self.opened.replace(opened.clone()).is_none_or(|before| !before.is_copy_of(opened)) {
             (self.counting, self.sizes) = (Counting::default(), TableSizes::default());
-            (self.states, self.places, self.without_indexes) = (BTreeMap::new(), Places::new(), None);
+            (self.states, self.places) = (BTreeMap::new(), Places::new());
+            self.without_indexes = Periodic::default();
         }
         let mut places = self.places.clone();
         places.entry(JobState::Ready).and_modify(|ready| ready.pages.truncate(LOCK_CHECK_PAGES));
-        match &self.without_indexes {
+        match self.without_indexes.value() {
             Some(queue) if self.low_mark.avoids_indexes(opened) && self.low_mark.is_resting() => {
                 queue.with_places(places)
             }
@@ -198,7 +200,7 @@ impl Readings {
         let mut reader = queue.reading_from(Default::default());
         let avoids_indexes =
             self.opened.as_ref().is_some_and(|opened| self.low_mark.avoids_indexes(opened));
-        if let Some(without_indexes) = self.without_indexes.as_ref().filter(|_| avoids_indexes) {
+        if let Some(without_indexes) = self.without_indexes.value().filter(|_| avoids_indexes) {
             reader = without_indexes.clone();
             if answer.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut) {
                 estimated =
@@ -450,14 +452,17 @@ impl Readings {
             .follow(session, queue, &found, context.sampling.probe_timeout, &context.budget.pacer)
             .await;
         if self.low_mark.avoids_indexes(queue)
-            && self.without_indexes.is_none()
+            && self.without_indexes.value().is_none()
+            && self.without_indexes.is_due()
             && self
                 .low_mark
                 .extent(session, queue)
                 .await
                 .is_some_and(|extent| extent.all_pages >= SMALL_TABLE)
         {
-            self.without_indexes = Box::pin(queue.without_indexes(session)).await.ok();
+            // Until it has succeeded, the counts say that they time out.
+            let plans = Box::pin(queue.without_indexes(session));
+            _ = self.without_indexes.run_small(SmallRead::PlansWithoutIndexes, plans).await;
         }
     }
 

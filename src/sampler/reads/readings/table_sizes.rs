@@ -1,7 +1,6 @@
 //! Makes the first choice for states without an index: whether their tables are small enough to read in each pass.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::{Duration, Instant};
 
 use super::budget::Budget;
 use super::work;
@@ -9,8 +8,8 @@ use crate::config::Sampling;
 use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{Extent, Queue, Scan};
+use crate::sampler::pacer::{Periodic, SmallRead};
 
-const READ_EVERY: Duration = Duration::from_secs(5);
 /// A table is read whole only if it has no more pages than a survey may read in this many seconds.
 const SURVEY_S: u64 = 60;
 /// A table with so many dead rows is in trouble, and mustn't be read more than necessary.
@@ -24,21 +23,24 @@ fn is_bloated(extent: &Extent) -> bool {
 pub(super) struct TableSizes {
     /// For each state without an index, once that's known.
     scans: Option<BTreeMap<JobState, Vec<Scan>>>,
-    /// Those of them whose tables are small enough.
-    read_whole: BTreeSet<JobState>,
+    small: Periodic<SmallTables>,
+}
+
+#[derive(Debug, Default)]
+struct SmallTables {
+    states: BTreeSet<JobState>,
     pages: u64,
-    read_at: Option<Instant>,
 }
 
 impl TableSizes {
     /// Whether each pass may read the whole table of a state that has no index.
     pub(super) fn is_read_whole(&self, state: JobState) -> bool {
-        self.read_whole.contains(&state)
+        self.small.value().is_some_and(|small| small.states.contains(&state))
     }
 
     /// Of the largest table that's read whole.
     pub(super) fn pages(&self) -> u64 {
-        self.pages
+        self.small.value().map_or(0, |small| small.pages)
     }
 
     /// Returns whether it has asked the server.
@@ -49,9 +51,21 @@ impl TableSizes {
         sampling: &Sampling,
         budget: &Budget,
     ) -> Result<bool, Error> {
-        if !queue.needs_places() || self.read_at.is_some_and(|at| at.elapsed() < READ_EVERY) {
+        if !queue.needs_places() || !self.small.is_due() {
             return Ok(false);
         }
+        let answer = self.read(session, queue, sampling, budget).await;
+        self.small.keep_small(SmallRead::ScanSizes, answer)?;
+        Ok(true)
+    }
+
+    async fn read(
+        &mut self,
+        session: &Session,
+        queue: &Queue,
+        sampling: &Sampling,
+        budget: &Budget,
+    ) -> Result<SmallTables, Error> {
         if self.scans.is_none() {
             let mut scans = BTreeMap::new();
             for state in JobState::OPEN_OR_FAILED.into_iter().filter(|state| queue.is_placed(*state)) {
@@ -60,7 +74,7 @@ impl TableSizes {
             self.scans = Some(scans);
         }
         let mut extents: Vec<(&Scan, Option<Extent>)> = Vec::new();
-        let (mut read_whole, mut pages) = (BTreeSet::new(), 0);
+        let mut small = SmallTables::default();
         for (state, scans) in self.scans.iter().flatten() {
             let mut own = Vec::new();
             for scan in scans {
@@ -74,12 +88,11 @@ impl TableSizes {
             let may_be_read =
                 all_pages <= sampling.pages.unsigned_abs() * SURVEY_S && !own.iter().any(is_bloated);
             if may_be_read && own.iter().map(work::of_scan).sum::<u64>() <= budget.work {
-                read_whole.insert(*state);
-                pages = own.iter().map(|extent| extent.pages).fold(pages, u64::max);
+                small.states.insert(*state);
+                small.pages = own.iter().map(|extent| extent.pages).fold(small.pages, u64::max);
             }
         }
-        (self.read_whole, self.pages, self.read_at) = (read_whole, pages, Some(Instant::now()));
-        Ok(true)
+        Ok(small)
     }
 }
 
