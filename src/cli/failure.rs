@@ -82,7 +82,7 @@ impl Failure {
 
     /// The same for a command that only watches.
     pub(super) fn of_watching(error: QueueError, setup: &Setup) -> Self {
-        let is_misfit = error.lacks_column() && setup.profiles.iter().all(|profile| profile.optional);
+        let is_misfit = error.is_misfit_among(&setup.profiles);
         let mut failure = Self::of_opening(error, &setup.conninfo);
         if is_misfit {
             failure.may_guess = true;

@@ -8,7 +8,7 @@ use crate::postgres::{Conninfo, Error, Purpose, Session, Slots};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Candidates, Draft, Queue};
 use crate::sampler::Setup;
-use crate::sampler::unknown_tables::find_tables;
+use crate::sampler::unknown_tables::{Guessed, find_tables, guess_tables};
 use crate::text::{clean, did_you_mean, quote_shell};
 
 /// Number of tables that get a line of their own.
@@ -50,10 +50,8 @@ pub(super) async fn add_guesses(
     }
     let is_misfit = failure.no_queue_in.is_none();
     let session = self::connect(&setup.conninfo, setup.sampling.probe_timeout).await?;
-    let found = find_tables(&session, &[], &setup.profiles).await?;
-    let is_wanted = |draft: &&Draft| connect.queue.as_ref().is_none_or(|name| name == draft.name());
-    let guessed = found.sure().filter(is_wanted).map(|draft| Profile { optional: true, ..draft.profile() });
-    let guessed: Vec<Profile> = guessed.collect();
+    let Guessed { profiles: guessed, tables: found } =
+        guess_tables(&session, &[], &setup.profiles, connect.queue.as_deref()).await?;
     if guessed.is_empty() {
         return Err(if is_misfit {
             failure

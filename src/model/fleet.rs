@@ -5,7 +5,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{Backlog, Sample, Server};
+use super::{Backlog, Note, Sample, Server};
 
 /// A database of a fleet, or a server whose databases are listed.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -75,7 +75,7 @@ pub struct Visit {
     pub backlogs: Vec<Backlog>,
     /// Why some queues aren't read.
     pub left_out: Vec<String>,
-    /// Whether jobs have begun to wait, so that a second look follows soon.
+    /// Whether jobs have begun to wait, or a table has a new guess, so that a second look follows soon.
     pub looks_again: bool,
 }
 
@@ -97,6 +97,8 @@ pub enum FleetEvent {
     Read(Box<Visit>),
     NoQueue,
     Failed(Outage),
+    /// News about its queues, such as a new guess.
+    Note(Note),
 }
 
 /// Receives the events of a fleet, each with the name of its member. It must not wait.

@@ -32,6 +32,9 @@ impl FleetSink for State {
         {
             outage.retry_in = None;
         }
+        if let (FleetEvent::Note(note), Purpose::Metrics) = (&event, self.purpose) {
+            print_err(format_args!("pgwake: {name}: {}", note.text));
+        }
         let mut fleet = self.fleet.lock();
         let before = fleet.database(name).and_then(Database::failure).map(str::to_owned);
         fleet.add(name, event, self.mono());

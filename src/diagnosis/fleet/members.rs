@@ -30,6 +30,7 @@ pub struct Fleet {
     databases: BTreeMap<String, Database>,
     servers: Servers,
     pub(crate) pattern: Option<GivenPattern>,
+    news: Option<String>,
 }
 
 #[derive(Debug)]
@@ -76,6 +77,8 @@ pub struct FleetView {
     pub(crate) closed: usize,
     /// The closed ones that have a row, because they were watched before.
     pub(crate) closed_with_row: usize,
+    /// The last note of any member.
+    pub(crate) news: Option<String>,
 }
 
 impl Fleet {
@@ -88,6 +91,7 @@ impl Fleet {
             databases: BTreeMap::new(),
             servers: Servers::default(),
             pattern: None,
+            news: None,
         }
     }
 
@@ -107,6 +111,7 @@ impl Fleet {
                     self.servers.note_start(name, database.server_started.replace(started), started);
                 }
             }
+            FleetEvent::Note(note) => self.news = Some(format!("{name} / {}", note.text)),
             event => {
                 if let Some(database) = self.databases.get_mut(name) {
                     database.add(event, mono);
@@ -197,6 +202,7 @@ impl Fleet {
         let count = |is_it: fn(&Database) -> bool| self.databases().filter(|it| is_it(it)).count();
         FleetView {
             title: self.title.clone(),
+            news: self.news.clone(),
             queues: rows.iter().filter(|row| row.kind == RowKind::Queue).count(),
             rows,
             databases: count(Database::is_counted),
@@ -264,7 +270,10 @@ impl Database {
                 self.rows.clear();
             }
             FleetEvent::Listed(unlisted) => self.unlisted = unlisted,
-            FleetEvent::Joined(_) | FleetEvent::Left | FleetEvent::ServerStarted(_) => {}
+            FleetEvent::Joined(_)
+            | FleetEvent::Left
+            | FleetEvent::ServerStarted(_)
+            | FleetEvent::Note(_) => {}
         }
         (self.down, self.answered_at) = (None, Some(mono));
     }

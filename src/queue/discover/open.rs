@@ -45,6 +45,11 @@ impl QueueError {
     pub(crate) fn lacks_column(&self) -> bool {
         matches!(self, Self::Problem { problem: Problem::NoColumn { .. }, .. })
     }
+
+    /// Whether that's so, and the user has named none of these profiles.
+    pub(crate) fn is_misfit_among(&self, profiles: &[Profile]) -> bool {
+        self.lacks_column() && profiles.iter().all(|profile| profile.optional)
+    }
 }
 
 /// Reason why a profile doesn't fit a database. Names are quoted and cleaned.

@@ -17,9 +17,11 @@ use crate::sampler::setup::Setup;
 pub(in crate::sampler) struct Known {
     pub server: Server,
     pub queues: Vec<Queue>,
-    pub read_only_default: Option<ReadOnlyDefault>,
+    pub read_only_default: Result<ReadOnlyDefault, Trouble>,
     /// The catalog just before the search. `None` if it couldn't be read, or if the search should be repeated.
     pub stamp: Option<CatalogStamp>,
+    /// Whether the search has met a lock.
+    pub(super) is_provisional: bool,
     pub skipped: Vec<Skipped>,
     release_warnings: Vec<String>,
 }
@@ -45,37 +47,28 @@ pub(in crate::sampler) async fn limit_search(session: &Session, probe: Duration)
 }
 
 impl Known {
-    /// Leaves the session ready for passes. `before` are the queues that were open until now.
-    pub(in crate::sampler) async fn find(
+    /// `before` are the queues that were open until now.
+    pub(super) async fn find(
         session: &Session,
         setup: &Setup,
         profiles: &[Profile],
         before: &[Queue],
     ) -> Result<Self, QueueError> {
-        // In this order: the limits hold for all, and the stamp is older than the listing.
-        let (limited, server, read_only_default, stamp, found, release_warnings) = join!(
+        let (server, read_only_default, found, release_warnings) = join!(
             biased;
-            limit_search(session, setup.sampling.probe_timeout),
             server_figures::server(session),
             server_figures::read_only_default(session),
-            CatalogStamp::read(session),
             Box::pin(queue::find_queues(session, profiles, before)),
             Box::pin(queue::release_warnings(session, profiles)),
         );
-        let ((version, _, in_recovery), read_only_default) = (server?, read_only_default.ok());
-        limited?;
-        let found = found?;
-        let stamp = if found.is_provisional { None } else { stamp.ok() };
-        let Found { queues, skipped, unlisted, .. } = found;
-        if queues.is_empty() {
-            return Err(QueueError::NoQueue(crate::text::clean(&setup.conninfo.dbname)));
-        }
-        limit_passes(session, setup.sampling.probe_timeout).await?;
+        let (version, _, in_recovery) = server?;
+        let read_only_default = read_only_default.map_err(|e| e.trouble());
+        let Found { queues, skipped, unlisted, is_provisional, .. } = found?;
         let read_only = setup.read_only.clone().or_else(|| {
             if in_recovery {
                 return Some("this server is a standby".to_owned());
             }
-            if read_only_default.as_ref().is_some_and(ReadOnlyDefault::is_on) {
+            if read_only_default.as_ref().is_ok_and(ReadOnlyDefault::is_on) {
                 return Some("default_transaction_read_only is on".to_owned());
             }
             // actions are off only if they are off for every queue
@@ -97,15 +90,29 @@ impl Known {
             unread: Vec::new(),
             why_unencrypted: session.privacy().why_fell_back.clone(),
         };
-        let mut known =
-            Self { server, queues, read_only_default, stamp, skipped: Vec::new(), release_warnings };
+        let mut known = Self {
+            server,
+            queues,
+            read_only_default,
+            stamp: None,
+            is_provisional,
+            skipped: Vec::new(),
+            release_warnings,
+        };
         for queue in skipped {
             known.add_skipped(queue);
         }
         Ok(known)
     }
 
-    pub(in crate::sampler) fn add_skipped(&mut self, queue: Skipped) {
+    pub(in crate::sampler) fn ensure_any_queue(&self, setup: &Setup) -> Result<(), QueueError> {
+        if self.queues.is_empty() {
+            return Err(QueueError::NoQueue(crate::text::clean(&setup.conninfo.dbname)));
+        }
+        Ok(())
+    }
+
+    pub(super) fn add_skipped(&mut self, queue: Skipped) {
         let unread = queue.unread();
         if unread.is_denied {
             self.server.denied.push(unread.name.clone());
@@ -151,11 +158,11 @@ impl Known {
     pub(in crate::sampler) fn is_read_only(&self, at: DateTime<Utc>) -> Reading<bool> {
         match &self.read_only_default {
             _ if self.server.role == Role::Standby => Reading::unknown(standby::only_primary_knows()),
-            Some(default) if default.is_only_for_this_role() => Reading::unknown(Trouble::NotApplicable(
+            Ok(default) if default.is_only_for_this_role() => Reading::unknown(Trouble::NotApplicable(
                 "this role is set to read-only, and others may not be".to_owned(),
             )),
-            Some(default) => Reading::exact(default.is_on(), at),
-            None => Reading::default(),
+            Ok(default) => Reading::exact(default.is_on(), at),
+            Err(why) => Reading::unknown(why.clone()),
         }
     }
 }

@@ -2,11 +2,11 @@
 
 use tokio::sync::watch;
 
+use super::follower::Catalog;
 use super::guess_watch::{GuessWatch, Suspect};
 use super::known::{limit_passes, limit_search};
-use super::opened::Opened;
-use crate::model::{Event, Note, Sample, Sink};
-use crate::postgres::Error;
+use crate::model::{Note, Sample};
+use crate::postgres::{Error, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{Queue, Revision};
 use crate::sampler::setup::Setup;
@@ -22,18 +22,18 @@ impl NewGuesses {
     /// Returns whether it has replaced a guess, so that these samples are out of date.
     pub(in crate::sampler) async fn follow(
         &mut self,
-        open: &Opened,
+        session: &Session,
+        catalog: &mut Catalog,
         setup: &Setup,
         samples: &[Sample],
-        sink: &dyn Sink,
     ) -> Result<bool, Error> {
         let mut has_replaced = false;
-        for Suspect { queue, seen } in self.watch.suspects(&open.known.queues, samples) {
+        for Suspect { queue, seen } in self.watch.suspects(&catalog.known.queues, samples) {
             let is_its_guess = |profile: &&Profile| profile.name == queue.name() && profile.is_guessed();
-            let Some(given) = open.profiles.iter().find(is_its_guess) else { continue };
-            limit_search(&open.session, setup.sampling.probe_timeout).await?;
-            let found = Box::pin(Revision::find(&open.session, given, queue.profile(), &seen)).await;
-            limit_passes(&open.session, setup.sampling.probe_timeout).await?;
+            let Some(given) = catalog.searcher.profiles.iter().find(is_its_guess) else { continue };
+            limit_search(session, setup.sampling.probe_timeout).await?;
+            let found = Box::pin(Revision::find(session, given, queue.profile(), &seen)).await;
+            limit_passes(session, setup.sampling.probe_timeout).await?;
             let note = match found {
                 Ok(None) => continue,
                 Ok(Some(Revision { profile, news })) => {
@@ -50,7 +50,7 @@ impl NewGuesses {
                     text: format!("{}: can't check the guess against new rows: {error}", queue.name()),
                 },
             };
-            sink.emit(Event::Note(note));
+            catalog.notes.push(note);
         }
         Ok(has_replaced)
     }
@@ -66,7 +66,7 @@ impl NewGuesses {
 }
 
 /// A table that was only named is also guessed again whenever it's opened, as after a change of the catalog.
-pub(in crate::sampler) fn describe_new_guesses(before: &[Queue], after: &[Queue]) -> Vec<Note> {
+pub(super) fn describe_new_guesses(before: &[Queue], after: &[Queue]) -> Vec<Note> {
     let mut notes = Vec::new();
     for new in after {
         if let Some(old) = before.iter().find(|old| old.name() == new.name())

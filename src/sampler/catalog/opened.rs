@@ -1,69 +1,90 @@
-//! A sampler's session and its queues, and the checks that say when to open them again.
+//! A sampler's own session and its catalog. Opening the queues again disturbs such a watch, so it first checks that a
+//! search finds something else.
 
 use std::time::{Duration, Instant};
 
-use tokio::join;
-use tokio::sync::watch;
-
-use super::catalog_watch::CatalogWatch;
-use super::known::{Known, limit_passes, limit_search};
+use super::follower::Catalog;
+use super::known::{Known, limit_passes};
+use super::queue_changes::{TIMES_CHANGED, find_change};
+use super::search::Searcher;
 use crate::model::{Note, Role};
 use crate::postgres::{Error, Purpose, Session, Slots};
-use crate::queue::profile::Profile;
-use crate::queue::{self, CatalogStamp, Found, Queue, QueueError};
-use crate::sampler::pacer::{Pacer, Read};
-use crate::sampler::reads::server_figures;
+use crate::queue::{CatalogStamp, Queue, QueueError};
+use crate::sampler::pacer::{Pacer, Periodic, Read, SmallRead};
+use crate::sampler::reads::server_figures::{self, ReadOnlyDefault};
 use crate::sampler::setup::Setup;
 
-const QUEUES_CHANGED: &str = "the list of queues has changed";
-const TIMES_CHANGED: &str = "the rows show how the table keeps its times";
-
-/// An open session, the server's details, and the queues that were found.
 pub(in crate::sampler) struct Opened {
     pub(in crate::sampler) session: Session,
-    pub(in crate::sampler) known: Known,
-    pub(in crate::sampler) catalog: CatalogWatch,
-    /// The profiles that the queues were opened with.
-    pub(in crate::sampler) profiles: Vec<Profile>,
-    live_profiles: Option<watch::Receiver<Vec<Profile>>>,
-    probe_timeout: Duration,
+    pub(in crate::sampler) catalog: Catalog,
     pacer: Pacer,
-    pub(in crate::sampler) list_again_at: Instant,
     /// Whether only the queues have changed, so that the session can stay.
     are_queues_outdated: bool,
     /// Why the last search for queues failed.
     search_failure: Option<String>,
-    /// News about the search that nobody was told yet.
-    pub(in crate::sampler) note: Option<Note>,
+}
+
+/// Notices when default_transaction_read_only changes.
+#[derive(Default)]
+pub(in crate::sampler) struct WriteAccess(Periodic<ReadOnlyDefault>);
+
+impl WriteAccess {
+    /// Asks only every few seconds.
+    pub(in crate::sampler) async fn ensure_same(&mut self, open: &Opened) -> Result<(), Error> {
+        if !self.0.is_due() {
+            return Ok(());
+        }
+        let read = server_figures::read_only_default(&open.session);
+        match (self.0.run_small(SmallRead::WriteAccess, read).await, &open.known().read_only_default) {
+            (Err(e), _) if e.is_session_lost() => Err(e),
+            (Ok(now), Ok(before)) if now != before => {
+                Err(Error::Changed("default_transaction_read_only has changed, so pgwake connects again"))
+            }
+            _ => Ok(()),
+        }
+    }
 }
 
 impl Opened {
+    pub(in crate::sampler) fn known(&self) -> &Known {
+        &self.catalog.known
+    }
+
+    pub(in crate::sampler) fn next_check_at(&self) -> Instant {
+        self.catalog.searcher.stamp.due_at()
+    }
+
     /// Fails if a change of the catalog matters to the queues, or if their rows call for another time zone. Checks only
     /// every few seconds, unless `at_once`.
-    pub(in crate::sampler) async fn ensure_same_tables(&mut self, at_once: bool) -> Result<(), Error> {
-        if self.live_profiles.as_ref().is_some_and(|live| live.has_changed().unwrap_or(false)) {
+    pub(in crate::sampler) async fn ensure_same_tables(
+        &mut self,
+        setup: &Setup,
+        at_once: bool,
+    ) -> Result<(), Error> {
+        if self.catalog.searcher.has_new_profiles() {
             return Err(self.outdate("a profile has changed"));
         }
-        let began = Instant::now();
-        if began < self.list_again_at && !at_once {
+        if !self.catalog.searcher.stamp.is_due() && !at_once {
             return Ok(());
         }
-        let stamp = CatalogStamp::read(&self.session).await.ok();
-        if self.catalog.needs_search(stamp) {
-            Box::pin(self.ensure_same_queues()).await?;
+        let began = Instant::now();
+        let stamp = CatalogStamp::read(&self.session).await;
+        let in_other_zones = self.known().in_other_zones(&self.session, |_| began).await?;
+        _ = self.catalog.searcher.stamp.keep_timed(&self.pacer, Read::CatalogStamp, began.elapsed(), stamp);
+        if self.catalog.needs_search() {
+            Box::pin(self.ensure_same_queues(setup)).await?;
         }
-        let in_other_zones = self.known.in_other_zones(&self.session, |_| began).await?;
-        self.list_again_at = self.pacer.next_after(Read::CatalogStamp, began.elapsed(), Instant::now());
         if in_other_zones.is_empty() { Ok(()) } else { Err(self.outdate(TIMES_CHANGED)) }
     }
 
     /// Asks only every few seconds.
     pub(in crate::sampler) async fn has_catalog_changed(&mut self) -> bool {
-        if Instant::now() < self.list_again_at {
+        let stamp = &mut self.catalog.searcher.stamp;
+        if !stamp.is_due() {
             return false;
         }
-        self.list_again_at = Instant::now() + Read::CatalogStamp.shortest_pause();
-        self.catalog.needs_search(CatalogStamp::read(&self.session).await.ok())
+        _ = stamp.run(&self.pacer, Read::CatalogStamp, CatalogStamp::read(&self.session)).await;
+        self.catalog.needs_search()
     }
 
     fn outdate(&mut self, why: &'static str) -> Error {
@@ -72,38 +93,28 @@ impl Opened {
     }
 
     /// Searches for the queues once more, and fails if a new start would read them in another way.
-    pub(in crate::sampler) async fn ensure_same_queues(&mut self) -> Result<(), Error> {
-        let began = Instant::now();
-        let before = self.catalog.stamp();
-        // Until it has succeeded, the search counts as one that failed.
-        self.catalog.note_search(None, &self.known.queues, Duration::ZERO);
-        let (limited, stamp) = join!(biased; limit_search(&self.session, self.probe_timeout), CatalogStamp::read(&self.session));
-        limited?;
-        let stamp = stamp.ok();
-        let is_catalog_new = stamp != before || stamp.is_none();
+    pub(in crate::sampler) async fn ensure_same_queues(&mut self, setup: &Setup) -> Result<(), Error> {
+        let stamp = CatalogStamp::read(&self.session).await;
+        let searched_at = self.catalog.watch.stamp();
+        let is_catalog_new =
+            !self.catalog.searcher.stamp.keep(stamp).is_ok_and(|now| Some(*now) == searched_at);
         if is_catalog_new {
             Box::pin(self.session.forget_catalog()).await?;
         }
-        let found = queue::find_queues(&self.session, &self.profiles, &self.known.queues).await;
-        limit_passes(&self.session, self.probe_timeout).await?;
-        let found = match found {
+        let before = self.known().queues.clone();
+        let found = match self.catalog.search(&self.session, setup, &before).await {
             Ok(found) => found,
             Err(QueueError::Pg(e)) if e.is_session_lost() => return Err(e),
             Err(error) => {
                 self.note_search(Some(error.to_string()));
-                return Ok(());
+                return limit_passes(&self.session, setup.sampling.probe_timeout).await;
             }
         };
         self.note_search(None);
-        if let Some(change) = self.find_change(&found, is_catalog_new) {
-            return Err(self.outdate(change));
+        match find_change(self.known(), &found, is_catalog_new) {
+            Some(change) => Err(self.outdate(change)),
+            None => Ok(()),
         }
-        self.catalog.note_search(
-            stamp.filter(|_| !found.is_provisional),
-            &self.known.queues,
-            began.elapsed(),
-        );
-        Ok(())
     }
 
     fn note_search(&mut self, failure: Option<String>) {
@@ -114,42 +125,8 @@ impl Opened {
             Some(why) => format!("can't search for new or changed queues: {why}; trying again"),
             None => "the search for queues works again".to_owned(),
         };
-        self.note = Some(Note { warn: failure.is_some(), text });
+        self.catalog.notes.push(Note { warn: failure.is_some(), text });
         self.search_failure = failure;
-    }
-
-    /// What the rows show may differ from one search to the next. So while the catalog stays the same, only news count.
-    fn find_change(&self, found: &Found, is_catalog_new: bool) -> Option<&'static str> {
-        let Known { queues, skipped, server, .. } = &self.known;
-        if found.queues.len() != queues.len()
-            || found.skipped != *skipped
-            || found.unlisted != server.unlisted
-        {
-            return Some(QUEUES_CHANGED);
-        }
-        for now in &found.queues {
-            let Some(before) = queues.iter().find(|queue| queue.name() == now.name()) else {
-                return Some(QUEUES_CHANGED);
-            };
-            if !now.missing_figures().has_same_indexes(before.missing_figures()) {
-                return Some("the indexes have changed");
-            }
-            if now.missing_figures().knows_more_than(before.missing_figures()) {
-                return Some(TIMES_CHANGED);
-            }
-            if before.may_keep_rows() && !now.may_keep_rows() {
-                return Some("a guessed table's rows get deleted, so it counts as a queue");
-            }
-            if before.lacks_channel() && !now.lacks_channel()
-                || now.channels().any(|channel| before.channels().all(|known| known != channel))
-            {
-                return Some("found a new wake-up channel");
-            }
-            if is_catalog_new && !now.missing_figures().is_unchecked() && !now.has_statements_of(before) {
-                return Some("a queue's table or its grants have changed");
-            }
-        }
-        None
     }
 
     /// Opens the queues again in the same session, and returns what was known before. `None` if it takes a new session.
@@ -157,58 +134,39 @@ impl Opened {
         if !self.are_queues_outdated || self.session.ended().borrow().is_some() {
             return Ok(None);
         }
-        if let Some(live) = &mut self.live_profiles {
-            self.profiles.clone_from(&live.borrow_and_update());
-        }
+        let has_new_profiles = self.catalog.searcher.take_new_profiles();
+        let before = self.known().queues.clone();
         let found = async {
             self.session.forget_catalog().await?;
-            Known::find(&self.session, setup, &self.profiles, &self.known.queues).await
+            let found = self.catalog.search(&self.session, setup, &before).await?;
+            found.ensure_any_queue(setup)?;
+            Ok(found)
         };
         let found = found.await;
         self.are_queues_outdated =
             found.as_ref().is_err_and(|error| !matches!(error, QueueError::Pg(e) if e.is_session_lost()));
-        let mut known = found?;
+        let mut found = found?;
         // Only a new login gets a new default, so the change must stay noticeable.
-        known.read_only_default.clone_from(&self.known.read_only_default);
-        self.list_again_at = Instant::now() + Read::CatalogStamp.shortest_pause();
-        self.catalog.note_search(known.stamp, &known.queues, Duration::ZERO);
-        Ok(Some(std::mem::replace(&mut self.known, known)))
+        found.read_only_default.clone_from(&self.known().read_only_default);
+        self.rest_after_search();
+        Ok(Some(self.catalog.replace(found, !has_new_profiles)))
     }
 
-    /// Returns when a person has changed a profile.
-    pub(in crate::sampler) async fn profiles_changed(&self) {
-        let Some(mut live) = self.live_profiles.clone() else { return std::future::pending().await };
-        if live.changed().await.is_err() {
-            std::future::pending().await
-        }
+    fn rest_after_search(&mut self) {
+        self.catalog.searcher.stamp.rest(Instant::now(), Read::CatalogStamp.shortest_pause());
     }
 
     /// Fails if a standby was promoted, or a primary became a standby.
     pub(in crate::sampler) fn ensure_same_role(&self, in_recovery: bool) -> Result<(), Error> {
-        match (self.known.server.role == Role::Standby, in_recovery) {
+        match (self.catalog.known.server.role == Role::Standby, in_recovery) {
             (true, false) => Err(Error::Changed("the server was promoted")),
             (false, true) => Err(Error::Changed("the server became a standby")),
             _ => Ok(()),
         }
     }
-
-    /// Fails if default_transaction_read_only has changed.
-    pub(in crate::sampler) async fn ensure_same_write_access(&self) -> Result<(), Error> {
-        let now = match server_figures::read_only_default(&self.session).await {
-            Ok(now) => now,
-            Err(e) if e.is_session_lost() => return Err(e),
-            Err(_) => return Ok(()),
-        };
-        match &self.known.read_only_default {
-            Some(before) if now != *before => {
-                Err(Error::Changed("default_transaction_read_only has changed, so pgwake connects again"))
-            }
-            _ => Ok(()),
-        }
-    }
 }
 
-/// `before` are the queues that were open until now: see [`queue::find_queues`]. `interval` is the time between two passes.
+/// `before` are the queues that were open until now. `interval` is the time between two passes.
 pub(in crate::sampler) async fn open(
     setup: &Setup,
     slots: &Slots,
@@ -217,24 +175,11 @@ pub(in crate::sampler) async fn open(
     interval: Duration,
 ) -> Result<Opened, QueueError> {
     let session = slots.connect(&setup.conninfo, Purpose::Stats).await?;
-    let mut live_profiles = setup.live_profiles.clone();
-    let profiles = live_profiles
-        .as_mut()
-        .map_or_else(|| setup.profiles.clone(), |live| live.borrow_and_update().clone());
-    let known = Known::find(&session, setup, &profiles, before).await?;
-    let mut catalog = CatalogWatch::new(interval, pacer.clone());
-    catalog.note_search(known.stamp, &known.queues, Duration::ZERO);
-    Ok(Opened {
-        session,
-        known,
-        catalog,
-        profiles,
-        live_profiles,
-        probe_timeout: setup.sampling.probe_timeout,
-        pacer: pacer.clone(),
-        list_again_at: Instant::now() + Read::CatalogStamp.shortest_pause(),
-        are_queues_outdated: false,
-        search_failure: None,
-        note: None,
-    })
+    let catalog =
+        Catalog::open(&session, setup, Searcher::new(setup, None), pacer, before, interval).await?;
+    catalog.known.ensure_any_queue(setup)?;
+    let mut opened =
+        Opened { session, catalog, pacer: pacer.clone(), are_queues_outdated: false, search_failure: None };
+    opened.rest_after_search();
+    Ok(opened)
 }

@@ -1,8 +1,11 @@
-//! Describes which queues have come, gone or been renamed.
+//! Compares two searches: says whether the queues must be opened again, and which have come, gone or been renamed.
 
+use super::known::Known;
 use crate::model::{Note, QueueFacts, Server};
 use crate::text::counted;
 
+const QUEUES_CHANGED: &str = "the list of queues has changed";
+pub(super) const TIMES_CHANGED: &str = "the rows show how the table keeps its times";
 /// Changes that get a note of their own. Dropping a schema may remove hundreds of queues.
 const MAX_NOTES: usize = 10;
 
@@ -31,4 +34,38 @@ pub(in crate::sampler) fn describe_changes(before: &[QueueFacts], server: &Serve
         notes.push(Note { warn: rest.iter().any(|note| note.warn), text });
     }
     notes
+}
+
+/// What the rows show may differ from one search to the next. So while the catalog stays the same, only news count.
+pub(super) fn find_change(known: &Known, found: &Known, is_catalog_new: bool) -> Option<&'static str> {
+    let Known { queues, skipped, server, .. } = known;
+    if found.queues.len() != queues.len()
+        || found.skipped != *skipped
+        || found.server.unlisted != server.unlisted
+    {
+        return Some(QUEUES_CHANGED);
+    }
+    for now in &found.queues {
+        let Some(before) = queues.iter().find(|queue| queue.name() == now.name()) else {
+            return Some(QUEUES_CHANGED);
+        };
+        if !now.missing_figures().has_same_indexes(before.missing_figures()) {
+            return Some("the indexes have changed");
+        }
+        if now.missing_figures().knows_more_than(before.missing_figures()) {
+            return Some(TIMES_CHANGED);
+        }
+        if before.may_keep_rows() && !now.may_keep_rows() {
+            return Some("a guessed table's rows get deleted, so it counts as a queue");
+        }
+        if before.lacks_channel() && !now.lacks_channel()
+            || now.channels().any(|channel| before.channels().all(|known| known != channel))
+        {
+            return Some("found a new wake-up channel");
+        }
+        if is_catalog_new && !now.missing_figures().is_unchecked() && !now.has_statements_of(before) {
+            return Some("a queue's table or its grants have changed");
+        }
+    }
+    None
 }

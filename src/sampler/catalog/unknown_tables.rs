@@ -4,6 +4,32 @@ use crate::postgres::{Error, Session};
 use crate::queue::profile::Profile;
 use crate::queue::{self, Candidates, Queue};
 
+/// What a watch falls back on if a database has no queue with a profile.
+pub(crate) struct Guessed {
+    /// For the tables that surely are queues.
+    pub profiles: Vec<Profile>,
+    pub tables: Candidates,
+}
+
+/// `wanted` is the name of the only queue that counts.
+pub(crate) async fn guess_tables(
+    session: &Session,
+    open: &[Queue],
+    known: &[Profile],
+    wanted: Option<&str>,
+) -> Result<Guessed, Error> {
+    let tables = find_tables(session, open, known).await?;
+    let mut profiles = Vec::new();
+    for draft in tables.sure().filter(|draft| wanted.is_none_or(|name| name == draft.name())) {
+        let profile = Profile { optional: true, ..draft.profile() };
+        // An earlier guess may be for a table that can't be opened.
+        if !known.iter().any(|other| other.is_guessed() && other.relation() == profile.relation()) {
+            profiles.push(profile);
+        }
+    }
+    Ok(Guessed { profiles, tables })
+}
+
 /// Finds the tables that look like queues, apart from those of `open` queues. Their names differ from all
 /// others.
 pub(crate) async fn find_tables(

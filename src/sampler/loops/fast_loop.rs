@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use tokio::time::{sleep, sleep_until, timeout};
 
 use super::attention::{Attention, Shown};
-use super::looking_back::read_last_hour;
+use super::looking_back::{AuditWatch, read_last_hour};
 use super::passes::{Extent, Passes, Site};
 use crate::model::{
     Audited, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink, Trouble,
@@ -18,11 +18,11 @@ use crate::model::{
 };
 use crate::postgres::{Backoff, Error, Slots, end_on_tick, read_waiting_wake_ups, sqlstate};
 use crate::queue::profile::Profile;
-use crate::queue::{self, AuditTrail, BATCH, Queue, QueueError};
+use crate::queue::{self, BATCH, Queue, QueueError};
 use crate::sampler::catalog::channel_watch::ChannelWatch;
 use crate::sampler::catalog::known::Known;
-use crate::sampler::catalog::new_guesses::{NewGuesses, describe_new_guesses};
-use crate::sampler::catalog::opened::{Opened, open};
+use crate::sampler::catalog::new_guesses::NewGuesses;
+use crate::sampler::catalog::opened::{Opened, WriteAccess, open};
 use crate::sampler::catalog::queue_changes::describe_changes;
 use crate::sampler::pacer::{Pacer, Read};
 use crate::sampler::reads::deeds::NewDeeds;
@@ -37,8 +37,6 @@ const MAX_STATEMENTS: u32 = Queue::STATEMENTS_IN_PASS + OTHER_STATEMENTS;
 const OTHER_STATEMENTS: u32 = 7;
 /// Time that a pass may take in addition to the time limits of its statements.
 const EXTRA_TIME: Duration = Duration::from_secs(2);
-/// Passes between checks of whether the server is read-only. The check costs more than reading a figure.
-const READ_ONLY_CHECK_EVERY: u64 = 2;
 /// The queues that aren't on the screen are read after this long for each of them, but within these bounds.
 const PER_UNSEEN_QUEUE: Duration = Duration::from_millis(200);
 const UNSEEN_EVERY: (Duration, Duration) = (Duration::from_secs(4), Duration::from_secs(10));
@@ -60,6 +58,7 @@ pub struct Sampler {
     channels: watch::Sender<Vec<String>>,
     channel_watch: ChannelWatch,
     guesses: NewGuesses,
+    write_access: WriteAccess,
     /// `None` without a dashboard.
     attention: Option<Attention>,
     audience: Audience,
@@ -87,9 +86,10 @@ impl Sampler {
             slots,
             pacer,
             setup,
-            channels: watch::Sender::new(queue::channels(&open.known.queues)),
+            channels: watch::Sender::new(queue::channels(&open.known().queues)),
             channel_watch: ChannelWatch::default(),
             guesses: NewGuesses::default(),
+            write_access: WriteAccess::default(),
             attention: None,
             open,
             audience: Audience::Look,
@@ -131,27 +131,27 @@ impl Sampler {
     }
 
     pub fn server(&self) -> &Server {
-        &self.open.known.server
+        &self.open.known().server
     }
 
     /// Warnings about queues that aren't read, and about unsupported releases of libraries.
     pub fn left_out(&self) -> Vec<String> {
-        let mut lines = self.open.known.left_out(&self.open.session);
+        let mut lines = self.open.known().left_out(&self.open.session);
         lines.extend(self.queues().iter().filter_map(Queue::describe_cut_channels));
         lines
     }
 
     /// Warnings about queues that couldn't be opened.
     pub(crate) fn unopened(&self) -> Vec<String> {
-        self.open.known.unopened(&self.open.session)
+        self.open.known().unopened(&self.open.session)
     }
 
     pub(crate) fn skipped(&self) -> &[crate::queue::Skipped] {
-        &self.open.known.skipped
+        &self.open.known().skipped
     }
 
     pub fn queues(&self) -> &[Queue] {
-        &self.open.known.queues
+        &self.open.known().queues
     }
 
     /// The wake-up channels of the queues, which change when queues come and go.
@@ -191,11 +191,11 @@ impl Sampler {
     /// Fails with [`Error::Changed`] if a queue has come or gone, or got a channel. Call it between passes.
     /// It asks only every few seconds.
     async fn ensure_same_tables(&mut self) -> Result<(), Error> {
-        self.open.ensure_same_tables(false).await?;
-        if Box::pin(self.channel_watch.has_news(&self.open.session, &self.open.known.queues, &self.pacer))
+        self.open.ensure_same_tables(&self.setup, false).await?;
+        if Box::pin(self.channel_watch.has_news(&self.open.session, &self.open.known().queues, &self.pacer))
             .await?
         {
-            Box::pin(self.open.ensure_same_queues()).await?;
+            Box::pin(self.open.ensure_same_queues(&self.setup)).await?;
         }
         Ok(())
     }
@@ -206,10 +206,19 @@ impl Sampler {
         samples: &[Sample],
         sink: &dyn Sink,
     ) -> Result<(), Error> {
-        if Box::pin(self.guesses.follow(&self.open, &self.setup, samples, sink)).await? {
-            self.open.ensure_same_tables(false).await?;
+        let Opened { session, catalog, .. } = &mut self.open;
+        let has_new_guess = Box::pin(self.guesses.follow(session, catalog, &self.setup, samples)).await;
+        self.tell_news(sink);
+        if has_new_guess? {
+            self.open.ensure_same_tables(&self.setup, false).await?;
         }
         Ok(())
+    }
+
+    fn tell_news(&mut self, sink: &dyn Sink) {
+        for note in self.open.catalog.notes.drain(..) {
+            sink.emit(Event::Note(note));
+        }
     }
 
     /// The queues whose rows now call for another time zone. Waits until `until` for new rows of those that look `late`.
@@ -221,19 +230,18 @@ impl Sampler {
         let until = |queue: &Queue| {
             if late.iter().any(|name| name == queue.name()) { until } else { Instant::now() }
         };
-        self.open.known.in_other_zones(&self.open.session, until).await
+        self.open.known().in_other_zones(&self.open.session, until).await
     }
 
     /// Samples all queues. Fails with [`Error::Changed`] if it's time for [`Sampler::reopen`].
     pub async fn sample(&mut self) -> Result<Vec<Sample>, Error> {
         self.passes.number += 1;
         let began = Instant::now();
-        let queues = self.open.known.queues.clone();
+        let queues = self.open.known().queues.clone();
         let has_unseen = self.shown().is_some_and(|shown| shown.queue.is_some());
         let (mut samples, mut took) = (Vec::with_capacity(queues.len()), 0.0);
-        for (at, batch) in queues.chunks(BATCH).enumerate() {
-            let is_due = has_unseen || self.passes.number.is_multiple_of(READ_ONLY_CHECK_EVERY);
-            let read = self.read_batch(batch, Round::All { checks_access: at == 0 && is_due }).await?;
+        for batch in queues.chunks(BATCH) {
+            let read = self.read_batch(batch, Round::All).await?;
             took += read.first().map_or(0.0, |s| s.cost.pass_ms);
             samples.extend(read);
         }
@@ -249,33 +257,31 @@ impl Sampler {
         }
         self.complete(&mut samples, took, effective);
         if self.passes.number > 1 && samples.iter().any(is_missing) {
-            self.open.ensure_same_tables(true).await?;
+            self.open.ensure_same_tables(&self.setup, true).await?;
         }
         // A lasting watch checks the catalog between its passes.
         let has_changed = self.audience == Audience::Look && self.open.has_catalog_changed().await;
-        if has_changed || self.open.catalog.is_due() {
-            Box::pin(self.open.ensure_same_queues()).await?;
+        if has_changed || self.open.catalog.watch.is_due() {
+            Box::pin(self.open.ensure_same_queues(&self.setup)).await?;
         }
         Ok(samples)
     }
 
     /// Rebuilds the last hour of the queue with this name.
     pub(crate) async fn read_last_hour(&self, name: &str) -> Option<LastHour> {
-        let queue = self.open.known.queues.iter().find(|queue| queue.name() == name)?;
+        let queue = self.open.known().queues.iter().find(|queue| queue.name() == name)?;
         Some(read_last_hour(&self.open.session, &self.passes.surveys.queue(queue)).await)
     }
 
     /// What people did in the last hour. `None` if the database has no audit table that this role may read.
     pub(crate) async fn read_audit(&self) -> Option<Vec<Audited>> {
-        let session = &self.open.session;
-        let mut trail = AuditTrail::find(session).await.ok().filter(|trail| !trail.is_empty())?;
-        Some(trail.read_new(session).await)
+        AuditWatch::default().read_new(&self.open.session).await
     }
 
     async fn read_batch(&mut self, queues: &[Queue], round: Round) -> Result<Vec<Sample>, Error> {
         read_waiting_wake_ups();
         let shown = self.shown();
-        let has_few = self.open.known.queues.len() <= FEW_QUEUES;
+        let has_few = self.open.known().queues.len() <= FEW_QUEUES;
         let on_screen = shown.as_ref().and_then(|shown| shown.queue.clone());
         let is_wanted = self.reads_errors;
         let reads_errors =
@@ -290,13 +296,14 @@ impl Sampler {
         };
         let site = Site {
             session: &self.open.session,
-            known: &self.open.known,
+            known: self.open.known(),
             setup: &self.setup,
             pacer: &self.pacer,
         };
-        let checks_access = round == Round::All { checks_access: true };
+        // The search has just read it.
+        let is_first = self.passes.number == 1;
         let access =
-            async { if checks_access { self.open.ensure_same_write_access().await } else { Ok(()) } };
+            async { if is_first { Ok(()) } else { self.write_access.ensure_same(&self.open).await } };
         let batch = self.passes.read_batch(site, queues, extent);
         let deadline = pass_deadline(queues.len(), self.setup.sampling.probe_timeout);
         let both = timeout(deadline, async { join!(batch, access) });
@@ -400,11 +407,11 @@ impl Sampler {
             Some(before) => before,
             None => self.replace_session().await?,
         };
-        self.passes.follow_queues(&before.queues, &self.open.known.queues);
+        self.passes.follow_queues(&before.queues, &self.open.known().queues);
         self.passes.rewinds.lag = Lag::default();
         self.passes.rewinds.clients.forget_server();
         self.attention.iter().for_each(Attention::forget_queues);
-        let channels = queue::channels(&self.open.known.queues);
+        let channels = queue::channels(&self.open.known().queues);
         if *self.channels.borrow() != channels {
             self.channels.send_replace(channels);
         }
@@ -414,40 +421,39 @@ impl Sampler {
     /// Returns what was known before.
     async fn replace_session(&mut self) -> Result<Known, QueueError> {
         let mut open =
-            open_for_passes(&self.setup, &self.slots, &self.pacer, &self.open.known.queues).await?;
-        if open.session.is_guest() && open.known.read_only_default != self.open.known.read_only_default {
+            open_for_passes(&self.setup, &self.slots, &self.pacer, &self.open.known().queues).await?;
+        if open.session.is_guest() && open.known().read_only_default != self.open.known().read_only_default
+        {
             // Only a new login gets the new default.
             open.session.hang_up().await;
-            open = open_for_passes(&self.setup, &self.slots, &self.pacer, &self.open.known.queues).await?;
+            open =
+                open_for_passes(&self.setup, &self.slots, &self.pacer, &self.open.known().queues).await?;
         }
-        Ok(std::mem::replace(&mut self.open, open).known)
+        if open.catalog.searcher.profiles != self.open.catalog.searcher.profiles {
+            // Whoever changes a profile has said so already.
+            open.catalog.notes.clear();
+        }
+        Ok(std::mem::replace(&mut self.open, open).catalog.known)
     }
 
     async fn reconnect(&mut self, sink: &dyn Sink) -> Result<(), QueueError> {
-        let before = self.open.known.server.queues.clone();
-        let queues = self.open.known.queues.clone();
-        let profiles = self.open.profiles.clone();
+        let before = self.open.known().server.queues.clone();
         self.reopen().await?;
-        // Whoever changes a profile has said so already.
-        if self.open.profiles == profiles {
-            for note in describe_new_guesses(&queues, self.queues()) {
-                sink.emit(Event::Note(note));
-            }
-        }
+        self.tell_news(sink);
         self.is_lost = false;
         // A second disconnect soon after the first belongs to the same outage.
         let samples = self.passes.histories.values().filter_map(|history| history.last.as_ref());
         let last = self.outage.map(|(_, last)| last).or(samples.map(|sample| sample.taken_at).max());
         self.outage = last.map(|last| (Instant::now(), last));
         self.announce(sink);
-        for note in describe_changes(&before, &self.open.known.server) {
+        for note in describe_changes(&before, &self.open.known().server) {
             sink.emit(Event::Note(note));
         }
         Ok(())
     }
 
     pub(super) fn announce(&self, sink: &dyn Sink) {
-        sink.emit(Event::Link(Link::Up(Box::new(self.open.known.server.clone()))));
+        sink.emit(Event::Link(Link::Up(Box::new(self.open.known().server.clone()))));
         for text in self.left_out() {
             sink.emit(Event::Note(Note { warn: true, text }));
         }
@@ -477,9 +483,6 @@ impl Sampler {
             };
             for text in self.passes.rewinds.notes.drain(..) {
                 sink.emit(Event::Note(Note { warn: true, text }));
-            }
-            if let Some(note) = self.open.note.take() {
-                sink.emit(Event::Note(note));
             }
             let rhythm = Rhythm {
                 all: pause,
@@ -531,10 +534,10 @@ impl Sampler {
                     sleep_until((began + BEFORE_RECOUNT).into()).await;
                     return Ok(());
                 }
-                () = self.open.profiles_changed() => continue,
+                () = self.open.catalog.searcher.profiles_changed() => continue,
                 () = sleep_until(due.into()) => return Ok(()),
                 () = sleep_until(next.into()), if has_room => {}
-                () = sleep_until(self.open.list_again_at.into()) => continue,
+                () = sleep_until(self.open.next_check_at().into()) => continue,
                 () = sleep_until(glimpse_at.unwrap_or(due).into()), if glimpse_at.is_some() => {
                     Box::pin(self.glimpse()).await?;
                     continue;
@@ -547,7 +550,7 @@ impl Sampler {
                 std::mem::replace(&mut before, name.clone()).filter(|left| Some(left) != name.as_ref());
             let is_wanted =
                 |queue: &&Queue| [&name, &left].iter().any(|it| it.as_deref() == Some(queue.name()));
-            let queues: Vec<Queue> = self.open.known.queues.iter().filter(is_wanted).cloned().collect();
+            let queues: Vec<Queue> = self.open.known().queues.iter().filter(is_wanted).cloned().collect();
             let mut samples = self.read_shown(&queues).await?;
             let took_ms = samples.first().map_or(0.0, |sample| sample.cost.pass_ms);
 
@@ -567,7 +570,7 @@ impl Sampler {
     /// Reads the leases of the queues for which that's due between two passes.
     async fn glimpse(&mut self) -> Result<(), Error> {
         let deadline = pass_deadline(1, self.setup.sampling.probe_timeout);
-        for queue in &self.open.known.queues {
+        for queue in &self.open.known().queues {
             if let Some(history) = self.passes.histories.get_mut(queue.name())
                 && history.glimpses.next_at().is_some_and(|at| at <= Instant::now())
             {
@@ -601,7 +604,7 @@ impl Sampler {
             samples => samples?,
         };
         if samples.iter().any(is_missing) {
-            self.open.ensure_same_tables(true).await?;
+            self.open.ensure_same_tables(&self.setup, true).await?;
         }
         Ok(samples)
     }
@@ -609,9 +612,7 @@ impl Sampler {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Round {
-    All {
-        checks_access: bool,
-    },
+    All,
     /// Only the queue on the screen.
     Shown,
 }

@@ -19,13 +19,18 @@ const ROWS: [i64; 2] = [2_000, 30_000];
 pub(super) struct LookingBack {
     /// By queue, whether its last hour was rebuilt. The event says why not.
     last_hours: HashMap<String, Periodic<bool>>,
+    audit: AuditWatch,
+}
+
+#[derive(Default)]
+pub(super) struct AuditWatch {
     trail: Periodic<AuditTrail>,
-    entries: Periodic<Vec<Audited>>,
+    entries: Periodic<()>,
 }
 
 impl LookingBack {
     pub(super) fn new() -> Self {
-        Self { last_hours: HashMap::new(), trail: Periodic::default(), entries: Periodic::default() }
+        Self { last_hours: HashMap::new(), audit: AuditWatch::default() }
     }
 
     /// Reads whatever is due. `shown` is the queue on the screen.
@@ -36,8 +41,8 @@ impl LookingBack {
         shown: Option<&str>,
         sink: &dyn Sink,
     ) {
-        for queue in &open.known.queues {
-            let is_wanted = open.known.queues.len() <= FEW_QUEUES || shown == Some(queue.name());
+        for queue in &open.known().queues {
+            let is_wanted = open.known().queues.len() <= FEW_QUEUES || shown == Some(queue.name());
             let is_rebuilt = self.last_hours.entry(queue.name().to_owned()).or_default();
             if is_wanted && is_rebuilt.is_due() && is_rebuilt.value() != Some(&true) {
                 let hour = read_last_hour(&open.session, &surveys.queue(queue)).await;
@@ -45,24 +50,23 @@ impl LookingBack {
                 sink.emit(Event::LastHour(Box::new(hour)));
             }
         }
-        self.read_audit(&open.session, sink).await;
+        if let Some(entries) = self.audit.read_new(&open.session).await {
+            sink.emit(Event::Audited(entries));
+        }
     }
+}
 
-    async fn read_audit(&mut self, session: &Session, sink: &dyn Sink) {
+impl AuditWatch {
+    /// The first answer may be empty. `None` if there's no news, or no audit table that this role may read.
+    pub(super) async fn read_new(&mut self, session: &Session) -> Option<Vec<Audited>> {
         if self.trail.value().is_none_or(AuditTrail::is_empty) && self.trail.is_due() {
             _ = self.trail.run_small(SmallRead::AuditTables, AuditTrail::find(session)).await;
         }
-        let Some(trail) = self.trail.value_mut().filter(|trail| !trail.is_empty()) else { return };
-        if !self.entries.is_due() {
-            return;
-        }
+        let trail = self.trail.value_mut().filter(|trail| !trail.is_empty() && self.entries.is_due())?;
         let is_first = !self.entries.has_run();
-        let read = async { Ok(trail.read_new(session).await) };
-        if let Ok(entries) = self.entries.run_small(SmallRead::AuditEntries, read).await
-            && (is_first || !entries.is_empty())
-        {
-            sink.emit(Event::Audited(std::mem::take(entries)));
-        }
+        let entries = trail.read_new(session).await;
+        _ = self.entries.keep_small(SmallRead::AuditEntries, Ok(()));
+        (is_first || !entries.is_empty()).then_some(entries)
     }
 }
 

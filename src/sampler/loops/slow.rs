@@ -24,7 +24,7 @@ use crate::model::{
 };
 use crate::postgres::{Error, Session, Slots, end_on_tick, sqlstate};
 use crate::queue::{BATCH, Fact, Queue, QueueError, SearchLimits};
-use crate::sampler::catalog::opened::{Opened, open};
+use crate::sampler::catalog::opened::{Opened, WriteAccess, open};
 use crate::sampler::pacer::{Pacer, Read};
 use crate::sampler::reads::answers::reading;
 use crate::sampler::reads::readings::{Audience, Budget, Context, Readings, Surveys};
@@ -180,12 +180,12 @@ impl SlowSampler {
 
     /// Warnings about the queues that the last pass didn't read.
     pub(crate) fn left_out(&self) -> Vec<String> {
-        self.open.as_ref().map(|open| open.known.left_out(&open.session)).unwrap_or_default()
+        self.open.as_ref().map(|open| open.known().left_out(&open.session)).unwrap_or_default()
     }
 
     /// A queue that the last pass read.
     pub(crate) fn queue(&self, name: &str) -> Option<&Queue> {
-        self.open.as_ref()?.known.queues.iter().find(|queue| queue.name() == name)
+        self.open.as_ref()?.known().queues.iter().find(|queue| queue.name() == name)
     }
 
     /// Reads the figures of all queues. Fails only if there's no usable session.
@@ -212,7 +212,7 @@ impl SlowSampler {
             is_full,
         };
         if self.readings.is_none() {
-            self.surveys.wait_for(&opened.known.queues, FAST_PASS_WITHIN).await;
+            self.surveys.wait_for(&opened.known().queues, FAST_PASS_WITHIN).await;
         }
         let asked = Box::pin(read_queues(opened, &self.last, self.readings.as_mut(), how)).await;
         let Pass { blockers, mut backlogs, took_ms: pass_ms } = match asked {
@@ -391,11 +391,13 @@ impl SlowSampler {
     async fn follow_tables(&mut self, at_once: bool) {
         let Some(open) = &mut self.open else { return };
         let follow = async {
-            open.ensure_same_tables(at_once).await.is_ok()
+            open.ensure_same_tables(&self.setup, at_once).await.is_ok()
                 || matches!(Box::pin(open.refresh(&self.setup)).await, Ok(Some(_)))
         };
         if timeout(OPEN_DEADLINE, follow).await == Ok(true) {
-            self.last.retain(|name, _| open.known.queues.iter().any(|queue| queue.name() == name));
+            // The fast pass tells the same news.
+            open.catalog.notes.clear();
+            self.last.retain(|name, _| open.known().queues.iter().any(|queue| queue.name() == name));
         } else {
             self.open = None;
         }
@@ -417,7 +419,7 @@ impl SlowSampler {
                 if self.is_lasting {
                     opened.session.send_once().await?;
                 }
-                self.last.retain(|name, _| opened.known.queues.iter().any(|queue| queue.name() == name));
+                self.last.retain(|name, _| opened.known().queues.iter().any(|queue| queue.name() == name));
                 opened
             }
         };
@@ -430,13 +432,13 @@ impl SlowSampler {
             Error::Statement(ErrorDetails::new(Some(sqlstate::UNDEFINED_TABLE), message))
         };
         let is_new =
-            self.open.as_ref().is_some_and(|open| open.known.queues.iter().all(|q| q.name() != name));
+            self.open.as_ref().is_some_and(|open| open.known().queues.iter().all(|q| q.name() != name));
         self.follow_tables(is_new).await;
-        let Opened { session, known, .. } = self.open_session().await.map_err(|e| match e {
+        let Opened { session, catalog, .. } = self.open_session().await.map_err(|e| match e {
             QueueError::Pg(e) => e,
             other => Error::Statement(ErrorDetails::new(None, other)),
         })?;
-        let queue = known.queues.iter().find(|l| l.name() == name).ok_or_else(missing)?;
+        let queue = catalog.known.queues.iter().find(|l| l.name() == name).ok_or_else(missing)?;
         Ok((session, queue))
     }
 }
@@ -491,7 +493,7 @@ async fn read_queues(
     let How { sampling, attention, is_full, .. } = how;
     let session = &opened.session;
     let mut pass = Pass { blockers: None, backlogs: Vec::new(), took_ms: 0.0 };
-    for (at, batch) in choose_queues(&opened.known.queues, attention, is_full).chunks(BATCH).enumerate() {
+    for (at, batch) in choose_queues(&opened.known().queues, attention, is_full).chunks(BATCH).enumerate() {
         let reads_server = is_full && at == 0;
         let run = async {
             let clock = server_figures::clock(session).await?;
@@ -526,7 +528,7 @@ async fn read_queues(
                 server_figures::measure(session, sampling.probe_timeout, ask).await;
             if let Some(blockers) = blockers {
                 pass.blockers = Some(reading(blockers, clock.now));
-                opened.ensure_same_write_access().await?;
+                WriteAccess::default().ensure_same(opened).await?;
             }
             pass.backlogs.extend(backlogs);
             pass.took_ms += took_ms;

@@ -114,7 +114,7 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
         Msg::Head(list, column) if app.dialog.is_none() => sort_by(app, list, column),
         Msg::Row { .. } | Msg::Head(..) | Msg::Click(..) => {}
         Msg::Resize(width, height) => app.size = (width, height),
-        Msg::Fleet(view) => return board::on_fleet(app, *view).into_iter().collect(),
+        Msg::Fleet(view) => return board::on_fleet(app, *view, now).into_iter().collect(),
         Msg::Playing(playing) => app.playing = Some(playing),
     }
     Vec::new()

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
 use tokio::join;
+use tokio::sync::watch;
 
 use super::gate::Gate;
 use super::outage::Missed;
@@ -11,13 +12,13 @@ use super::rounds::{Reader, Rounds};
 use super::setup::{Origin, Shared};
 use crate::config::Sampling;
 use crate::model::{FleetEvent, Member, MemberKind, Sample, Trouble, Visit};
-use crate::postgres::{Conninfo, Error, Session, sqlstate};
+use crate::postgres::{Conninfo, Session, sqlstate};
 use crate::queue::profile::Profile;
-use crate::queue::{BATCH, CatalogStamp, Queue, QueueError, Skipped};
-use crate::sampler::catalog::catalog_watch::CatalogWatch;
-use crate::sampler::catalog::guess_watch::GuessWatch;
-use crate::sampler::catalog::known::{Known, limit_passes};
-use crate::sampler::catalog::unknown_tables::find_tables;
+use crate::queue::{BATCH, CatalogStamp, Queue, QueueError};
+use crate::sampler::catalog::follower::Catalog;
+use crate::sampler::catalog::known::limit_passes;
+use crate::sampler::catalog::new_guesses::NewGuesses;
+use crate::sampler::catalog::search::Searcher;
 use crate::sampler::loops::passes::{Extent, Passes, Site};
 use crate::sampler::pacer::Pacer;
 use crate::sampler::reads::readings::Audience;
@@ -38,15 +39,11 @@ const SHARED_KINDS: usize = 256;
 struct Visitor<'a> {
     shared: &'a Shared<'a>,
     gate: &'a Gate,
-    profiles: &'a [Profile],
     setup: Setup,
-    /// `None` if the database has no queue, or hasn't been searched.
-    known: Option<Known>,
-    catalog: CatalogWatch,
+    /// `None` until a search has succeeded.
+    catalog: Option<Catalog>,
     pacer: Pacer,
-    guesses: GuessWatch,
-    /// The catalog at the last look.
-    stamp: Option<CatalogStamp>,
+    guesses: NewGuesses,
     left_out: Vec<String>,
     passes: Passes,
     had_waiting: bool,
@@ -85,6 +82,9 @@ pub(super) async fn follow(shared: &Shared<'_>, gate: &Gate, origin: &Origin, me
             shared.sink.emit(&member.name, FleetEvent::ServerStarted(started));
         }
         shared.sink.emit(&member.name, event);
+        for note in visitor.catalog.iter_mut().flat_map(|catalog| catalog.notes.drain(..)) {
+            shared.sink.emit(&member.name, FleetEvent::Note(note));
+        }
         rounds.pause(looks_again.then_some(SECOND_LOOK)).await;
     }
 }
@@ -107,24 +107,21 @@ impl Reader for Visitor<'_> {
     type Found = Option<Visit>;
 
     fn effort(&self) -> u32 {
-        let batches = self.known.as_ref().map_or(1, |known| known.queues.len().div_ceil(BATCH));
-        let opening = if self.catalog.is_due() { OPENING_EFFORT } else { 1 };
+        let Some(catalog) = &self.catalog else { return OPENING_EFFORT };
+        let batches = catalog.known.queues.len().div_ceil(BATCH).max(1);
+        let opening = if catalog.needs_search() { OPENING_EFFORT } else { 1 };
         u32::try_from(batches).unwrap_or(1) * opening
     }
 
     async fn read(&mut self, session: &Session) -> Result<Option<Visit>, QueueError> {
-        let was_search_due = self.catalog.is_due();
-        self.follow_catalog(session).await?;
-        if let Some(known) = self.known.as_ref().filter(|_| !was_search_due)
-            && !known.in_other_zones(session, |_| Instant::now()).await?.is_empty()
-        {
-            self.catalog.search_soon();
-            Box::pin(self.follow_catalog(session)).await?;
-        }
-        let Some(known) = &self.known else { return Ok(None) };
+        Box::pin(self.follow_catalog(session)).await?;
+        let figures = self.gate.figures.of_server(self.server_started());
+        let Some(catalog) = self.catalog.as_mut().filter(|catalog| !catalog.known.queues.is_empty()) else {
+            return Ok(None);
+        };
+        let known = &catalog.known;
         self.passes.number += 1;
         let site = Site { session, known, setup: &self.setup, pacer: &self.pacer };
-        let figures = self.gate.figures.of_server(self.server_started());
         let extent = Extent {
             audience: Audience::Fleet,
             reads_errors: &|_| false,
@@ -141,40 +138,41 @@ impl Reader for Visitor<'_> {
             sample.cost.effective_ms = sample.cost.interval_ms;
         }
         let is_missing = |sample: &Sample| sample.counts.ready.trouble() == Some(&Trouble::Missing);
-        if samples.iter().any(is_missing) || !self.guesses.suspects(&known.queues, &samples).is_empty() {
-            self.catalog.search_soon();
+        if samples.iter().any(is_missing) {
+            catalog.watch.search_soon();
         }
+        let has_new_guess = Box::pin(self.guesses.follow(session, catalog, &self.setup, &samples)).await?;
         let waits = samples.iter().any(has_waiting);
-        let looks_again = !std::mem::replace(&mut self.had_waiting, waits) && waits;
+        let looks_again = !std::mem::replace(&mut self.had_waiting, waits) && waits || has_new_guess;
         let left_out = self.left_out.clone();
-        let server = self.known.as_ref().map(|known| known.server.clone());
-        Ok(server.map(|server| Visit { server, samples, backlogs: Vec::new(), left_out, looks_again }))
+        let server = catalog.known.server.clone();
+        Ok(Some(Visit { server, samples, backlogs: Vec::new(), left_out, looks_again }))
     }
 }
 
 impl<'a> Visitor<'a> {
-    fn new(shared: &'a Shared<'a>, gate: &'a Gate, profiles: &'a [Profile], conninfo: Conninfo) -> Self {
+    fn new(shared: &'a Shared<'a>, gate: &'a Gate, profiles: &[Profile], conninfo: Conninfo) -> Self {
         let fleet = shared.setup;
         let longest_sweep = Some(
             fleet.sampling.longest_sweep.unwrap_or(Duration::MAX).min(fleet.sampling.probe_timeout * 2),
         );
         let sampling = Sampling { interval: fleet.settings.interval, longest_sweep, ..fleet.sampling };
-        let pacer = Pacer::new(&sampling);
+        let mut guesses = NewGuesses::default();
+        guesses.profiles = watch::Sender::new(profiles.to_vec());
         Self {
             shared,
             gate,
-            profiles,
             setup: Setup {
+                profiles: profiles.to_vec(),
+                live_profiles: Some(guesses.profiles.subscribe()),
                 sampling,
                 thresholds: fleet.thresholds,
                 limits: fleet.limits.clone(),
                 ..Setup::new(conninfo)
             },
-            known: None,
-            catalog: CatalogWatch::new(sampling.interval, pacer.clone()),
-            pacer,
-            guesses: GuessWatch::default(),
-            stamp: None,
+            catalog: None,
+            pacer: Pacer::new(&sampling),
+            guesses,
             left_out: Vec::new(),
             passes: Passes::default(),
             had_waiting: false,
@@ -182,18 +180,22 @@ impl<'a> Visitor<'a> {
     }
 
     fn server_started(&self) -> Option<DateTime<Utc>> {
-        Some(self.stamp?.server_started)
+        Some(self.catalog.as_ref()?.searcher.stamp()?.server_started)
     }
 
     /// Opens the queues again if the catalog has changed. Otherwise it costs one round trip.
     async fn follow_catalog(&mut self, session: &Session) -> Result<(), QueueError> {
+        let Some(catalog) = &mut self.catalog else { return self.open_catalog(session).await };
         let (limited, stamp, read_only) = join!(
             limit_passes(session, self.setup.sampling.probe_timeout),
             CatalogStamp::read(session),
             server_figures::read_only_default(session)
         );
         limited?;
-        let (stamp, before) = (stamp.ok(), self.stamp);
+        catalog.known.read_only_default = read_only.map_err(|e| e.trouble());
+        let before = catalog.searcher.stamp();
+        _ = catalog.searcher.stamp.keep(stamp);
+        let stamp = catalog.searcher.stamp();
         let is_same_place = stamp.zip(before).map(|(stamp, before)| stamp.is_same_place(&before));
         if is_same_place != Some(true) {
             session.forget_approvals();
@@ -201,73 +203,60 @@ impl<'a> Visitor<'a> {
         if is_same_place == Some(false) {
             self.passes = Passes::default();
         }
-        if let Some(known) = &mut self.known {
-            known.read_only_default = read_only.ok();
-        }
-        if stamp == before && !self.catalog.needs_search(stamp) {
+        if !catalog.needs_search()
+            && catalog.known.in_other_zones(session, |_| Instant::now()).await?.is_empty()
+        {
             return Ok(());
         }
-        // Until a search succeeds, each look starts with one.
-        self.catalog.search_soon();
-        self.stamp = None;
-        let began = Instant::now();
-        session.forget_refusals();
+        let has_new_guess = catalog.searcher.take_new_profiles();
         if stamp != before {
             session.forget_plans();
+            // A fresh start would guess from this catalog, or find a queue that needs no guess.
+            self.guesses.profiles.send_replace(self.setup.profiles.clone());
+            catalog.searcher.take_new_profiles();
         }
-        self.known = Box::pin(self.search(session)).await?;
-        let of_search = self.known.as_ref().map_or(stamp, |known| known.stamp.and(stamp));
-        let queues = self.known.as_ref().map_or(&[][..], |known| &known.queues);
-        self.catalog.note_search(of_search, queues, began.elapsed());
-        self.stamp = stamp;
+        session.forget_refusals();
+        // A guessed table that's gone isn't missed.
+        let mut open = catalog.known.queues.clone();
+        open.retain(|queue| !queue.profile().is_guessed());
+        let found = catalog.search(session, &self.setup, &open).await;
+        // Until a search succeeds, each look starts with one.
+        let found = found.inspect_err(|_| catalog.watch.search_soon())?;
+        let before = catalog.replace(found, !has_new_guess);
+        self.begin_queues(session, &before.queues);
         Ok(())
     }
 
-    async fn search(&mut self, session: &Session) -> Result<Option<Known>, QueueError> {
-        let before = self.known.as_ref().map_or(&[][..], |known| &known.queues);
-        let before: Vec<Queue> = before.iter().filter(|it| !it.profile().is_guessed()).cloned().collect();
-        let found = match Known::find(session, &self.setup, self.profiles, &before).await {
-            Err(QueueError::NoQueue(_)) if self.shared.setup.guesses => self.guess(session).await,
-            Err(error)
-                if error.lacks_column()
-                    && self.shared.setup.guesses
-                    && self.profiles.iter().all(|it| it.optional) =>
-            {
-                self.guess(session).await.or(Err(error))
-            }
-            found => found,
-        };
-        let mut known = match found {
-            Err(QueueError::NoQueue(_)) => return Ok(None),
-            found => found?,
-        };
-        known.queues.iter_mut().for_each(|queue| self.share(queue));
-        self.passes.follow_queues(self.known.as_ref().map_or(&[], |known| &known.queues), &known.queues);
+    async fn open_catalog(&mut self, session: &Session) -> Result<(), QueueError> {
+        session.forget_approvals();
+        session.forget_refusals();
+        session.forget_plans();
+        self.guesses.profiles.send_replace(self.setup.profiles.clone());
+        let guesses_to = self.shared.setup.guesses.then(|| self.guesses.profiles.clone());
+        let searcher = Searcher::new(&self.setup, guesses_to);
+        let interval = self.setup.sampling.interval;
+        self.catalog =
+            Some(Catalog::open(session, &self.setup, searcher, &self.pacer, &[], interval).await?);
+        self.begin_queues(session, &[]);
+        Ok(())
+    }
+
+    /// Follows a search.
+    fn begin_queues(&mut self, session: &Session, before: &[Queue]) {
+        let Some(Catalog { known, .. }) = &mut self.catalog else { return };
+        for queue in &mut known.queues {
+            share(self.shared, queue);
+        }
+        self.passes.follow_queues(before, &known.queues);
         self.left_out = known.left_out(session);
-        Ok(Some(known))
     }
+}
 
-    async fn guess(&self, session: &Session) -> Result<Known, QueueError> {
-        let found = find_tables(session, &[], self.profiles).await?;
-        let guessed: Vec<Profile> = found.sure().map(|draft| draft.profile()).collect();
-        if guessed.is_empty() {
-            let unread =
-                found.unread.into_iter().min_by_key(|(_, error)| !matches!(error, Error::Untrusted(_)));
-            return Err(unread.map_or(QueueError::NoQueue(String::new()), |(_, error)| error.into()));
-        }
-        let mut known = Known::find(session, &self.setup, &guessed, &[]).await?;
-        for (table, error) in found.unread {
-            known.add_skipped(Skipped::of_table(table, error));
-        }
-        Ok(known)
-    }
-
-    fn share(&self, queue: &mut Queue) {
-        let mut kinds = self.shared.queues.lock();
-        match kinds.iter().find(|kind| kind.name() == queue.name() && kind.reads_like(queue)) {
-            Some(kind) => *queue = kind.clone(),
-            None if kinds.len() < SHARED_KINDS => kinds.push(queue.clone()),
-            None => {}
-        }
+fn share(shared: &Shared<'_>, queue: &mut Queue) {
+    let mut kinds = shared.queues.lock();
+    match kinds.iter().find(|kind| kind.name() == queue.name() && kind.reads_like(queue)) {
+        Some(kind) => *queue = kind.clone(),
+        None if kinds.len() < SHARED_KINDS => kinds.push(queue.clone()),
+        None => {}
     }
 }

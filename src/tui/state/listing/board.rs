@@ -123,13 +123,17 @@ pub(in crate::tui::state) fn note_key(app: &mut App, now: Now) {
 }
 
 /// Takes the newest view of the fleet. A new problem rings the bell.
-pub(in crate::tui::state) fn on_fleet(app: &mut App, mut view: FleetView) -> Option<Intent> {
+pub(in crate::tui::state) fn on_fleet(app: &mut App, mut view: FleetView, now: Now) -> Option<Intent> {
     let mut rows = std::mem::take(&mut view.rows);
     if let Some(FleetPart::Member(own)) = &app.setup.fleet {
         rows.retain(|row| row.level() >= Level::Warn && row.target != own.target);
         rows.retain(|row| !row.covers.contains(&own.target));
         app.board.elsewhere = rows;
         return None;
+    }
+    let was_told = app.board.fleet.as_ref().is_some_and(|before| before.news == view.news);
+    if let Some(news) = view.news.as_ref().filter(|_| !was_told) {
+        crate::tui::state::notice(app, news, now);
     }
     let was_complete = app.board.fleet.replace(view).is_some_and(|before| before.awaited == 0);
     (set_rows(&mut app.board, rows) && was_complete).then_some(Intent::Alarm)
