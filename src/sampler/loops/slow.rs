@@ -554,7 +554,7 @@ fn context_alone<'a>(
         budget,
         first_leases: Some(0),
         reads_errors: true,
-        has_rates: true,
+        wants_done_rate: false,
         limits: &[],
     }
 }

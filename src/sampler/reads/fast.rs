@@ -113,7 +113,7 @@ impl History {
             limits: pass.limits,
             first_leases: pass.first_leases.filter(|_| !self.has_dead_holder),
             reads_errors: (pass.reads_errors)(queue.name()),
-            has_rates: self.last.as_ref().and_then(Sample::table_rates).is_some_and(|rates| rates.is_whole),
+            wants_done_rate: true,
         }
     }
 
@@ -137,13 +137,11 @@ impl History {
                 None => queue.workers(session).await,
             }
         };
-        // Where the table has a record of all ends, missing ids don't count as done jobs anyway.
-        let needs_rollbacks = !context.has_rates && !is_one_of_many;
         let (jobs, workers, locked, row_changes) = join!(
             Box::pin(self.readings.ask(context, queue)),
             workers,
             only_if(checks_locks, check_row_locks(session, queue)),
-            only_if(needs_rollbacks, queue.row_changes(session)),
+            only_if(!is_one_of_many, queue.row_changes(session)),
         );
         let others = OtherAnswers { arrived: jobs.arrived(), workers, locked, row_changes };
         (jobs, others)

@@ -39,8 +39,8 @@ pub(in crate::sampler) struct Context<'a> {
     /// The number of leases that are listed if there are thousands. `None`: all.
     pub first_leases: Option<i64>,
     pub reads_errors: bool,
-    /// Whether the table's own times say how fast jobs finish.
-    pub has_rates: bool,
+    /// Whether a survey should say how fast jobs finish.
+    pub wants_done_rate: bool,
     pub limits: &'a [Limits],
 }
 
@@ -212,8 +212,8 @@ impl Readings {
             estimated.insert(0, JobState::Ready);
         }
         if answer.is_ok() || !estimated.is_empty() {
-            let Context { session, sampling, surveys, has_rates, .. } = context;
-            let pass = SurveyPass { session, sampling, surveys, now, avoids_indexes, has_rates };
+            let Context { session, sampling, surveys, wants_done_rate, .. } = context;
+            let pass = SurveyPass { session, sampling, surveys, now, avoids_indexes, wants_done_rate };
             self.whereabouts =
                 Box::pin(self.survey.complete(pass, &reader, &estimated, &mut figures)).await;
             self.keep_estimates(&estimated, now);

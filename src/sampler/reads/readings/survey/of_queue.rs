@@ -32,7 +32,7 @@ pub(in crate::sampler) struct SurveyPass<'a> {
     /// Whether counting through the indexes has proved too slow.
     pub avoids_indexes: bool,
     /// Whether the table's own times say how fast jobs finish.
-    pub has_rates: bool,
+    pub wants_done_rate: bool,
 }
 
 /// What has to come from the pages.
@@ -178,8 +178,9 @@ impl Survey {
             sweep.begin(extent?);
             let own: Vec<JobState> =
                 states.iter().copied().filter(|state| sweep.scan.finds(*state)).collect();
-            let follows_done =
-                !pass.has_rates && sweep.scan.finds(JobState::Done) && states.contains(&JobState::Ready);
+            let follows_done = pass.wants_done_rate
+                && sweep.scan.finds(JobState::Done)
+                && states.contains(&JobState::Ready);
             if own.is_empty() && !follows_done {
                 continue;
             }
