@@ -20,6 +20,7 @@ pub use assessment::alerts::{Change, Phase, QueueAlerts, State};
 pub(crate) use assessment::blamed::Blamed;
 pub(crate) use assessment::headline::{Diagnosis, oldest_text};
 pub(crate) use assessment::problem::{Problem, Stage};
+pub(crate) use assessment::untroubled::is_untroubled;
 pub(crate) use assessment::verdicts::Verdicts;
 pub(crate) use findings::is_of_all_databases;
 pub use findings::{FINDINGS, describe_notify_lock, find, is_server_wide};

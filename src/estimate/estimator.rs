@@ -114,8 +114,12 @@ impl Estimator {
         }
         let rows: &[WorkerRow] = sample.workers.current().map_or(&[], Vec::as_slice);
         let reported = self.workers.update(rows, now);
-        let holders =
-            sample.leases.map(|leases| group_by_holder(leases, read.holders, rows, read.backends, now));
+        let holders = match sample.has_earlier_leases() {
+            true => last.holders.clone(),
+            false => {
+                sample.leases.map(|leases| group_by_holder(leases, read.holders, rows, read.backends, now))
+            }
+        };
         sample.vitals = with_reports(&sample, &reported.window, &last.vitals);
         sample.holders = holders.or_last(&last.holders);
         sample.leases = sample.leases.or_last(&last.leases);
@@ -129,7 +133,7 @@ impl Estimator {
             newly_given_up: given_up(&sample).zip(given_up(last)).map_or(0, |(is, was)| (is - was).max(0)),
             ..FromCounters::default()
         };
-        if let Some(last_id) = last_id {
+        if let Some(last_id) = last_id.filter(|_| !sample.has_earlier_leases()) {
             mark_overtaken(&mut sample, last_id);
         }
 

@@ -160,6 +160,21 @@ pub(super) struct RunWatch {
 impl RunWatch {
     /// Adds what's known from earlier samples to the leases and the pace of this one.
     pub(super) fn update(&mut self, sample: &mut Sample) {
+        if sample.has_earlier_leases() {
+            for lease in sample.leases.current_mut().into_iter().flatten() {
+                if let Some(known) = self.running.get(&lease.id) {
+                    lease.clone_from(&known.lease);
+                }
+            }
+        } else {
+            self.add_leases(sample);
+        }
+        if let Some(pace) = &mut sample.activity.pace {
+            pace.runs = self.types.iter().filter_map(|(name, runs)| runs.summary(name)).collect();
+        }
+    }
+
+    fn add_leases(&mut self, sample: &mut Sample) {
         let now = sample.taken_at;
         let is_whole = sample.leases.is_current()
             && sample.has_all_leases()
@@ -174,9 +189,6 @@ impl RunWatch {
         self.glimpsed.clear();
         self.lapsed.retain(|_, run| now - run.seen_at < RESCUED_WITHIN);
         self.types.retain(|_, runs| now - runs.last < MEMORY);
-        if let Some(pace) = &mut sample.activity.pace {
-            pace.runs = self.types.iter().filter_map(|(name, runs)| runs.summary(name)).collect();
-        }
         self.remember(sample);
     }
 

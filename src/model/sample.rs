@@ -264,6 +264,11 @@ impl Sample {
         attempts.failure_rate().filter(|rate| *rate > 0.0 || attempts.has_successes)
     }
 
+    /// Whether the leases were read for an earlier sample, so that they show nothing new about their runs.
+    pub(crate) fn has_earlier_leases(&self) -> bool {
+        self.leases.is_current() && self.leases.at() < Some(self.taken_at)
+    }
+
     /// The leases that people see, which may be row locks. Those come and go unseen, so no estimate compares them.
     pub(crate) fn shown_leases(&self) -> &Reading<Vec<Lease>> {
         self.row_locks.as_ref().map_or(&self.leases, |locks| &locks.leases)

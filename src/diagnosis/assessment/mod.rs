@@ -20,6 +20,7 @@ pub(super) mod problem_log;
 pub(super) mod ranking;
 #[cfg(test)]
 mod reason_tests;
+pub(super) mod untroubled;
 pub(super) mod verdicts;
 
 use std::sync::Arc;

@@ -11,7 +11,7 @@ use tokio::time::{sleep, sleep_until, timeout};
 
 use super::attention::{Attention, Shown};
 use super::looking_back::{AuditWatch, read_last_hour};
-use super::passes::{Extent, Passes, Site};
+use super::passes::{BEFORE_RECOUNT, Extent, Passes, Site};
 use crate::model::{
     Audited, ErrorDetails, Event, FEW_QUEUES, LastHour, Link, Note, Reading, Sample, Server, Sink, Trouble,
     WorkerRow,
@@ -42,8 +42,6 @@ const PER_UNSEEN_QUEUE: Duration = Duration::from_millis(200);
 const UNSEEN_EVERY: (Duration, Duration) = (Duration::from_secs(4), Duration::from_secs(10));
 /// After an outage, workers may take this long to reconnect and to report again.
 const WORKERS_RETURN: Duration = Duration::from_secs(15);
-/// The pass after an action follows the one before no sooner than this, or its rates would be noise.
-const BEFORE_RECOUNT: Duration = Duration::from_millis(250);
 const MIN_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_INTERVAL: Duration = Duration::from_secs(30);
 /// The first passes fill the session's caches, and may spend a survey's reserve.
@@ -530,7 +528,7 @@ impl Sampler {
                     return Ok(());
                 }
                 Ok(()) = self.recounts.changed() => {
-                    self.passes.histories.values_mut().for_each(|history| history.readings.end_rests());
+                    self.passes.end_rests();
                     sleep_until((began + BEFORE_RECOUNT).into()).await;
                     return Ok(());
                 }

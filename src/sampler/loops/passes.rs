@@ -1,18 +1,26 @@
 //! Reads the queues of one database pass after pass, and remembers between the passes what it has found out. The caller
 //! brings the session: its own, or one that a fleet shares.
 
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
+use tokio::time::sleep;
+
+use crate::config::Thresholds;
+use crate::model::Sample;
 use crate::postgres::{Error, Session};
 use crate::queue::{BATCH, Queue};
 use crate::sampler::catalog::known::Known;
 use crate::sampler::pacer::Pacer;
 use crate::sampler::reads::activity::{ActivityWatch, Context};
 use crate::sampler::reads::ask_server::SharedFigures;
+use crate::sampler::reads::calm::Calm;
 use crate::sampler::reads::deeds::{DeedWatch, PassStart};
 use crate::sampler::reads::fast::{Batch, Histories, Pass, Rewinds, note_dead_holders, run_pass};
 use crate::sampler::reads::readings::{Audience, Surveys};
 use crate::sampler::setup::Setup;
+
+/// A pass follows the one before no sooner than this, or its rates would be noise.
+pub(super) const BEFORE_RECOUNT: Duration = Duration::from_millis(250);
 
 #[derive(Default)]
 pub(super) struct Passes {
@@ -73,7 +81,45 @@ impl Passes {
         self.activity.forget_plans();
     }
 
+    /// Makes the next pass read everything, because somebody has just changed jobs.
+    pub(super) fn end_rests(&mut self) {
+        for history in self.histories.values_mut() {
+            history.readings.end_rests();
+            history.calm = Calm::default();
+        }
+    }
+
     pub(super) async fn read_batch(
+        &mut self,
+        site: Site<'_>,
+        queues: &[Queue],
+        extent: Extent<'_>,
+    ) -> Result<Batch, Error> {
+        let batch = Box::pin(self.read_once(site, queues, extent)).await?;
+        let may_rest = extent.audience.is_lasting() && site.known.queues.len() <= BATCH;
+        if !may_rest || self.follow_calm(&batch.samples, &site.setup.thresholds) {
+            return Ok(batch);
+        }
+        sleep(BEFORE_RECOUNT).await;
+        Box::pin(self.read_once(site, queues, extent)).await
+    }
+
+    /// Returns false if a queue has stopped being healthy while some of its counts rested.
+    fn follow_calm(&mut self, samples: &[Sample], limits: &Thresholds) -> bool {
+        let mut are_fit_to_show = true;
+        for sample in samples {
+            let Some(history) = self.histories.get_mut(&sample.queue) else { continue };
+            let before = history.calm.ease();
+            history.calm.follow(sample, limits, Instant::now());
+            if history.calm.ease() < before {
+                history.readings.end_calm();
+                are_fit_to_show &= !sample.counts.has_earlier(sample.taken_at);
+            }
+        }
+        are_fit_to_show
+    }
+
+    async fn read_once(
         &mut self,
         site: Site<'_>,
         queues: &[Queue],

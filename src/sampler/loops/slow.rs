@@ -27,6 +27,7 @@ use crate::queue::{BATCH, Fact, Queue, QueueError, SearchLimits};
 use crate::sampler::catalog::opened::{Opened, WriteAccess, open};
 use crate::sampler::pacer::{Pacer, Read};
 use crate::sampler::reads::answers::reading;
+use crate::sampler::reads::calm::Ease;
 use crate::sampler::reads::readings::{Audience, Budget, Context, Readings, Surveys};
 use crate::sampler::reads::server_figures::Clock;
 use crate::sampler::reads::{server_figures, standby, vacuum_blockers};
@@ -556,6 +557,7 @@ fn context_alone<'a>(
         reads_errors: true,
         wants_done_rate: false,
         limits: &[],
+        ease: Ease::None,
     }
 }
 

@@ -33,11 +33,13 @@ impl Account {
 
 #[derive(Clone, Copy, Debug)]
 pub(in crate::sampler) enum Read {
-    /// A fast pass. Its time includes that of the next four.
+    /// A fast pass. Its time includes that of the next five.
     Pass,
     Counts,
     /// States such as the failed jobs, which no sample has to wait for.
     RestingCounts,
+    /// The states that need a scan of the table, while the queue is healthy.
+    CalmCounts,
     /// A count that has to pass many dead pages.
     PastDeadRows,
     SurveyPages,
@@ -45,6 +47,8 @@ pub(in crate::sampler) enum Read {
     /// The verdict then needs recent ends.
     ActivityWhileLate,
     ActivityBesideSurvey,
+    /// While the queue is healthy. A rate is good for 10 s.
+    CalmActivity,
     Unserved,
     Errors,
     /// The types of a state that's too large to group.
@@ -92,11 +96,13 @@ impl Read {
             Self::Pass                 => row(Account::Passes,     0.80, 0.0,     30,   30),
             Self::Counts               => row(Account::Passes,     0.60, 0.0,     5,    30),
             Self::RestingCounts        => row(Account::Passes,     0.10, 0.0,     5,    30),
+            Self::CalmCounts           => row(Account::Passes,     0.01, 0.0,     4,    4),
             Self::PastDeadRows         => row(Account::Passes,     0.10, 0.0,     600,  600),
             Self::SurveyPages          => row(Account::Passes,     0.08, 0.0,     30,   30),
             Self::Activity             => row(Account::Activity,   0.07, 3.0,     60,   60),
             Self::ActivityWhileLate    => row(Account::Activity,   0.20, 3.0,     60,   60),
             Self::ActivityBesideSurvey => row(Account::Activity,   0.04, 3.0,     60,   60),
+            Self::CalmActivity         => row(Account::Activity,   0.02, 0.0,     8,    8),
             Self::Unserved             => row(Account::Activity,   0.04, 10.0,    120,  120),
             Self::Errors               => row(Account::Details,    0.20, 0.0,     5,    30),
             Self::Types                => row(Account::Details,    0.05, 0.0,     600,  600),
@@ -130,6 +136,10 @@ impl Read {
 
     pub(in crate::sampler) fn longest_pause(self) -> Duration {
         self.row().longest
+    }
+
+    pub(in crate::sampler) fn fresh_for(self) -> Duration {
+        self.row().fresh_for
     }
 
     /// For a read that adapts its size instead of its pause.

@@ -8,6 +8,7 @@ use chrono::{DateTime, Utc};
 use futures_util::future::join_all;
 use tokio::join;
 
+use super::calm::Ease;
 use super::ends::EndsReader;
 use super::fast::Histories;
 use super::first_jobs::FirstJobsReader;
@@ -72,7 +73,16 @@ pub(in crate::sampler) struct Context<'a> {
 
 impl Context<'_> {
     fn skips(&self, sample: &Sample) -> bool {
-        self.is_one_of_many && is_calm(sample) && !self.expects_successes(sample)
+        self.is_one_of_many && is_idle(sample) && !self.expects_successes(sample)
+    }
+
+    /// The ends and the search for unknown states may each scan the table, which a healthy queue needs less often.
+    fn is_at_ease(&self, watch: &Watch, sample: &Sample) -> bool {
+        let is_calm =
+            self.histories.get(&sample.queue).is_some_and(|history| history.calm.ease() > Ease::None);
+        let pause = self.pacer.pause(Read::CalmActivity, watch.activity.usual_time(), Instant::now());
+        // The rest ends a little early, so that it doesn't just miss a sample.
+        is_calm && watch.activity.is_newer_than(pause.mul_f64(0.95))
     }
 
     fn expects_successes(&self, sample: &Sample) -> bool {
@@ -128,7 +138,10 @@ impl ActivityWatch {
             let rests = context.is_unseen
                 && watch.still.is_some()
                 && watch.activity.is_newer_than(Read::Activity.longest_pause());
-            watch.activity.is_due() && !rests && !context.skips(sample)
+            watch.activity.is_due()
+                && !rests
+                && !context.skips(sample)
+                && !context.is_at_ease(watch, sample)
         };
         let due: Vec<bool> =
             watches.iter().zip(samples.iter()).map(|(w, sample)| is_due(w, sample)).collect();
@@ -459,7 +472,7 @@ fn still_counts(queue: &Queue, sample: &Sample) -> Option<StillCounts> {
 }
 
 /// Whether no job has failed, runs, is scheduled or has waited.
-fn is_calm(sample: &Sample) -> bool {
+fn is_idle(sample: &Sample) -> bool {
     let counts = &sample.counts;
     let mut others =
         [&counts.scheduled, &counts.running, &counts.failed].into_iter().chain(&counts.blocked);

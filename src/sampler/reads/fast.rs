@@ -11,6 +11,7 @@ use tokio::join;
 
 use super::answers::{only_if, reading};
 use super::ask_server::{ServerAnswers, ServerQuestions, SharedFigures, ask_server};
+use super::calm::Calm;
 use super::clients::ClientWatch;
 use super::glimpses::Glimpses;
 use super::readings::{Answers, Audience, Budget, Context, JobFigures, Readings, Sharers, Surveys};
@@ -37,6 +38,7 @@ pub(in crate::sampler) struct History {
     pub(in crate::sampler) readings: Readings,
     pub(in crate::sampler) glimpses: Glimpses,
     pub(in crate::sampler) unserved: UnservedReader,
+    pub(in crate::sampler) calm: Calm,
     /// Findings need each lease of a dead worker.
     has_dead_holder: bool,
     usage: VecDeque<(DateTime<Utc>, f64)>,
@@ -114,6 +116,7 @@ impl History {
             first_leases: pass.first_leases.filter(|_| !self.has_dead_holder),
             reads_errors: (pass.reads_errors)(queue.name()),
             wants_done_rate: true,
+            ease: self.calm.ease(),
         }
     }
 
@@ -407,7 +410,7 @@ fn build_sample(
             queue_usage: server.usage.clone().or_last(&last.vitals.queue_usage),
             ..Vitals::default()
         },
-        leases: figures.leases,
+        leases: if figures.keeps_leases { last.leases.clone() } else { figures.leases },
         workers: reading(answers.workers, now),
         sessions: server.sessions.clone().or_last(&last.sessions),
         notify_lock: server.lock.clone().or_last(&last.notify_lock),

@@ -3,6 +3,7 @@
 pub(super) mod activity;
 pub(super) mod answers;
 pub(super) mod ask_server;
+pub(super) mod calm;
 pub(super) mod clients;
 pub(super) mod deeds;
 mod ends;

@@ -13,7 +13,7 @@ use crate::tui::state::lists::{COUNTED, ColumnName, List, TypeColumn, TypeLine};
 use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
-use crate::tui::widgets::reading::{empty_list, format_cap, row_role, with_quality};
+use crate::tui::widgets::reading::{SAME_MOMENT_S, empty_list, format_cap, row_role, with_quality};
 use crate::tui::{Role, Ui};
 
 /// Higher bars would merge with those of the row above.
@@ -22,8 +22,6 @@ const BARS: [&str; 5] = ["▁", "▂", "▃", "▄", "▅"];
 const BORDER: usize = 8;
 /// The rates are those of a minute, so a few seconds hardly change them.
 const RATES_ARE_STALE_S: f64 = 30.0;
-/// Counts that were read up to this many seconds before the sample aren't dated.
-pub(super) const SAME_MOMENT_S: f64 = 2.5;
 
 pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let is_current = ui.app.list() == List::Types;

@@ -3,7 +3,6 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
-use super::job_types::SAME_MOMENT_S;
 pub(super) use super::job_types::draw_types;
 use crate::diagnosis::views::why_job_waits::is_growing;
 use crate::model::{Cause, Quality, Reading};
@@ -11,7 +10,9 @@ use crate::text::{ago, count, counted, fit_apart, width};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::{CauseColumn, ColumnName, List};
 use crate::tui::widgets::grid::{self, Grid, Look, Widths, Wrapped, filter_title};
-use crate::tui::widgets::reading::{cause_jobs, empty_list, format_cap, format_reading, title_note};
+use crate::tui::widgets::reading::{
+    SAME_MOMENT_S, cause_jobs, empty_list, format_cap, format_reading, title_note,
+};
 use crate::tui::{Role, Ui, panes};
 
 /// The latest jobs of a type need this many lines.

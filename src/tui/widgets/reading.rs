@@ -5,6 +5,9 @@ use crate::text::{age, count};
 use crate::tui::paint::Piece;
 use crate::tui::{Role, Ui};
 
+/// Figures that were read up to this many seconds before the sample aren't dated.
+pub(in crate::tui) const SAME_MOMENT_S: f64 = 2.5;
+
 /// `1m58s`, `42s`: whole seconds, for countdowns.
 pub(in crate::tui) fn whole_seconds(seconds: f64) -> String {
     match seconds.max(0.0).floor() {
@@ -77,10 +80,20 @@ pub(in crate::tui) fn format_cap(n: u64) -> String {
     }
 }
 
-/// ` · 14s old, timed out` for the title of a list; nothing when `reading` is current.
+/// ` · 14s old, timed out` for the title of a list; nothing when `reading` is of the sample's moment.
 pub(in crate::tui) fn title_note<T>(ui: Ui<'_>, reading: &Reading<T>) -> Option<Piece> {
-    let note = format_reading(ui, reading, |_| String::new()).note?;
-    Some(ui.piece(format!(" · {note}"), Role::Warn))
+    match format_reading(ui, reading, |_| String::new()).note {
+        Some(note) => Some(ui.piece(format!(" · {note}"), Role::Warn)),
+        None => {
+            is_earlier(ui, reading).then(|| ui.piece(format!(" · {}", how_old(ui, reading)), Role::Dim))
+        }
+    }
+}
+
+/// Whether it has rested, and is clearly older than the sample.
+pub(in crate::tui) fn is_earlier<T>(ui: Ui<'_>, reading: &Reading<T>) -> bool {
+    let times = ui.app.sample().zip(reading.at());
+    times.is_some_and(|(sample, at)| (sample.taken_at - at).as_seconds_f64() > SAME_MOMENT_S)
 }
 
 /// Placeholder for a list without rows: `none` if the list is known to be empty, otherwise why the data is missing.

@@ -31,6 +31,12 @@ pub(in crate::sampler) enum Audience {
     Fleet,
 }
 
+impl Audience {
+    pub(in crate::sampler) fn is_lasting(self) -> bool {
+        matches!(self, Self::Dashboard | Self::Exporter)
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(in crate::sampler) struct Budget {
     pub(super) audience: Audience,
@@ -79,7 +85,7 @@ impl Budget {
     }
 
     pub(in crate::sampler) fn is_lasting(&self) -> bool {
-        matches!(self.audience, Audience::Dashboard | Audience::Exporter)
+        self.audience.is_lasting()
     }
 
     /// The pauses after readings. `leading` is the time of those that run with every sample.

@@ -1,7 +1,7 @@
 //! Counts all states of a queue with one statement, so that the counts are of one moment. If a state turns out to need
 //! another method, the statement runs again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use tokio::join;
@@ -14,13 +14,16 @@ use crate::config::Sampling;
 use crate::model::{JobState, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{Detail, Groups, LeaseLimits, Question, Queue, Ranges, Rows, Wanted};
-use crate::sampler::pacer::Periodic;
+use crate::sampler::pacer::{Periodic, Read};
+use crate::sampler::reads::calm::Ease;
 
 const MOST_ATTEMPTS: u32 = 7;
 /// If states are read by one scan, each is charged at most this much for each of its jobs. The rest is the scan's own cost.
 const ROW_AT_MOST: Duration = Duration::from_micros(3);
 /// If a statement that timed out had no large state, the types of so many jobs may be the reason.
 const SOME_ROWS: u64 = 100;
+/// While a queue is healthy, readings rest that take longer than this.
+const WORTH_A_REST: Duration = Duration::from_millis(1);
 
 /// What a count goes by.
 #[derive(Clone, Copy)]
@@ -52,8 +55,11 @@ pub(super) struct Attempt {
 #[derive(Debug, Default)]
 pub(super) struct Counting {
     choosers: BTreeMap<JobState, Chooser>,
-    /// Costly states other than the ready and the running jobs are left out until it's due.
+    /// These are left out until a count of all states is due.
+    resting: BTreeSet<JobState>,
     all_states: Periodic<()>,
+    /// Whether the last count has left them out.
+    is_resting: bool,
 }
 
 /// A sample compares these with those of the sample before, so it waits for them.
@@ -64,6 +70,10 @@ fn is_leading(state: JobState) -> bool {
 impl Counting {
     pub(super) fn end_rest(&mut self) {
         self.all_states.make_due();
+    }
+
+    pub(super) fn has_left_out(&self, state: JobState) -> bool {
+        self.is_resting && self.resting.contains(&state)
     }
 
     pub(super) fn is_slow(&self) -> bool {
@@ -114,6 +124,7 @@ impl Counting {
         }
         let (mut repeats_took, mut attempts) = (Duration::ZERO, 0);
         let (mut fallback, now) = (None, Instant::now());
+        self.is_resting = !self.all_states.is_due();
         self.choose_methods(terms, now);
         loop {
             let question = self.question(terms, fallback);
@@ -144,27 +155,51 @@ impl Counting {
     }
 
     /// Returns the shortest pause until the next sample, and lets the slow states rest that no sample waits for.
-    pub(super) fn keep_to_budget(&mut self, question: &Question, budget: &Budget) -> Duration {
-        let (mut leading, mut resting) = (Duration::ZERO, Duration::ZERO);
-        let mut has_read_resting = false;
-        for (state, chooser) in &self.choosers {
-            if self.may_rest(*state) {
-                resting += chooser.cost();
-                has_read_resting |= question.of_state(*state).is_some();
-            } else {
-                leading += chooser.cost();
-            }
+    pub(super) fn keep_to_budget(&mut self, queue: &Queue, budget: &Budget, ease: Ease) -> Duration {
+        let now = Instant::now();
+        let mut resting = self.states_where(|state, cost| !is_leading(state) && cost > CHEAP);
+        let others = self.states_where(|state, _| !resting.contains(&state));
+        let Pauses { of_samples, mut of_resting } =
+            budget.pauses(self.cost_of(&others), self.cost_of(&resting), now);
+        if self.is_resting {
+            return of_samples;
         }
-        let Pauses { of_samples, of_resting } = budget.pauses(leading, resting, Instant::now());
-        if has_read_resting {
-            // The rest ends a little early, so that it doesn't just miss a sample.
-            self.all_states.rest(Instant::now(), of_resting.mul_f64(0.9));
+        let calm = self.calm_states(queue, ease);
+        // All states are read together after a rest, so the leases mustn't have to wait for a costlier one.
+        if self.cost_of(&calm) > WORTH_A_REST && of_resting <= Read::RestingCounts.fresh_for() {
+            of_resting = of_resting.max(budget.pacer.pause(Read::CalmCounts, self.cost_of(&calm), now));
+            resting.extend(calm);
         }
+        self.resting = resting;
+        // The rest ends a little early, so that it doesn't just miss a sample.
+        self.all_states.rest(now, of_resting.mul_f64(0.9));
         of_samples
     }
 
-    fn may_rest(&self, state: JobState) -> bool {
-        !is_leading(state) && self.choosers.get(&state).is_some_and(|chooser| chooser.cost() > CHEAP)
+    /// The states that may rest while the queue is healthy.
+    fn calm_states(&self, queue: &Queue, ease: Ease) -> BTreeSet<JobState> {
+        if ease == Ease::None {
+            return BTreeSet::new();
+        }
+        // The states without an index share one scan.
+        let needs_scan =
+            queue.is_placed(JobState::Ready) || queue.is_placed(JobState::Running) && ease < Ease::Full;
+        self.states_where(|state, cost| match queue.is_placed(state) {
+            true => !needs_scan,
+            false => !is_leading(state) && cost > WORTH_A_REST,
+        })
+    }
+
+    fn states_where(&self, is_wanted: impl Fn(JobState, Duration) -> bool) -> BTreeSet<JobState> {
+        self.choosers
+            .iter()
+            .filter(|(state, it)| is_wanted(**state, it.cost()))
+            .map(|(state, _)| *state)
+            .collect()
+    }
+
+    fn cost_of(&self, states: &BTreeSet<JobState>) -> Duration {
+        states.iter().map(|state| self.choosers[state].cost()).sum()
     }
 
     /// A limit that isn't pgwake's own choice.
@@ -178,7 +213,6 @@ impl Counting {
 
     fn question(&self, terms: Terms<'_>, fallback: Option<Fallback>) -> Question {
         let Terms { queue, budget, .. } = terms;
-        let is_resting = !self.all_states.is_due();
         let mut question = Question {
             tells_paused: fallback.is_none() || terms.has_pauses,
             weighs_payloads: fallback.is_none(),
@@ -188,7 +222,7 @@ impl Counting {
         for (&state, chooser) in self.choosers.iter().filter(|(state, _)| queue.can_count(**state)) {
             let method = self.method(state, queue, terms.sizes);
             let is_careful = fallback == Some(Fallback::Careful);
-            if method.is_exact() && is_resting && self.may_rest(state) {
+            if method.is_exact() && self.has_left_out(state) {
                 continue;
             }
             let rows = match method {

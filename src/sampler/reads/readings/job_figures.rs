@@ -17,6 +17,8 @@ pub(in crate::sampler) struct JobFigures {
     pub oldest: Reading<Option<f64>>,
     pub next: Reading<Option<f64>>,
     pub leases: Reading<Vec<Lease>>,
+    /// Whether the leases of the last pass stay, because the running jobs rest.
+    pub keeps_leases: bool,
     /// The running jobs by holder. `None` if they weren't grouped.
     pub holders: Option<Vec<Holder>>,
     pub pauses: Reading<Vec<Pause>>,

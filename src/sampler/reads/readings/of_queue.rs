@@ -23,6 +23,7 @@ use crate::postgres::{Error, Session};
 use crate::queue::{Groups, LeaseLimits, Part, Places, Question, Queue, Rows, SUBCOUNTS};
 use crate::sampler::pacer::{Periodic, SmallRead};
 use crate::sampler::reads::answers::reading;
+use crate::sampler::reads::calm::Ease;
 
 /// A pass looks for locked jobs on this many pages.
 const LOCK_CHECK_PAGES: usize = 4;
@@ -42,6 +43,7 @@ pub(in crate::sampler) struct Context<'a> {
     /// Whether a survey should say how fast jobs finish.
     pub wants_done_rate: bool,
     pub limits: &'a [Limits],
+    pub ease: Ease,
 }
 
 /// What [`Readings::ask`] got.
@@ -92,6 +94,11 @@ impl Readings {
     pub(in crate::sampler) fn end_rests(&mut self) {
         self.counting.end_rest();
         self.states.values_mut().for_each(|state| state.reader.end_rest());
+    }
+
+    /// Makes the next pass count all states, because the queue is no longer healthy.
+    pub(in crate::sampler) fn end_calm(&mut self) {
+        self.counting.end_rest();
     }
 
     /// The table has gone back in time, or an action has changed many of its jobs at `acted_at`.
@@ -191,7 +198,7 @@ impl Readings {
         if self.is_opened(&queue) {
             Box::pin(self.move_mark(context, &queue, &question, &answer, &figures, now)).await;
             if answer.is_ok() {
-                self.pause = self.counting.keep_to_budget(&question, context.budget);
+                self.pause = self.counting.keep_to_budget(&queue, context.budget, context.ease);
             }
         }
         if was_sick && !self.low_mark.is_sick() {
@@ -388,6 +395,13 @@ impl Readings {
         now: DateTime<Utc>,
     ) {
         let state = JobState::Running;
+        if question.of_state(state).is_none()
+            && self.count_of(state).is_some()
+            && self.counting.has_left_out(state)
+        {
+            figures.keeps_leases = true;
+            return;
+        }
         figures.leases = match &found.leases {
             Some(leases) if !found.is_cut(question, state) => {
                 figures.holders = Some(found.holders.clone());

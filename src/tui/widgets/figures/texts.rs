@@ -6,7 +6,9 @@ use crate::model::{Holder, Quality, Reading, Sample};
 use crate::text::{count, percent, rate, width};
 use crate::tui::paint::Badge;
 use crate::tui::state::{FigureMarks, Tile};
-use crate::tui::widgets::reading::{format_count, format_reading, how_old, whole_seconds, with_quality};
+use crate::tui::widgets::reading::{
+    format_count, format_reading, how_old, is_earlier, whole_seconds, with_quality,
+};
 use crate::tui::{Role, Ui};
 
 /// After this many seconds without a start, the rate of claims is 0, whatever its average.
@@ -50,12 +52,14 @@ impl Texts {
         Self { figure: Text::new(["—"], Role::Unknown), note: Text::new(["unknown"], Role::Dim) }
     }
 
-    /// If the last read has failed, the age of the figure takes the place of the note.
+    /// If the last read has failed, the age of the figure takes the place of the note. One that rests has it if there's room.
     fn dated<T>(mut self, ui: Ui<'_>, reading: &Reading<T>) -> Self {
         if let Some(why) = reading.trouble() {
             let old = how_old(ui, reading);
             self.figure.role = Role::Dim;
             self.note = Text::new([format!("{old}, {why}"), old], Role::Unknown);
+        } else if self.note.wordings.is_empty() && is_earlier(ui, reading) {
+            self.note = Text::new([how_old(ui, reading)], Role::Dim);
         }
         self
     }

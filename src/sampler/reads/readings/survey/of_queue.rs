@@ -31,7 +31,6 @@ pub(in crate::sampler) struct SurveyPass<'a> {
     pub now: DateTime<Utc>,
     /// Whether counting through the indexes has proved too slow.
     pub avoids_indexes: bool,
-    /// Whether the table's own times say how fast jobs finish.
     pub wants_done_rate: bool,
 }
 
