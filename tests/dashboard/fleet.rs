@@ -120,3 +120,18 @@ fn the_demo_has_a_dozen_databases_and_two_of_them_are_in_trouble() {
     screen.press("q");
     assert_eq!(screen.end().0, 0);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn new_rows_correct_a_guess_and_the_table_says_so() {
+    let own = crate::support::own_table::Own::new(
+        "create table mail_jobs (id serial primary key, payload jsonb, status text not null, attempts int,
+                                 created_at timestamptz not null default now() - interval '2 min');
+         insert into mail_jobs (status) values ('complete')",
+    )
+    .await;
+    let config = Config::of(&[("shop", own.db.conninfo(), "")]);
+    let screen = Screen::start(&["--fleet"], &config.env(), (140, 42));
+    screen.wait_for("mail_jobs (guessed)");
+    own.execute("insert into mail_jobs (status) select 'queued' from generate_series(1, 23)").await;
+    screen.wait_for("guessed again from new rows: 'queued' means ready");
+}

@@ -3,9 +3,11 @@
 
 use std::time::{Duration, Instant};
 
+use futures_util::FutureExt;
+
 use super::catalog_watch::CatalogWatch;
 use super::known::Known;
-use super::new_guesses::describe_new_guesses;
+use super::queue_changes::describe_new_guesses;
 use super::search::Searcher;
 use crate::model::Note;
 use crate::postgres::Session;
@@ -34,7 +36,7 @@ impl Catalog {
     ) -> Result<Self, QueueError> {
         let began = Instant::now();
         searcher.take_new_profiles();
-        let known = Box::pin(searcher.search(session, setup, before)).await?;
+        let known = searcher.search(session, setup, before).boxed().await?;
         let mut watch = CatalogWatch::new(interval, pacer.clone());
         watch.note_search(known.stamp, &known.queues, began.elapsed());
         let notes = describe_new_guesses(before, &known.queues);
@@ -56,7 +58,8 @@ impl Catalog {
         let began = Instant::now();
         // Until it has succeeded, the search counts as one that failed.
         self.watch.note_search(None, &self.known.queues, Duration::ZERO);
-        let found = Box::pin(self.searcher.search(session, setup, before)).await?;
+        // Behind `dyn`, its depth doesn't count against the recursion limit of a program that spawns a sampler.
+        let found = self.searcher.search(session, setup, before).boxed().await?;
         self.watch.note_search(found.stamp, &found.queues, began.elapsed());
         Ok(found)
     }

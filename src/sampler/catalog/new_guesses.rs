@@ -5,10 +5,11 @@ use tokio::sync::watch;
 use super::follower::Catalog;
 use super::guess_watch::{GuessWatch, Suspect};
 use super::known::{limit_passes, limit_search};
+use super::queue_changes::guessed_again;
 use crate::model::{Note, Sample};
 use crate::postgres::{Error, Session};
+use crate::queue::Revision;
 use crate::queue::profile::Profile;
-use crate::queue::{Queue, Revision};
 use crate::sampler::setup::Setup;
 
 #[derive(Default)]
@@ -63,21 +64,4 @@ impl NewGuesses {
             true
         })
     }
-}
-
-/// A table that was only named is also guessed again whenever it's opened, as after a change of the catalog.
-pub(super) fn describe_new_guesses(before: &[Queue], after: &[Queue]) -> Vec<Note> {
-    let mut notes = Vec::new();
-    for new in after {
-        if let Some(old) = before.iter().find(|old| old.name() == new.name())
-            && let Some(news) = Revision::news_between(old.profile(), new.profile())
-        {
-            notes.push(guessed_again(new, &news));
-        }
-    }
-    notes
-}
-
-fn guessed_again(queue: &Queue, news: &str) -> Note {
-    Note { warn: false, text: format!("{}: guessed again from new rows: {news}", queue.name()) }
 }

@@ -2,6 +2,7 @@
 
 use super::known::Known;
 use crate::model::{Note, QueueFacts, Server};
+use crate::queue::{Queue, Revision};
 use crate::text::counted;
 
 const QUEUES_CHANGED: &str = "the list of queues has changed";
@@ -68,4 +69,21 @@ pub(super) fn find_change(known: &Known, found: &Known, is_catalog_new: bool) ->
         }
     }
     None
+}
+
+/// A table that was only named is also guessed again whenever it's opened, as after a change of the catalog.
+pub(super) fn describe_new_guesses(before: &[Queue], after: &[Queue]) -> Vec<Note> {
+    let mut notes = Vec::new();
+    for new in after {
+        if let Some(old) = before.iter().find(|old| old.name() == new.name())
+            && let Some(news) = Revision::news_between(old.profile(), new.profile())
+        {
+            notes.push(guessed_again(new, &news));
+        }
+    }
+    notes
+}
+
+pub(super) fn guessed_again(queue: &Queue, news: &str) -> Note {
+    Note { warn: false, text: format!("{}: guessed again from new rows: {news}", queue.name()) }
 }

@@ -3,6 +3,7 @@
 
 use std::time::{Duration, Instant};
 
+use futures_util::FutureExt;
 use tokio::time::sleep;
 
 use crate::config::Thresholds;
@@ -95,13 +96,13 @@ impl Passes {
         queues: &[Queue],
         extent: Extent<'_>,
     ) -> Result<Batch, Error> {
-        let batch = Box::pin(self.read_once(site, queues, extent)).await?;
+        let batch = self.read_once(site, queues, extent).boxed().await?;
         let may_rest = extent.audience.is_lasting() && site.known.queues.len() <= BATCH;
         if !may_rest || self.follow_calm(&batch.samples, &site.setup.thresholds) {
             return Ok(batch);
         }
         sleep(BEFORE_RECOUNT).await;
-        Box::pin(self.read_once(site, queues, extent)).await
+        self.read_once(site, queues, extent).boxed().await
     }
 
     /// Returns false if a queue has stopped being healthy while some of its counts rested.
