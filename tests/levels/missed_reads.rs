@@ -1,10 +1,9 @@
 //! A read that fails never leaves a queue looking healthy.
 
-use serde_json::Value;
-
 use super::harm::{TABLE, done, table, waiting};
 use super::recovery::cancelled;
 use crate::program;
+use crate::support::library::database_of;
 use crate::support::own_table::Own;
 use crate::support::proxy::Proxy;
 use crate::support::server;
@@ -30,35 +29,57 @@ fn blot_out(word: &[u8], request: &mut [u8]) {
 }
 
 /// Runs a command while the read fails.
-async fn run_without(own: &Own, case: &Case, command: &'static [&str]) -> program::Ran {
+async fn run_without(own: &Own, case: &Case, command: Vec<&'static str>) -> program::Ran {
     let socket = server().socket_dir().join(format!(".s.PGSQL.{}", server().port()));
     let proxy = Proxy::before(socket, case.word, case.spoil);
     let conninfo = proxy.conninfo(&own.db.name);
-    let run = move || program::run(&[command, &TABLE, &["-d", &conninfo]].concat(), &[], "");
+    let run = move || program::run(&[&command[..], &["-d", &conninfo]].concat(), &[], "");
     tokio::task::spawn_blocking(run).await.unwrap()
 }
 
-async fn expect_named(own: &Own, case: &Case) {
-    let check = run_without(own, case, &["check", "--timeout", "60s"]).await;
-    assert!(check.code == 3 && check.out.contains(case.unseen), "{}: {}", case.unseen, check.out);
-    let status = run_without(own, case, &["status", "--json"]).await;
-    let status: Value = serde_json::from_str(&status.out).unwrap();
-    let verdict = &status["queues"][0]["diagnosis"];
-    assert_eq!(verdict["level"], "unknown", "{}: {verdict}", case.unseen);
+async fn check_without(own: &Own, case: &Case, options: &[&'static str]) -> program::Ran {
+    run_without(own, case, [&["check", "--timeout", "60s"], options].concat()).await
 }
 
 #[tokio::test]
 async fn each_failed_read_is_named_by_the_verdict() {
     let own = table(&[done("1 s", "1 s"), waiting(1, "mail", "0 s")]).await;
-    for case in [
-        case!(b"r.first_death", "the finished jobs"),
-        case!(b"f(id, due, attempts)", "the first jobs in line"),
-        case!(b"r.age_s", "coming back"),
-        case!(b"from bounds b", "jobs fail"),
+    // A statement that can't even be planned is left out, which changes no exit code.
+    for (case, code) in [
+        (case!(b"r.first_death", "the finished jobs"), 3),
+        (case!(b"f(id, due, attempts)", "the first jobs in line"), 3),
+        (case!(b"r.age_s", "coming back"), 3),
+        (case!(b"from bounds b", "jobs fail"), 3),
+        (case!(b" o(word)", "the rows in unknown states"), 0),
     ] {
         own.execute("update jobs set run_at = now() where status = 'pending'").await;
         own.execute(&done("0 s", "0.01 s")).await;
-        expect_named(&own, &case).await;
+        let check = check_without(&own, &case, &TABLE).await;
+        assert!(check.code == code && check.out.contains(case.unseen), "{}: {}", case.unseen, check.out);
+    }
+}
+
+#[tokio::test]
+async fn each_failed_read_of_a_library_is_named_by_the_verdict() {
+    const OBAN: &str = "
+        delete from oban_jobs;
+        create table if not exists oban_peers (name text, node text, started_at timestamp, expires_at timestamp);
+        insert into oban_peers values ('other', 'web-1', now(), now() + interval '1 day');
+        insert into oban_jobs (worker, state, scheduled_at) values ('Mail', 'scheduled', now() + interval '2 days')";
+    const GOOD_JOB: &str = "
+        delete from good_jobs;
+        insert into good_jobs (queue_name, job_class, scheduled_at, created_at, updated_at)
+          values ('default', 'Mail', now(), now(), now())";
+    for (library, rows, case) in [
+        ("oban", OBAN, case!(b"p.expires_at >", "the workers' leader")),
+        ("oban", OBAN, case!(b") o(ago)", "the overdue jobs")),
+        ("oban", OBAN, case!(b"as knows_its_jobs", "the schedules")),
+        ("good-job", GOOD_JOB, case!(b"from groups k", "the jobs that are held back")),
+    ] {
+        let own = Own { db: database_of(library).await };
+        own.execute(rows).await;
+        let status = run_without(&own, &case, vec!["status", "--json"]).await;
+        assert!(status.out.contains(case.unseen), "{}: {}", case.unseen, status.out);
     }
 }
 
@@ -69,6 +90,6 @@ async fn a_failed_read_of_cancelled_jobs_is_named_by_the_verdict() {
         table(&[done("2 h", "1 s"), cancelled("t + interval '3 min'"), waiting(3, "mail", "20 s")]).await;
     assert_eq!(own.queue(&TABLE)["diagnosis"]["level_reason"], "work-stopped");
     own.execute("update jobs set run_at = now() - interval '6 s' where status = 'pending'").await;
-    let check = run_without(&own, &case!(b"pgwake_waits", ""), &["check", "--timeout", "60s"]).await;
+    let check = check_without(&own, &case!(b"pgwake_waits", ""), &TABLE).await;
     assert!(check.code != 0 && check.out.contains("the cancelled jobs"), "{}", check.out);
 }

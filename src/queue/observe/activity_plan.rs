@@ -35,6 +35,8 @@ struct Trial<'a> {
     /// The key in the profile's `[index]`.
     index: &'a str,
     needs_order: bool,
+    /// Whether another statement tells the same if this one is broken.
+    has_stand_in: bool,
 }
 
 impl Queue {
@@ -42,11 +44,16 @@ impl Queue {
     pub(crate) async fn plan_activity(&self, session: &Session) -> Result<ActivityPlan, Error> {
         let sql = &self.inner.sql.activity;
         let overdue = Some(&sql.overdue).filter(|sql| !sql.is_empty());
-        let trial = overdue.map(|sql| Trial { sql, index: "mover", needs_order: false });
+        let trial =
+            overdue.map(|sql| Trial { sql, index: "mover", needs_order: false, has_stand_in: false });
         let histories = sql.history.iter().map(async |source| {
             let select = source.trial.as_deref().map(|select| Statement::numbered(&[LIMIT], select));
-            let trial =
-                select.as_ref().map(|sql| Trial { sql, index: "history", needs_order: source.needs_order });
+            let trial = select.as_ref().map(|sql| Trial {
+                sql,
+                index: "history",
+                needs_order: source.needs_order,
+                has_stand_in: true,
+            });
             self.objection(session, trial).await
         });
         // All at once, because each round trip may be slow.
@@ -81,7 +88,8 @@ impl Queue {
     async fn plan_other_states(&self, session: &Session) -> Result<Choice<OtherStatesSource>, Error> {
         let mut last = None;
         for source in &self.inner.sql.activity.other_states {
-            let trial = Trial { sql: &source.statement, index: "", needs_order: false };
+            let trial =
+                Trial { sql: &source.statement, index: "", needs_order: false, has_stand_in: false };
             last = self.objection(session, Some(trial)).await?;
             if last.is_none() {
                 return Ok(Ok(Some(source.clone())));
@@ -93,7 +101,8 @@ impl Queue {
     pub(super) async fn plan_held_back(&self, session: &Session) -> Result<Choice<HeldBackSource>, Error> {
         let mut first = None;
         for source in &self.inner.sql.activity.held_back {
-            let trial = Trial { sql: &source.of_queue, index: "blockers", needs_order: false };
+            let trial =
+                Trial { sql: &source.of_queue, index: "blockers", needs_order: false, has_stand_in: false };
             match self.objection(session, Some(trial)).await? {
                 None => return Ok(Ok(Some(source.clone()))),
                 why => first = first.or(why),
@@ -105,7 +114,7 @@ impl Queue {
     /// Whether jobs can be looked up by their ids in each pass.
     pub(crate) async fn can_find_jobs(&self, session: &Session) -> Result<bool, Error> {
         let sql = self.builder().followed_jobs(&format!("array[{WANTED_ID}]"));
-        let trial = Trial { sql: &sql, index: "", needs_order: false };
+        let trial = Trial { sql: &sql, index: "", needs_order: false, has_stand_in: false };
         Ok(self.objection(session, Some(trial)).await?.is_none())
     }
 
@@ -115,7 +124,7 @@ impl Queue {
         session: &Session,
         trial: Option<Trial<'_>>,
     ) -> Result<Option<Trouble>, Error> {
-        let Some(Trial { sql, index, needs_order }) = trial else { return Ok(None) };
+        let Some(Trial { sql, index, needs_order, has_stand_in }) = trial else { return Ok(None) };
         let rows = ROWS.to_string();
         session.doubt(sql.text());
         let plan = match sql.plan(session, AS_MONITOR, &[LIMIT.with(rows.as_str())]).await {
@@ -127,7 +136,8 @@ impl Queue {
                 let why = "this version of the library doesn't record it";
                 return Ok(Some(Trouble::NotApplicable(why.to_owned())));
             }
-            Err(e) => return Ok(Some(Trouble::NotApplicable(e.trouble().to_string()))),
+            Err(e) if has_stand_in => return Ok(Some(Trouble::NotApplicable(e.trouble().to_string()))),
+            Err(e) => return Ok(Some(Trouble::Skipped(e.trouble().to_string()))),
         };
         let plan = &plan[0]["Plan"];
         let flaw = match needs_order && sorts(plan) {

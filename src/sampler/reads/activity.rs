@@ -336,7 +336,6 @@ impl Watch {
         }
     }
 
-    /// The finding of a part that the plan leaves out says so itself.
     fn missed_parts(&self) -> Vec<MissedRead> {
         let parts = [
             self.held_back.missed(Subject::HeldBackJobs),
@@ -346,7 +345,7 @@ impl Watch {
             self.leader.missed(Subject::Leader),
             self.ends_reader.missed(),
         ];
-        parts.into_iter().flatten().filter(|read| !read.why.is_unasked()).collect()
+        parts.into_iter().flatten().collect()
     }
 
     async fn read_past(
