@@ -1,6 +1,7 @@
 //! Sampling the database, and the output for monitoring systems.
 
 mod busy_server;
+mod calm;
 mod check;
 mod claim_success;
 mod connection_limits;

@@ -43,7 +43,7 @@ impl Calm {
         let since = *self.healthy_since.get_or_insert(now);
         self.ease = if now - since < CALM_AFTER {
             Ease::None
-        } else if sample.table_rates().is_some_and(|rates| rates.is_whole) {
+        } else if sample.table_rates().is_some() {
             Ease::Full
         } else {
             Ease::WithFreshLeases

@@ -37,6 +37,9 @@ impl RunningJobs {
             failed: sample.flow.failed.current().copied(),
             ..ClaimParts::default()
         };
+        if sample.has_earlier_leases() {
+            return parts;
+        }
         let earlier = std::mem::replace(&mut self.jobs, sample.counts.running.exact_value().copied());
         if let Some(before) = self.taken_at.replace(sample.taken_at)
             && before < sample.taken_at

@@ -1,0 +1,81 @@
+//! A healthy queue is scanned less often, and a problem gets fresh counts.
+
+use std::sync::Arc;
+
+use pgwake::model::{Event, Sample, Sink};
+use pgwake::queue::profile::Profile;
+use pgwake::sampler::{Sampler, Setup};
+use tokio::sync::{mpsc, watch};
+use tokio::time::timeout;
+
+use crate::support::DEADLINE;
+use crate::support::own_table::Own;
+use crate::support::queue::patient;
+
+/// Only the ready jobs have an index, so the others take a scan.
+const JOBS: &str = "
+create table jobs (id bigserial primary key, job_type text not null default 'mail', status text not null default 'ready',
+  run_at timestamptz not null default now(), locked_by text, locked_until timestamptz, attempts int not null default 0,
+  finished_at timestamptz);
+create index on jobs (run_at, id) where status = 'ready';
+insert into jobs (status, attempts, run_at, finished_at)
+  select 'done', 1, t, t from generate_series(now() - interval '40000 s', now(), '1 s') t;
+insert into jobs (status, attempts, locked_by, locked_until) values ('running', 1, 'w1', now() + interval '1 hour');
+analyze jobs";
+
+struct Samples(mpsc::UnboundedSender<Sample>);
+
+impl Sink for Samples {
+    fn emit(&self, event: Event) {
+        if let Event::Sample(sample) = event {
+            let _ = self.0.send(*sample);
+        }
+    }
+}
+
+async fn first(
+    samples: &mut mpsc::UnboundedReceiver<Sample>,
+    what: &str,
+    is_it: fn(&Sample) -> bool,
+) -> Sample {
+    let find = async {
+        loop {
+            let sample = samples.recv().await.unwrap();
+            assert_eq!(sample.counts.ready.at(), Some(sample.taken_at), "ready jobs never rest");
+            if is_it(&sample) {
+                return sample;
+            }
+        }
+    };
+    timeout(DEADLINE * 2, find).await.expect(what)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn running_jobs_rest_while_all_is_well_but_no_problem_shows_with_old_counts() {
+    let own = Own::new(JOBS).await;
+    let profile = Profile::parse(&own.ok(&["profile", "suggest", "jobs"]), "jobs.toml").unwrap();
+    let mut setup = Setup { profiles: vec![profile], ..patient(own.db.conninfo()) };
+    setup.sampling.interval = std::time::Duration::from_millis(100);
+    let (interval, (sender, mut samples)) =
+        (watch::Sender::new(setup.sampling.interval), mpsc::unbounded_channel());
+    let stop = watch::Sender::new(false);
+    let sampler = Box::pin(Sampler::connect(setup)).await.unwrap();
+    let run = sampler.run(Arc::new(Samples(sender)), interval.subscribe(), stop.subscribe());
+    let look = async {
+        let calm = first(&mut samples, "a rest", |it| it.counts.running.at() < Some(it.taken_at)).await;
+        assert_eq!(calm.counts.running.current(), Some(&1));
+        assert_eq!(calm.leases.at(), calm.counts.running.at());
+        assert_eq!(calm.holders.current().unwrap()[0].name, "w1");
+
+        own.execute(
+            "update jobs set status = 'failed', finished_at = now() where status = 'running';
+             insert into jobs (run_at) values (now() - interval '10 min')",
+        )
+        .await;
+        let late = first(&mut samples, "the late job", |it| it.counts.ready.current() == Some(&1)).await;
+        assert_eq!((late.counts.running.current(), late.counts.failed.current()), (Some(&0), Some(&1)));
+        assert_eq!(late.leases.current().map(Vec::len), Some(0));
+        stop.send_replace(true);
+    };
+    tokio::join!(Box::pin(run), look);
+}
