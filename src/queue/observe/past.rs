@@ -85,7 +85,7 @@ impl Queue {
             return Ok(None);
         }
         if builder.has_state_in_table(JobState::Done) && builder.dates_successes() {
-            return Ok(Some(PastSource::Table(self.slicer(session).await?)));
+            return Ok(Some(PastSource::Table(self.slicer(session, false).await?)));
         }
         if let Some(select) = history.and_then(|source| builder.ends_in_log(source)) {
             let tells_deaths = history.is_some_and(|source| source.record.tells_deaths);

@@ -12,6 +12,8 @@ use crate::queue::statement::{Statement, fill};
 
 /// A table with no more pages is one slice.
 const FEW_PAGES: u64 = 400;
+/// The same for a reader that only wants the newest rows, which an index gives much quicker.
+const FEW_PAGES_FOR_NEWEST: u64 = 10;
 /// For a table that has no statistics yet.
 const ROWS_PER_PAGE: u64 = 60;
 /// Where ids are far apart, a slice still has this part of its rows.
@@ -51,7 +53,7 @@ pub(crate) struct Slice {
 }
 
 impl Queue {
-    pub(crate) async fn slicer(&self, session: &Session) -> Result<Slicer, Error> {
+    pub(crate) async fn slicer(&self, session: &Session, wants_newest: bool) -> Result<Slicer, Error> {
         let extent = match self.extent_of(session, std::slice::from_ref(&self.profile().table)).await {
             Ok(extent) => Some(extent),
             Err(Error::NotApplicable(_)) => None,
@@ -70,7 +72,9 @@ impl Queue {
         if let Some(small) = extent.filter(|extent| extent.all_pages <= FEW_PAGES) {
             // Statistics may be from when the table was larger.
             slicer.rows = slicer.rows.min(small.all_pages * ROWS_PER_PAGE).min(FEW_PAGES * 25);
-            return Ok(slicer);
+            if !wants_newest || small.all_pages <= FEW_PAGES_FOR_NEWEST {
+                return Ok(slicer);
+            }
         }
         let library = &self.inner.library;
         if self.inner.description.id.is_whole && self.has_index_on(session, &library.job.id).await? {

@@ -35,6 +35,7 @@ impl Listing {
             true => SearchLimits {
                 rows: brief_rows,
                 counts_unjudged: false,
+                is_repeated: true,
                 ..SearchLimits::whole_table(BRIEF)
             },
             false => SearchLimits {

@@ -10,7 +10,7 @@ use crate::tui::screens::job_list::latest_line;
 use crate::tui::screens::job_list::state_cell;
 use crate::tui::state::Screen;
 use crate::tui::state::lists::{COUNTED, TypeLine};
-use crate::tui::widgets::reading::cause_jobs;
+use crate::tui::widgets::reading::{SAME_MOMENT_S, cause_jobs, whole_seconds};
 use crate::tui::widgets::rows::field;
 use crate::tui::{Role, Ui};
 
@@ -105,7 +105,15 @@ fn list_latest(page: &mut Page<'_>) {
     JobRow::sort_by_recency(&mut jobs);
     jobs.truncate(MOST);
     let id_width = jobs.iter().map(|job| width(&job.id)).max().unwrap_or(0).min(12);
-    page.list("Latest jobs", jobs.into_iter(), MOST, |job| latest_line(ui, job, id_width));
+    let age_s = view
+        .list
+        .as_ref()
+        .map_or(0.0, |(list, _)| (ui.app.server_now(ui.now) - list.taken_at).as_seconds_f64());
+    let title = match age_s > SAME_MOMENT_S * 2.0 {
+        true => format!("Latest jobs, as of {} ago", whole_seconds(age_s)),
+        false => "Latest jobs".to_owned(),
+    };
+    page.list(&title, jobs.into_iter(), MOST, |job| latest_line(ui, job, id_width));
 }
 
 pub(super) fn schedule(page: &mut Page<'_>, of: &Schedule) -> String {

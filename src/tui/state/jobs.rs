@@ -19,6 +19,8 @@ pub(super) const LIST_EVERY: Duration = Duration::from_millis(1_500);
 
 /// The same for the latest jobs of the selected type, which a terminal with this many rows shows.
 const LATEST_EVERY: Duration = Duration::from_secs(5);
+/// Nobody has asked for those of the overview, so they must cost less.
+const LATEST_IN_PANE_EVERY: Duration = Duration::from_secs(15);
 const LATEST_FROM: u16 = 36;
 /// A list that took longer to read rests for so many times as long.
 const CHEAP_S: f64 = 0.1;
@@ -155,7 +157,9 @@ pub(super) fn read_latest_jobs(app: &mut App, now: Now) -> Option<Intent> {
     let (query, title) =
         (JobQuery { is_brief: true, ..JobQuery::of_type(line.key.clone()) }, line.job_type.clone());
     match &mut app.latest_jobs {
-        Some(view) if view.queue == queue && view.query == query => view.read_again(LATEST_EVERY, now),
+        Some(view) if view.queue == queue && view.query == query => {
+            view.read_again(if is_in_pane { LATEST_IN_PANE_EVERY } else { LATEST_EVERY }, now)
+        }
         // However fast the cursor moves, only one request is in flight.
         Some(JobsView { asked_at: Some(at), .. }) if now.mono.saturating_sub(*at) < LIST_EVERY => None,
         latest => Some(latest.insert(JobsView::new(queue, query, title, now)).intent()),

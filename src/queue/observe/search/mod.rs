@@ -48,6 +48,8 @@ pub(crate) struct SearchLimits {
     pub counts_unjudged: bool,
     /// Whether to try other searches if this one finds nothing.
     pub gives_hints: bool,
+    /// Whether it runs every few seconds, so that even a small table isn't read whole.
+    pub is_repeated: bool,
 }
 
 impl SearchLimits {
@@ -59,6 +61,7 @@ impl SearchLimits {
             only_expired: false,
             counts_unjudged: true,
             gives_hints: false,
+            is_repeated: false,
         }
     }
 }
@@ -131,7 +134,7 @@ impl Queue {
         conditions.values.live = !limits.only_expired;
         conditions.additions.ages_by_due_time =
             !limits.only_expired && conditions.wanted_states() == [JobState::Running];
-        let slicer = self.slicer(session).await?;
+        let slicer = self.slicer(session, limits.is_repeated).await?;
         let builder = self.builder();
         let indexed = builder.indexed_states(&self.inner.missing);
         let (mut at_once, mut sliced) = (Vec::new(), Vec::new());
