@@ -1,5 +1,11 @@
 //! Whether the jobs are worth a page: a function of one record for the queue and one for each type. It knows no causes,
 //! and no sources.
+//!
+//! * Work has *stopped*: it has been owed for 5 minutes, and for longer than a job may wait, and no job has succeeded meanwhile.
+//! * A job is *very late*: it has waited ten times as long as it may. A backlog that will be gone within an hour is excused.
+//! * The jobs are *broken*: nearly all have failed for minutes, and that goes on.
+//!
+//! A running job whose type usually takes minutes excuses the first two.
 
 use serde::Serialize;
 

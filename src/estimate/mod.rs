@@ -12,6 +12,11 @@
 //!
 //! `estimator` has the order of the steps. Each algorithm opens with an example, which is its test `the_example`.
 //! What needs no memory of other passes is in `diagnosis::state`.
+//!
+//! It never calls `diagnosis`. `model/constants.rs` has the times and counts that both share. `tests` runs both on a model of a queue, in
+//! made-up time. Its generated days draw the table, the traffic, deploys and a fault from a seed, and take what's right from the jobs.
+//!
+//! *Turnover* is the jobs that came and went between two samples. A *glimpse* is a read of the leases between two samples.
 
 mod account;
 mod change;

@@ -1,4 +1,7 @@
 //! Connections to PostgreSQL: connection strings, TLS, sessions, LISTEN, and errors.
+//!
+//! Waking a thread is costly. So all regular reads share one `tick`, and sockets rest (`resting`): a second's wake-ups cost one read, and
+//! so do the answers to a pass. A dropped session still ends properly, and a runtime waits for that (`connection`).
 
 mod backoff;
 mod connect;

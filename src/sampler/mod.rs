@@ -1,4 +1,11 @@
 //! Reads the figures from the database: a fast pass every second, and a slow pass for the expensive ones.
+//!
+//! | folder | job |
+//! |---|---|
+//! | `loops` | runs the passes: on a watch's own sessions, or on those that a fleet shares |
+//! | `reads` | what a pass reads |
+//! | `catalog` | finds the queues, and follows changes and guesses |
+//! | `pacer` | says when a read is due |
 
 mod catalog;
 mod loops;

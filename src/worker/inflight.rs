@@ -1,4 +1,7 @@
 //! Jobs that this worker has claimed and whose result isn't recorded yet.
+//!
+//! A fail-over or a restore hands ids out again, so a result belongs to one claim and never to an id. In a table without tokens, a worker
+//! doesn't claim an id that it still holds.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;

@@ -9,6 +9,9 @@
 //!       lost    → event with SQLSTATE and message → reconnect with back-off → LISTEN, committed → scan(reconnect)
 //! ```
 //!
+//! The first scan waits up to 3 s for LISTEN. A handler stops before its lease ends, even if the worker is stuck waiting for the
+//! database. Only a worker that's killed with SIGKILL leaves its commands running.
+//!
 //! A Rust service embeds it with a [`Handler`] of its own; see `examples/embed.rs`.
 
 #[cfg(test)]

@@ -73,3 +73,13 @@ fn every_link_leads_to_a_file_and_a_heading() {
     }
     assert_eq!(broken, [""; 0]);
 }
+
+#[test]
+fn every_path_in_the_architecture_exists() {
+    let text = fs::read_to_string(path("ARCHITECTURE.md")).unwrap();
+    let is_path = |code: &&str| code.contains('/') && !code.contains(char::is_whitespace);
+    let paths: Vec<&str> = text.split('`').skip(1).step_by(2).filter(is_path).collect();
+    assert!(paths.len() > 50, "{paths:?}");
+    let is_missing = |name: &&str| !path(name).exists() && !path("src").join(name).exists();
+    assert_eq!(paths.into_iter().filter(is_missing).collect::<Vec<_>>(), [""; 0]);
+}

@@ -1,4 +1,6 @@
 //! The changes that may end a problem. A finding lists its own, and a row keeps those that its evidence supports.
+//!
+//! The best comes first. The headline, the details, the hints and the runbook all show that list.
 
 use crate::config::keys::Action;
 use crate::diagnosis::state::facts::Facts;

@@ -1,4 +1,7 @@
 //! What the findings may ask about a queue: its sample, its recent past and its limits.
+//!
+//! No finding asks which kind of queue it has, or picks between sources. That happens here, so it works on recorded samples, too. What
+//! takes a memory of earlier passes is in `estimate`.
 
 pub(super) mod facts;
 mod ignored;

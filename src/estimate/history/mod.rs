@@ -8,6 +8,17 @@
 //!
 //! Example: four jobs a second succeed. Reads of the last 13 s come every 3 s, so each end is read four times. The last minute
 //! still has 240 successes. The examples of this folder are in `tests`.
+//!
+//! | file | sums up |
+//! |---|---|
+//! | `jobs` | each job once, and whether the successes of its time are known |
+//! | `recent` | rates, the last minute, and usual waits and runs |
+//! | `shares` | the share of failures, where successes are known |
+//! | `unbroken_ids` | the failures beside which no success can have been deleted |
+//! | `surge` | the other failures, against the jobs that were seen to go |
+//! | `hour` | the last hour, from one deeper read when a dashboard opens |
+//!
+//! A watch leaves out the attempts that releases have ended (`releases`). `account::done_rate` chooses between this history and a guess.
 
 mod hour;
 mod in_a_row;

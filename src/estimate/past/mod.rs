@@ -8,6 +8,8 @@
 //! 4. `last_successes` settles each type's last success, also where only watching shows it.
 //!
 //! The examples of this folder are in `tests`.
+//!
+//! `turns` says when a schedule is due. What follows from records and schedules is never more than a warning.
 
 mod last_successes;
 mod ledger;

@@ -1,4 +1,6 @@
 //! Finds the [`Partner`] of a job table: by its columns, by the usual names, and by which tables were ever used.
+//!
+//! It's a library's second table whose name doesn't follow from that of the job table, such as Laravel's `failed_jobs`.
 
 use std::collections::{HashMap, HashSet};
 

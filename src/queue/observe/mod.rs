@@ -2,6 +2,9 @@
 //!
 //! Most of it is methods of [`Queue`](super::Queue): counts in `groups`, leases in `read`, lists of jobs in `inspect`, the last
 //! minutes in `activity` and `ends`, and causes of trouble in `evidence`.
+//!
+//! One search serves `/` and `job --find`: `model::search_terms` reads the words, and `terms` makes each a condition. `--search` and
+//! `--column` are stricter, because actions take them.
 
 mod activity;
 mod activity_plan;

@@ -1,4 +1,7 @@
 //! What a queue records about its jobs, with the reason for each lack. It's made when the queue is opened.
+//!
+//! A fact that no row has is a *lack*. One that may be null in a state has a *gap*, which is a condition on the rows. Each condition of a
+//! filter names its facts, so `unjudged` can count the jobs that a list or an action can't judge. `ways` hands both on to the verdict.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,6 @@
 //! Gives back the jobs of a claim whose response was lost.
+//!
+//! The worker chooses the token, so it can find these jobs by it. In a table without token and holder, it can only warn.
 
 use std::time::{Duration, Instant};
 

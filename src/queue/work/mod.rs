@@ -2,6 +2,9 @@
 //!
 //! Each statement is one short transaction. It changes a job only if id, token and state still match, and returns what it
 //! changed. Handlers never run inside one of these transactions, except where a row lock holds the job (`row_lock.rs`).
+//!
+//! A claim writes a token, where the table has a column for it. Otherwise the token is made of holder, attempts and lock time, or else it's
+//! the row's `xmin`, which each renewal changes.
 
 mod batch;
 mod claim;

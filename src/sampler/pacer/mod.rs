@@ -1,6 +1,9 @@
 //! Decides when each read is due, so that all of a watch's reads together keep to `sampling.budget`.
 //!
 //! Each account has a share, and may borrow what the others haven't used lately. The callers bring the time.
+//!
+//! `table` has each read's share and its pauses. Small reads at a fixed interval aren't timed. `Periodic` keeps a read's timer, its last
+//! value and its failure. A sample carries such a failure as a `MissedRead`, which the verdict names.
 
 mod periodic;
 mod table;

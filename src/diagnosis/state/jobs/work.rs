@@ -1,4 +1,7 @@
 //! Fills the records that decide whether the jobs are worth a page.
+//!
+//! Work is *owed* while a job is due, or while many are stuck. Paused jobs don't count for the queue, and neither do leftovers. The shares
+//! of failures come from the history of ends, and are unknown unless the successes of the same time are known.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -2,6 +2,8 @@
 //!
 //! `rows` has the server work out both, without changing any. `values`, `attempts` and `lease` name the differences, and do
 //! no I/O. A difference proposes a change of the profile, warns or refuses. It never alters a write by itself.
+//!
+//! What a guess had no evidence for stays under `[assumed]`, and `profile::assumed` says which writes must ask for it.
 
 mod assumed;
 mod attempts;

@@ -1,4 +1,7 @@
 //! The files in `migrations`, and how a database records that it has applied them.
+//!
+//! The statements of a file run one by one beside live workers. None may rewrite or scan a table under an exclusive lock, and each must
+//! work when it's run again. A file states each function whole.
 
 pub(super) struct Migration {
     pub version: i32,

@@ -1,4 +1,10 @@
 //! Reads a summary of many databases. Each has its own loop, and those of a server share a few sessions.
+//!
+//! It runs the usual passes, and doesn't listen. Each database has a `Watch`, which `diagnosis::fleet` turns into rows. Opening a row
+//! starts an ordinary dashboard, with its own thread and sessions.
+//!
+//! A fleet doesn't lock the application out. Behind a pooler it leaves a `reserve` of connections, a refused password gets one of the
+//! `logins` a minute, and members take turns on a full server (`crowding`).
 
 mod connections;
 mod crowding;

@@ -4,6 +4,9 @@
 //! `work`, and `budget` how often it runs. A state that's too costly gets its size from the table's pages (`survey`).
 //! Errors, and the types of such a state, are read less often (`details`) and only divide the count (`shares`).
 //! `low_mark` skips dead rows.
+//!
+//! Lists are for looking, and never give a count. States that are costly, or that rest while the queue is calm, may be older than the
+//! sample. The estimates that compare counts then wait for a sample that has all.
 
 mod budget;
 mod count;

@@ -3,6 +3,8 @@
 //! It keeps a map of what each slice of pages had. A first look reads as much as a reserve pays for. After that, each
 //! pass reads a fixed number of pages: those where jobs move, and the next ones of a slow sweep. A sample of pages
 //! stands in for the unread slices, and checks the others. So size changes how exact a figure is, and not what it costs.
+//!
+//! A *sweep* keeps that map. *Places* are the pages where lists look for a state that has no index.
 
 mod allowance;
 mod finished;
