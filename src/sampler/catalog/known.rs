@@ -57,7 +57,7 @@ impl Known {
         let (server, read_only_default, found, release_warnings) = join!(
             biased;
             server_figures::server(session),
-            server_figures::read_only_default(session),
+            server_figures::read_only_default(session, None),
             Box::pin(queue::find_queues(session, profiles, before)),
             Box::pin(queue::release_warnings(session, profiles)),
         );

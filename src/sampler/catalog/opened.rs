@@ -34,7 +34,8 @@ impl WriteAccess {
         if !self.0.is_due() {
             return Ok(());
         }
-        let read = server_figures::read_only_default(&open.session);
+        let read =
+            server_figures::read_only_default(&open.session, open.known().read_only_default.as_ref().ok());
         match (self.0.run_small(SmallRead::WriteAccess, read).await, &open.known().read_only_default) {
             (Err(e), _) if e.is_session_lost() => Err(e),
             (Ok(now), Ok(before)) if now != before => {

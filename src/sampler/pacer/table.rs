@@ -59,6 +59,7 @@ pub(in crate::sampler) enum Read {
     Recount,
     /// Deaths are near a warning, or many were retried or deleted.
     UrgentRecount,
+    CalmRecount,
     Schedules,
     SlowPass,
     SlowPassBesideSurvey,
@@ -110,6 +111,7 @@ impl Read {
             Self::Past                 => row(Account::Past,       0.30, 0.0,     600,  600),
             Self::Recount              => row(Account::Past,       0.01, 60.0,    3600, 3600),
             Self::UrgentRecount        => row(Account::Past,       0.10, 10.0,    600,  600),
+            Self::CalmRecount          => row(Account::Past,       0.002, 60.0,   3600, 3600),
             Self::Schedules            => row(Account::Past,       0.20, 10.0,    30,   60),
             Self::SlowPass             => row(Account::SlowPasses, 0.80, 0.0,     300,  300),
             Self::SlowPassBesideSurvey => row(Account::SlowPasses, 0.05, 0.0,     300,  300),
@@ -168,7 +170,6 @@ pub(in crate::sampler) enum SmallRead {
     OlderEnds,
     /// Only once, unless it fails.
     LastHour,
-    /// The server builds the list of all its settings for it.
     WriteAccess,
     /// Before PostgreSQL 15, each read makes the server write a file of statistics.
     LostConnections,

@@ -14,7 +14,7 @@ use super::fast::Histories;
 use super::first_jobs::FirstJobsReader;
 use super::past::{Allowance, PastReader};
 use super::readings::{Audience, Budget};
-use super::{server_figures, standby};
+use super::{answers, server_figures, standby};
 use crate::config::Sampling;
 use crate::estimate::Followed;
 use crate::model::constants::WAITS_S;
@@ -31,6 +31,8 @@ const WAITS: f64 = 1.0;
 /// Seconds that the oldest job waits before the growth of the backlog is measured. The burst that began the backlog
 /// must be outside the span of that rate.
 const BACKLOG: f64 = Attempts::RATE_SPAN_S + 0.5;
+/// While a queue is calm, its table is searched for unknown states this often.
+const CALM_OTHER_STATES_EVERY: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
 struct Watch {
@@ -76,13 +78,15 @@ impl Context<'_> {
         self.is_one_of_many && is_idle(sample) && !self.expects_successes(sample)
     }
 
+    fn is_calm(&self, sample: &Sample) -> bool {
+        self.histories.get(&sample.queue).is_some_and(|history| history.calm.ease() > Ease::None)
+    }
+
     /// The ends and the search for unknown states may each scan the table, which a healthy queue needs less often.
     fn is_at_ease(&self, watch: &Watch, sample: &Sample) -> bool {
-        let is_calm =
-            self.histories.get(&sample.queue).is_some_and(|history| history.calm.ease() > Ease::None);
         let pause = self.pacer.pause(Read::CalmActivity, watch.activity.usual_time(), Instant::now());
         // The rest ends a little early, so that it doesn't just miss a sample.
-        is_calm && watch.activity.is_newer_than(pause.mul_f64(0.95))
+        self.is_calm(sample) && watch.activity.is_newer_than(pause.mul_f64(0.95))
     }
 
     fn expects_successes(&self, sample: &Sample) -> bool {
@@ -294,9 +298,11 @@ impl Watch {
         let needs_sessions = is_foreign
             && (oldest >= WAITS || may_have(&counts.running) || has_arrivals && !context.is_one_of_many);
         let may_be_overdue = may_have(&counts.scheduled) || queue.has_recurring_jobs();
+        let is_calm = context.is_calm(sample);
+        let reads_other_states = !is_calm || !self.other_states.is_newer_than(CALM_OTHER_STATES_EVERY);
         let (other_states, ends, held_back, repeats, overdue, leader, poll, became_due, sessions) = join!(
-            queue.other_states(session, &plan),
-            Box::pin(self.ends_reader.read(session, queue, &plan, sample, context.limits)),
+            answers::only_if(reads_other_states, queue.other_states(session, &plan)),
+            Box::pin(self.ends_reader.read(session, queue, &plan, sample, context.limits, is_calm)),
             only_if(has_ready || has_blocked, queue.held_back(session, &plan)),
             only_if(has_jobs, queue.repeats(session)),
             only_if(may_be_overdue, queue.overdue(session, &plan)),
@@ -323,7 +329,10 @@ impl Watch {
             held_back: optional(self.held_back.keep(held_back).map(Option::take), at),
             repeats: optional(self.repeats.keep(repeats).map(Option::take), at),
             overdue: optional(self.overdue.keep(overdue).map(Option::take), at),
-            other_states: optional(self.other_states.keep(other_states).map(Option::take), at),
+            other_states: match other_states {
+                Some(answer) => optional(self.other_states.keep(answer).map(Option::take), at),
+                None => self.activity.value().map(|last| last.other_states.clone()).unwrap_or_default(),
+            },
             leader: optional(self.leader.keep(leader).map(Option::take), at),
             missed: self.missed_parts(),
             poll: optional(poll, at),
@@ -364,6 +373,7 @@ impl Watch {
             budget,
             is_one_of_many: context.is_one_of_many,
             reads_all,
+            is_calm: context.is_calm(sample),
             is_needed: context.expects_successes(sample),
             do_deaths_count: history.is_some_and(|history| history.estimator.do_deaths_count()),
         };

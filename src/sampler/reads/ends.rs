@@ -1,16 +1,19 @@
 //! Decides how much of the ends is read: usually only the new ones, and further back while that leaves a question open.
 
+use std::cmp::Ordering;
 use std::time::{Duration, Instant};
 
 use crate::estimate::History;
 use crate::model::constants::{FAILURES_ARE_OLD_S, FEW_FAILED, LAST_JOBS, STOPPED_AFTER_S};
 use crate::model::{JobState, Limits, MissedRead, Sample, Subject};
 use crate::postgres::{Error, Session};
-use crate::queue::{ActivityPlan, Ends, LISTED_JOBS, Queue, Span};
+use crate::queue::{ActivityPlan, End, Ends, LISTED_JOBS, Queue, Span};
 use crate::sampler::pacer::{Periodic, SmallRead};
 
 /// Rows of the record of attempts. Each further read happens only if the one before leaves a question open.
 const DEPTHS: [i64; 3] = [1_000, 6_000, 30_000];
+/// While a queue is calm, the new ends are first looked for in so many rows.
+const SHALLOW: i64 = 200;
 /// An end may be committed this long after the time that it records. A later one waits for the next whole read.
 const COMMIT_S: f64 = 10.0;
 const WHOLE_EVERY: Duration = Duration::from_secs(60);
@@ -27,6 +30,8 @@ pub(super) struct EndsReader {
     /// The failed jobs at the last whole read.
     whole: Periodic<Option<u64>>,
     older: Periodic<()>,
+    /// Whether a shallow read may miss new ends. Each whole read settles that anew.
+    needs_depth: bool,
     /// By the last whole read.
     failed_lately: usize,
 }
@@ -64,8 +69,9 @@ impl EndsReader {
         plan: &ActivityPlan,
         sample: &Sample,
         limits: &[Limits],
+        is_calm: bool,
     ) -> Result<Option<Ends>, Error> {
-        let Some(mut read) = self.read_ends(session, queue, plan, sample, limits).await? else {
+        let Some(mut read) = self.read_ends(session, queue, plan, sample, limits, is_calm).await? else {
             return Ok(None);
         };
         if read.span.newer_than_s.is_none() {
@@ -90,6 +96,7 @@ impl EndsReader {
         plan: &ActivityPlan,
         sample: &Sample,
         limits: &[Limits],
+        is_calm: bool,
     ) -> Result<Option<Ends>, Error> {
         let began = Instant::now();
         let counts = &sample.counts;
@@ -98,6 +105,16 @@ impl EndsReader {
         let newer_than_s = self.newest.take().and_then(|last| self.newer_than_s(last, failed));
         let named_types = Limits::named_types(limits, queue.name());
         let span = Span { rows: DEPTHS[0], newer_than_s, waiting: waiting_jobs_to_read(sample) };
+        if let Some(span_s) = newer_than_s.filter(|_| is_calm && !self.needs_depth)
+            && let Some(read) =
+                queue.ends(session, plan, Span { rows: SHALLOW, ..span }, &named_types).await?
+        {
+            self.needs_depth = read.is_cut && read.oldest_at.is_none_or(|at| read.now - at < span_s * 1.5);
+            if !self.needs_depth {
+                self.newest = Some(Newest { began, has_few_rows: read.rows < FEW_ROWS });
+                return Ok(Some(read));
+            }
+        }
         let Some(mut read) = queue.ends(session, plan, span, &named_types).await? else {
             return Ok(None);
         };
@@ -106,6 +123,7 @@ impl EndsReader {
             return Ok(Some(read));
         }
         self.whole.keep_value(failed);
+        self.needs_depth = !read.record.is_whole && !end_in_turn(&read);
         if read.record.has_successes && self.older.is_due() {
             self.older.set_aside();
             let mut was_cut = false;
@@ -146,6 +164,22 @@ fn further_depths(reach_s: Option<f64>) -> Vec<i64> {
     let mut depths = vec![(needed as i64).clamp(second, deepest), deepest];
     depths.dedup();
     depths
+}
+
+/// Whether the jobs of the last minute have ended in about the order of their ids. Then the newest rows have the newest ends.
+fn end_in_turn(read: &Ends) -> bool {
+    let ends = read.types.iter().flat_map(|of| &of.logged);
+    let mut recent: Vec<&End> =
+        ends.filter(|end| end.at.is_some_and(|at| read.now - at < WHOLE_EVERY.as_secs_f64())).collect();
+    recent.sort_by(|a, b| a.at.partial_cmp(&b.at).unwrap_or(Ordering::Equal));
+    let mut highest = i64::MIN;
+    for end in recent {
+        highest = highest.max(end.job);
+        if highest.saturating_sub(end.job) > SHALLOW / 4 {
+            return false;
+        }
+    }
+    true
 }
 
 /// The jobs that have failed for good within a day.

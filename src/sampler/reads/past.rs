@@ -43,6 +43,7 @@ pub(in crate::sampler) struct Allowance<'a> {
     pub is_needed: bool,
     /// Whether a type's deaths are near a warning, so that the sums must be right soon.
     pub do_deaths_count: bool,
+    pub is_calm: bool,
 }
 
 #[derive(Default)]
@@ -160,7 +161,13 @@ impl PastReader {
         let failed = failed_jobs(sample);
         let have_many_gone = last.failed_jobs.zip(failed).is_some_and(|(was, is)| was >= is + LAST_JOBS);
         let is_urgent = have_many_gone || allowance.do_deaths_count && failed != last.failed_jobs;
-        let read = if is_urgent { Read::UrgentRecount } else { Read::Recount };
+        let read = if is_urgent {
+            Read::UrgentRecount
+        } else if allowance.is_calm && !allowance.is_needed {
+            Read::CalmRecount
+        } else {
+            Read::Recount
+        };
         now - last.began >= allowance.budget.pacer.pause(read, last.took, now)
     }
 

@@ -7,7 +7,7 @@ use tokio::join;
 use tokio_postgres::types::Type;
 
 use crate::model::{Hidden, as_age};
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Fields, Session, column};
 use crate::queue;
 use crate::text::{clean, quote_ident};
 
@@ -32,13 +32,22 @@ pub(crate) async fn clock(session: &Session) -> Result<Clock, Error> {
 ///
 /// Manual: "ALTER ROLE", "pg_db_role_setting". A setting for role and database wins, then one for the role, then one for
 /// the database.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub(crate) struct ReadOnlyDefault {
     role_setting: Option<String>,
     /// Whether `role_setting` is specific to this role, rather than for all roles. `None` if there's no setting.
     is_for_role: Option<bool>,
     /// Value that RESET would restore.
     reset: String,
+    /// When the server last read its configuration files.
+    loaded_at: DateTime<Utc>,
+}
+
+impl PartialEq for ReadOnlyDefault {
+    fn eq(&self, other: &Self) -> bool {
+        (&self.role_setting, self.is_for_role, &self.reset)
+            == (&other.role_setting, other.is_for_role, &other.reset)
+    }
 }
 
 impl ReadOnlyDefault {
@@ -53,10 +62,17 @@ impl ReadOnlyDefault {
     }
 }
 
-pub(crate) async fn read_only_default(session: &Session) -> Result<ReadOnlyDefault, Error> {
+/// The server builds the list of all its settings for this. That's left out if it hasn't reloaded them since an `earlier` answer
+/// of the same session.
+pub(crate) async fn read_only_default(
+    session: &Session,
+    earlier: Option<&ReadOnlyDefault>,
+) -> Result<ReadOnlyDefault, Error> {
     let sql = "
-select s.value, s.is_for_role, d.reset_val
-from (select reset_val from pg_settings where name = 'default_transaction_read_only') d
+select s.value, s.is_for_role, d.loaded_at,
+       case when d.loaded_at = $1 then $2
+            else (select reset_val from pg_settings where name = 'default_transaction_read_only') end as reset_val
+from (select pg_conf_load_time() as loaded_at) d
 left join lateral (
   select split_part(one, '=', 2) as value, s.setrole <> 0 as is_for_role
   from pg_db_role_setting s cross join lateral unnest(s.setconfig) as one
@@ -64,8 +80,15 @@ left join lateral (
     and s.setdatabase in (0, (select oid from pg_database where datname = current_database()))
     and s.setrole in (0, (select oid from pg_roles where rolname = session_user))
   order by s.setrole <> 0 desc, s.setdatabase <> 0 desc limit 1) s on true";
-    let row = session.query_catalog_one(sql, &[]).await?;
-    Ok(ReadOnlyDefault { role_setting: row.field(0)?, is_for_role: row.field(1)?, reset: row.field(2)? })
+    let (loaded_at, reset) = (earlier.map(|it| it.loaded_at), earlier.map(|it| it.reset.as_str()));
+    let row =
+        session.query_catalog_one(sql, &[(&loaded_at, Type::TIMESTAMPTZ), (&reset, Type::TEXT)]).await?;
+    Ok(ReadOnlyDefault {
+        role_setting: column(&row, "value")?,
+        is_for_role: column(&row, "is_for_role")?,
+        reset: column(&row, "reset_val")?,
+        loaded_at: column(&row, "loaded_at")?,
+    })
 }
 
 /// Reads the version as text and as number, and whether the server is a standby.

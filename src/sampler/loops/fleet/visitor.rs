@@ -189,7 +189,7 @@ impl<'a> Visitor<'a> {
         let (limited, stamp, read_only) = join!(
             limit_passes(session, self.setup.sampling.probe_timeout),
             CatalogStamp::read(session),
-            server_figures::read_only_default(session)
+            server_figures::read_only_default(session, None)
         );
         limited?;
         catalog.known.read_only_default = read_only.map_err(|e| e.trouble());
