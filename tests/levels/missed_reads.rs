@@ -68,6 +68,7 @@ async fn each_failed_read_of_a_library_is_named_by_the_verdict() {
         insert into oban_jobs (worker, state, scheduled_at) values ('Mail', 'scheduled', now() + interval '2 days')";
     const GOOD_JOB: &str = "
         delete from good_jobs;
+        update good_job_processes set updated_at = now(), lock_type = null;
         insert into good_jobs (queue_name, job_class, scheduled_at, created_at, updated_at)
           values ('default', 'Mail', now(), now(), now())";
     for (library, rows, case) in [
