@@ -152,16 +152,15 @@ fn exec_handler(
 
 impl Handler for JobHandler {
     async fn handle(&self, job: queue::Job) -> Result<(), HandlerError> {
-        let name = format!("{}: job {}", job.queue, clean(&job.id));
-        let attempt = match (job.attempt, job.max_attempts) {
-            (Some(n), Some(most)) => format!(" (attempt {n} of {most})"),
-            _ => String::new(),
-        };
+        let (queue, id, attempts) = (job.queue.clone(), job.id.clone(), job.attempt.zip(job.max_attempts));
         let result = match &self.work {
             Work::Practice(practice) => practice.handle(job).await,
-            Work::Exec(exec) => exec.handle(job).await,
+            // Its future is large, and other jobs needn't carry it.
+            Work::Exec(exec) => Box::pin(exec.handle(job)).await,
         };
         if let (Some(log), Err(error)) = (&self.log, &result) {
+            let name = format!("{queue}: job {}", clean(&id));
+            let attempt = attempts.map(|(n, most)| format!(" (attempt {n} of {most})")).unwrap_or_default();
             let what = if error.is_later() { "postponed".to_owned() } else { format!("failed{attempt}") };
             let why = clean(&error.to_string());
             let why = fit(&why, width(&why).min(MAX_ERROR_WIDTH));

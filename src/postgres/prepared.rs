@@ -64,11 +64,7 @@ impl Arg<'_> {
             Self::Int(v) => format!("'{v}'"),
             Self::Float(v) => format!("'{v}'"),
             Self::Text(v) => quote_literal(v),
-            Self::Texts(v) => {
-                let quoted =
-                    |text: &&str| format!("\"{}\"", text.replace('\\', r"\\").replace('"', r#"\""#));
-                array(v.iter().map(quoted))
-            }
+            Self::Texts(v) => array_of_texts(v),
             Self::Floats(v) => array(v.iter().map(ToString::to_string)),
             Self::Ints(v) => array(v.iter().map(ToString::to_string)),
             Self::Sql(_, value) => (*value).to_owned(),
@@ -78,6 +74,22 @@ impl Arg<'_> {
 
 fn array(items: impl Iterator<Item = String>) -> String {
     quote_literal(&format!("{{{}}}", items.collect::<Vec<_>>().join(",")))
+}
+
+/// A batch has thousands, so none gets a string of its own.
+fn array_of_texts(texts: &[&str]) -> String {
+    let mut array = String::from("{");
+    for (at, text) in texts.iter().enumerate() {
+        array += if at == 0 { "\"" } else { ",\"" };
+        if text.bytes().any(|byte| matches!(byte, b'\\' | b'"')) {
+            array += &text.replace('\\', r"\\").replace('"', r#"\""#);
+        } else {
+            array += text;
+        }
+        array.push('"');
+    }
+    array.push('}');
+    quote_literal(&array)
 }
 
 /// Row of the simple protocol, which returns every column as text. That also costs the server less.
@@ -99,7 +111,12 @@ impl TextRow {
 
     /// `None` for a null, and if the row has no such column.
     pub(crate) fn text_in(&self, column: &str) -> Option<&str> {
-        self.0.get(self.0.columns().iter().position(|known| known.name() == column)?)
+        self.cell(self.place_of(column))
+    }
+
+    /// For a caller that reads many rows. A column that's missing gets a place where there's no cell.
+    pub(crate) fn place_of(&self, column: &str) -> usize {
+        self.0.columns().iter().position(|known| known.name() == column).unwrap_or(usize::MAX)
     }
 
     pub(crate) fn number_in<T: std::str::FromStr>(&self, column: &str) -> Option<T> {

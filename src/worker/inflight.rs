@@ -3,10 +3,11 @@
 //! A fail-over or a restore hands ids out again, so a result belongs to one claim and never to an id. In a table without tokens, a worker
 //! doesn't claim an id that it still holds.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use foldhash::HashMap;
 use tokio::task::{AbortHandle, Id};
 
 use super::handler::HandlerError;
@@ -214,7 +215,8 @@ impl InFlight {
 
     /// The lock of the job that [`Self::start_next`] would start.
     pub(super) fn next_lock(&self) -> Option<Arc<RowLock>> {
-        self.jobs.get(self.queue.front()?)?.lock.clone()
+        let key = self.queue.front().filter(|key| self.terms(key.0).locks_rows)?;
+        self.jobs.get(key)?.lock.clone()
     }
 
     /// Takes an ended job that still has its row lock, to record its result.

@@ -104,6 +104,21 @@ async fn a_batch_reports_lost_and_recorded_jobs_separately() {
 }
 
 #[tokio::test]
+async fn each_job_of_a_batch_needs_its_own_token_even_if_its_neighbours_share_one() {
+    for (_db, session, queue) in every_builtin().await {
+        let all = fill(&session, &queue, 4).await;
+        let first = claim(&session, &queue, "w", 2, LONG).await;
+        let second = claim(&session, &queue, "v", 2, LONG).await;
+        let with_token_of_second = (first[1].id.clone(), second[0].token.clone());
+        let batch = [key(&first[0]), key(&second[0]), with_token_of_second, key(&second[1])];
+        let mut done = queue.done(&session, &batch).await.unwrap();
+        done.recorded.sort();
+        assert_eq!(done.recorded, [all[0].clone(), all[2].clone(), all[3].clone()]);
+        assert_eq!(done.lost, [all[1].clone()]);
+    }
+}
+
+#[tokio::test]
 async fn done_clears_the_lease_and_sets_the_finish_time() {
     for (db, session, queue) in every_builtin().await {
         let client = db.connect().await;

@@ -35,6 +35,17 @@ impl<'a> Batch<'a> {
         values
     }
 
+    /// For a statement in which the last token stands for all further jobs. Those of one claim usually share theirs.
+    pub(super) fn short_values(&self) -> [Named<Arg<'_>>; 2] {
+        let mut tokens = &self.tokens[..];
+        while let [.., before, last] = tokens
+            && before == last
+        {
+            tokens = &tokens[..tokens.len() - 1];
+        }
+        [WANTED_IDS.with(Arg::Texts(&self.ids)), TOKENS.with(Arg::Texts(tokens))]
+    }
+
     pub(super) fn claim_of(&self, line: &TextRow) -> Option<&'a IdAndToken> {
         self.claim_at(line.text_in("place")?)
     }

@@ -199,6 +199,41 @@ pub enum NextDue {
     Nothing,
 }
 
+/// Where the rows of a claim have each job's values. Looking them up by name in every row would cost more than reading them.
+struct JobColumns {
+    id: usize,
+    token: usize,
+    job_type: usize,
+    payload: usize,
+    is_payload_missing: usize,
+    key: usize,
+    idempotency_key: usize,
+    attempts: usize,
+    max_attempts: usize,
+    expired: usize,
+    timed: usize,
+    due: usize,
+}
+
+impl JobColumns {
+    fn of(line: &TextRow) -> Self {
+        Self {
+            id: line.place_of("id"),
+            token: line.place_of("token"),
+            job_type: line.place_of("job_type"),
+            payload: line.place_of("payload"),
+            is_payload_missing: line.place_of("is_payload_missing"),
+            key: line.place_of("key"),
+            idempotency_key: line.place_of("idempotency_key"),
+            attempts: line.place_of("attempts"),
+            max_attempts: line.place_of("max_attempts"),
+            expired: line.place_of("expired"),
+            timed: line.place_of("timed"),
+            due: line.place_of("due"),
+        }
+    }
+}
+
 /// Timeout between two chunks of a payload. The whole transfer has no limit, since it depends on the network's speed.
 const STANDSTILL: Duration = Duration::from_secs(30);
 
@@ -346,20 +381,27 @@ impl Queue {
         let has_own_order = self.work_sql().is_some_and(|work| work.own_order.is_some());
         let attempt_limit = self.profile().layout.as_ref().and_then(|layout| layout.attempt_limit);
         let mut claim = Claim { has_own_order, ..Claim::default() };
-        if let Some(suspects) = lines.first().and_then(|line| line.text_in("suspects")) {
+        // The values of the whole claim are in each row, or in one row without a job.
+        let Some(of_claim) = lines.iter().find(|line| line.text_in("took").is_some()) else { return claim };
+        if let Some(suspects) = of_claim.text_in("suspects") {
             claim.suspects = serde_json::from_str(suspects).unwrap_or_default();
         }
+        claim.gave_up = of_claim.number_in("gave_up").unwrap_or(0);
+        claim.took =
+            Duration::try_from_secs_f64(of_claim.number_in("took").unwrap_or(0.0)).unwrap_or_default();
+        // `None` for infinity and dates outside chrono's range
+        let expires = of_claim
+            .number_in("until")
+            .and_then(|s: f64| DateTime::from_timestamp_micros((s * 1e6) as i64));
+        let at = JobColumns::of(of_claim);
         for line in lines {
-            claim.gave_up = line.number_in("gave_up").unwrap_or(0);
-            claim.took =
-                Duration::try_from_secs_f64(line.number_in("took").unwrap_or(0.0)).unwrap_or_default();
-            let (Some(id), Some(token)) = (line.text_in("id"), line.text_in("token")) else { continue };
-            let text = |column: &str| line.text_in(column).map(str::to_owned);
-            let attempts: Option<i64> = line.number_in("attempts");
-            let mut is_payload_missing = line.is_true_in("is_payload_missing");
+            let (Some(id), Some(token)) = (line.cell(at.id), line.cell(at.token)) else { continue };
+            let text = |column: usize| line.cell(column).map(str::to_owned);
+            let attempts: Option<i64> = line.number(at.attempts);
+            let mut is_payload_missing = line.is_true(at.is_payload_missing);
             if self.inner.types.sent_rows != SentRows::default() {
                 let row = ClaimedRow {
-                    json: text("whole_row"),
+                    json: line.text_in("whole_row").map(str::to_owned),
                     before: line.text_in("row_before").and_then(RowExcerpt::parse),
                 };
                 // A large row is fetched together with the payload.
@@ -369,28 +411,26 @@ impl Queue {
             let job = Job {
                 queue: self.name().to_owned(),
                 id: id.to_owned(),
-                idempotency_key: text("idempotency_key").unwrap_or_else(|| format!("{}/{id}", self.name())),
+                idempotency_key: text(at.idempotency_key)
+                    .unwrap_or_else(|| format!("{}/{id}", self.name())),
                 token: token.to_owned(),
-                job_type: text("job_type").unwrap_or_default(),
-                payload: text("payload").unwrap_or_default(),
+                job_type: text(at.job_type).unwrap_or_default(),
+                payload: text(at.payload).unwrap_or_default(),
                 is_payload_missing,
-                key: text("key"),
+                key: text(at.key),
                 // Add 1 for this attempt, unless the claim has counted it.
                 attempt: match self.work_profile().attempts_count {
                     crate::queue::profile::AttemptsCount::Claims if !self.locks_rows() => attempts,
                     _ => attempts.map(|a| a + 1),
                 },
-                max_attempts: line.number_in("max_attempts").or(attempt_limit.map(i64::from)),
-                // `None` for infinity and dates outside chrono's range
-                expires: line
-                    .number_in("until")
-                    .and_then(|s: f64| DateTime::from_timestamp_micros((s * 1e6) as i64)),
+                max_attempts: line.number(at.max_attempts).or(attempt_limit.map(i64::from)),
+                expires,
                 lease: Duration::ZERO,
-                was_expired: line.is_true_in("expired"),
-                was_scheduled: line.is_true_in("timed"),
+                was_expired: line.is_true(at.expired),
+                was_scheduled: line.is_true(at.timed),
                 reason: None,
             };
-            let due: f64 = line.number_in("due").unwrap_or(f64::NEG_INFINITY);
+            let due: f64 = line.number(at.due).unwrap_or(f64::NEG_INFINITY);
             claim.last_due = claim.last_due.max(Mark(due));
             claim.due.push(Mark(due));
             claim.jobs.push(job);

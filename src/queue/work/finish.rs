@@ -180,7 +180,7 @@ impl Queue {
             return Ok(Finished::default());
         }
         let (batch, still) = (Batch::of(claims), &self.inner.sql.still);
-        let args = at_once.bind(&batch.values(&[]))?;
+        let args = at_once.bind(&batch.short_values())?;
         let lines = match session.query_prepared_with(at_once.text(), &args, Some(LOCK_WAIT)).await {
             Err(e) if e.sqlstate() == Some(sqlstate::LOCK_NOT_AVAILABLE) || e.is_retryable() => {
                 return self.finish(session, skipping, still, claims, &[]).await;

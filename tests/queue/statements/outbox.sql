@@ -139,7 +139,7 @@ from (
          (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
           from (select count(*) from taken) t) as took,
          date_part('epoch', now() + make_interval(secs => $1::float8))::text as until
-) g left join taken k on true
+) g full join taken k on false
 where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
@@ -183,7 +183,7 @@ from (
          (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
           from (select count(*) from taken) t) as took,
          date_part('epoch', now() + make_interval(secs => $1::float8))::text as until
-) g left join taken k on true
+) g full join taken k on false
 where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
@@ -383,7 +383,7 @@ from (
          (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
           from (select count(*) from taken) t) as took,
          date_part('epoch', now() + make_interval(secs => $1::float8))::text as until
-) g left join taken k on true
+) g full join taken k on false
 where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
@@ -430,7 +430,7 @@ from (
          (select date_part('epoch', clock_timestamp() - statement_timestamp())::text
           from (select count(*) from taken) t) as took,
          date_part('epoch', now() + make_interval(secs => $1::float8))::text as until
-) g left join taken k on true
+) g full join taken k on false
 where (select count(set_config('search_path', current_setting('pgwake.usual_path'), true)) from pg_class c
     where c.oid = '"pgwake"."outbox"'::regclass and (c.relkind = 'p' or c.relhassubclass or exists (
       select from pg_trigger g where g.tgrelid = c.oid and not g.tgisinternal and g.tgtype & 24 <> 0
@@ -681,7 +681,7 @@ union all select f.place::text, false, true from held f where f.place::text not 
 with did as (
   update "pgwake"."outbox" t set "status" = 'SENT'::text, "sent_at" = now(), "locked_by" = null, "locked_until" = null, "lease_token" = null
   from unnest($1::text[], $2::text[]) with ordinality as f(job, token, place)
-  where t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'PROCESSING'
+  where t."id" = f.job::bigint and t."lease_token"::text = coalesce(f.token, (select ($2::text[])[cardinality($2::text[])])) and coalesce(t."status"::text, '') = 'PROCESSING'
   returning f.place
 )
 select case when (select count(*) from did) = cardinality($1::text[]) then 'all'
@@ -1951,7 +1951,7 @@ union all select f.place::text, false, true from held f where f.place::text not 
 -- remove_at_once
 with did as (
   delete from "pgwake"."outbox" t using unnest($1::text[], $2::text[]) with ordinality as f(job, token, place)
-  where t."id" = f.job::bigint and t."lease_token"::text = f.token and coalesce(t."status"::text, '') = 'PROCESSING'
+  where t."id" = f.job::bigint and t."lease_token"::text = coalesce(f.token, (select ($2::text[])[cardinality($2::text[])])) and coalesce(t."status"::text, '') = 'PROCESSING'
   returning f.place
 )
 select case when (select count(*) from did) = cardinality($1::text[]) then 'all'

@@ -74,11 +74,13 @@ impl Builder<'_> {
             kept_open = ", array(select place from did where is_kept_open)::text as kept_open";
             finished = "did where not is_kept_open";
         }
+        // See `Batch::short_values`.
+        let token = format!("coalesce(f.token, (select ({TOKENS})[cardinality({TOKENS})]))");
         Statement::new(&fill!(
             "finish/at_once.sql",
             write = self.write(write),
             input = Input::Claims.sql(),
-            is_leased = self.is_in_batch(false),
+            is_leased = self.is_leased("f.job", token),
             is_kept_open = is_kept_open,
             finished = finished,
             kept_open = kept_open,
