@@ -1,4 +1,4 @@
-//! Keeps the text of the statement that counts jobs, because most passes ask the same as the one before.
+//! Keeps the text of the statement that counts jobs, because most passes ask the same as an earlier one.
 
 use std::sync::Arc;
 
@@ -8,8 +8,12 @@ use super::question::{Question, Rows};
 use super::sql::GroupsSql;
 use crate::queue::Queue;
 
+/// Passes take turns with and without the states that rest.
+const KEPT: usize = 2;
+
+/// The newest first.
 #[derive(Debug, Default)]
-pub(in crate::queue) struct LastCount(Mutex<Option<Built>>);
+pub(in crate::queue) struct LastCount(Mutex<Vec<Built>>);
 
 #[derive(Debug)]
 struct Built {
@@ -21,8 +25,8 @@ struct Built {
 impl Queue {
     pub(super) fn groups_sql(&self, question: &Question) -> Arc<GroupsSql> {
         let of = self.groups_of();
-        // Surveys and reads of errors come between the passes, and list no leases.
-        if question.leases.is_none() {
+        // Surveys and reads of errors come between the passes.
+        if !question.is_of_pass {
             return Arc::new(self.builder().groups(question, of));
         }
         let mut question = question.clone();
@@ -33,14 +37,13 @@ impl Queue {
             }
         }
         let mut last = self.inner.last_count.0.lock();
-        if let Some(built) = &*last
-            && built.question == question
-            && built.has_marks == of.has_marks
+        if let Some(built) = last.iter().find(|it| it.question == question && it.has_marks == of.has_marks)
         {
             return built.statement.clone();
         }
         let statement = Arc::new(self.builder().groups(&question, of));
-        *last = Some(Built { question, has_marks: of.has_marks, statement: statement.clone() });
+        last.insert(0, Built { question, has_marks: of.has_marks, statement: statement.clone() });
+        last.truncate(KEPT);
         statement
     }
 }

@@ -74,6 +74,8 @@ pub(crate) struct Question {
     /// Leaves out the sources of rows that this scan doesn't have.
     pub scan: Option<Scan>,
     pub tells_paused: bool,
+    /// Whether later passes will probably ask the same.
+    pub is_of_pass: bool,
     /// Leaves out the jobs whose last attempt hasn't failed.
     pub only_failures: bool,
     pub thinning: Option<Thinning>,

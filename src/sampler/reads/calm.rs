@@ -1,6 +1,6 @@
 //! Says when a queue has been healthy for long enough that its table is scanned less often.
 //!
-//! Ready jobs and their age are still read in each pass. The other counts rest for up to 4 s, the ends for up to 8 s, and
+//! Ready jobs and their age are still read in each pass. The other counts rest for up to 5 s, the ends for up to 8 s, and
 //! the searches through finished jobs for longer.
 //! A sample with counts of an earlier pass never shows a problem: it's dropped, and the pass is made again.
 

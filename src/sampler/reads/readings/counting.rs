@@ -215,6 +215,7 @@ impl Counting {
         let Terms { queue, budget, .. } = terms;
         let mut question = Question {
             tells_paused: fallback.is_none() || terms.has_pauses,
+            is_of_pass: true,
             weighs_payloads: fallback.is_none(),
             named_types: if fallback.is_none() { terms.named_types.to_vec() } else { Vec::new() },
             ..Question::default()
