@@ -78,22 +78,29 @@ pub(super) fn success(all: &[Calls], sample: &Sample) -> Reading<Option<f64>> {
         return Reading::unknown(Trouble::NotApplicable("needs the age of the oldest job".to_owned()));
     };
     let due_s = oldest.unwrap_or(0.0) - DUE_S;
+    let last_progress = sample.activity.pace.as_ref().and_then(|pace| pace.last_progress);
+    let still_s = last_progress.map(|at| (sample.taken_at - at).as_seconds_f64());
+    let watched_s = all.last().map_or(0.0, |read| read.began_s);
+    // A job that was running before pgwake began to look doesn't show that claims work now.
+    let is_any_running = sample.counts.running.current().is_some_and(|jobs| *jobs > 0);
+    if still_s.is_none() && is_any_running && due_s >= STANDSTILL_S && watched_s < STANDSTILL_S {
+        return Reading::unknown(Trouble::NotApplicable("needs a few more seconds".to_owned()));
+    }
+    let still_s = still_s.or(is_any_running.then_some(watched_s));
     let while_due = reads.iter().filter(|read| read.began_s <= due_s);
-    let failed: f64 = while_due.map(|read| failed(read, sample)).sum();
+    let failed: f64 = while_due.map(|read| failed(read, sample, still_s)).sum();
     Reading::estimate(Some(1.0 - failed / calls as f64), sample.taken_at)
 }
 
-/// How many of these claims have failed, given that a job was due all the time.
-fn failed(read: &Calls, sample: &Sample) -> f64 {
-    let last_progress = sample.activity.pace.as_ref().and_then(|pace| pace.last_progress);
-    let still_s = last_progress.map(|at| (sample.taken_at - at).as_seconds_f64());
+/// How many of these claims have failed, given that a job was due all the time. No job has started or ended for `still_s`, if
+/// any ever has.
+fn failed(read: &Calls, sample: &Sample, still_s: Option<f64>) -> f64 {
     if still_s.is_some_and(|seconds| seconds >= read.began_s.max(STANDSTILL_S)) {
         return read.calls as f64;
     }
     let mut lockers = sample.row_lockers().filter(|locker| !locker.is_own_job());
     let are_rows_locked = lockers.any(|locker| locker.seconds.is_none_or(|seconds| seconds >= LOCKED_S));
-    let is_working = still_s.is_some() || sample.counts.running.current().is_some_and(|jobs| *jobs > 0);
-    if is_working && !are_rows_locked {
+    if still_s.is_some() && !are_rows_locked {
         return 0.0;
     }
     let rate = |jobs: &Reading<f64>| jobs.current().copied().unwrap_or(0.0);
@@ -145,6 +152,16 @@ mod tests {
             assert_eq!(share(&reads(&[20, 20], jobs), &queue(600.0, 0)), Some(1.0), "{jobs:?}");
             assert_eq!(share(&reads(&[20, 20], jobs), &queue(600.0, 600)), Some(0.0), "{jobs:?}");
         }
+    }
+
+    #[test]
+    fn a_job_that_was_running_before_is_no_sign_that_claims_succeed() {
+        let mut sample = queue(600.0, 0);
+        sample.activity.pace.as_mut().unwrap().last_progress = None;
+        sample.counts.running = Reading::exact(1, sample.taken_at);
+        assert_eq!(share(&reads(&[20, 20], Some(0)), &sample), Some(0.0));
+        let first = Calls { calls: 1, jobs: Some(0), seconds: 1.0, began_s: 1.0 };
+        assert_eq!(success(&[first], &sample).value(), None);
     }
 
     #[test]
