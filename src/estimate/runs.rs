@@ -264,7 +264,12 @@ impl RunWatch {
             before.extend(self.glimpsed.drain());
             // Younger runs that end together with a stuck one were probably released with it.
             let is_release = before.values().any(|run| self.seems_stuck(run, sample));
-            for run in before.into_values() {
+            // The order says which runs of a type were its last, so it mustn't be that of a hash.
+            let mut ended: Vec<Run> = before.into_values().collect();
+            ended.sort_by(|a, b| {
+                (a.lease.known_start(), &a.lease.id).cmp(&(b.lease.known_start(), &b.lease.id))
+            });
+            for run in ended {
                 self.end(run, is_release, sample);
             }
         }
