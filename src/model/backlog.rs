@@ -375,6 +375,9 @@ pub struct JobFacts {
     /// What keeps a ready or blocked job from starting, if the profile says.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub held_back: Option<Hindrance>,
+    /// What couldn't be read about the reason for its wait, and why.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unseen: Vec<String>,
     pub payload: Payload,
 }
 

@@ -27,6 +27,7 @@ pub(crate) enum Subject {
     OtherStates,
     OverdueJobs,
     RepeatedJobs,
+    RolledBackInserts,
     Schedules,
 }
 
@@ -45,6 +46,7 @@ impl Subject {
             Self::OtherStates => "the rows in unknown states",
             Self::OverdueJobs => "the overdue jobs",
             Self::RepeatedJobs => "the jobs that keep coming back",
+            Self::RolledBackInserts => "the inserts that were rolled back",
             Self::Schedules => "the schedules",
         }
     }

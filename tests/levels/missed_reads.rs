@@ -44,12 +44,13 @@ async fn check_without(own: &Own, case: &Case, options: &[&'static str]) -> prog
 #[tokio::test]
 async fn each_failed_read_is_named_by_the_verdict() {
     let own = table(&[done("1 s", "1 s"), waiting(1, "mail", "0 s")]).await;
-    // A statement that can't even be planned is left out, which changes no exit code.
+    // The verdict can do without the last two, so they change no exit code.
     for (case, code) in [
         (case!(b"r.first_death", "the finished jobs"), 3),
         (case!(b"f(id, due, attempts)", "the first jobs in line"), 3),
         (case!(b"r.age_s", "coming back"), 3),
         (case!(b"from bounds b", "jobs fail"), 3),
+        (case!(b"as recounts", "the inserts that were rolled back"), 0),
         (case!(b" o(word)", "the rows in unknown states"), 0),
     ] {
         own.execute("update jobs set run_at = now() where status = 'pending'").await;
@@ -93,4 +94,13 @@ async fn a_failed_read_of_cancelled_jobs_is_named_by_the_verdict() {
     own.execute("update jobs set run_at = now() - interval '6 s' where status = 'pending'").await;
     let check = check_without(&own, &case!(b"pgwake_waits", ""), &TABLE).await;
     assert!(check.code != 0 && check.out.contains("the cancelled jobs"), "{}", check.out);
+}
+
+#[tokio::test]
+async fn a_job_says_that_its_place_in_line_could_not_be_read() {
+    let own = table(&[done("1 s", "1 s"), waiting(1, "mail", "0 s")]).await;
+    let case = case!(b") a limit $", "can't see its place in line");
+    let job = run_without(&own, &case, [&["job", "21"], &TABLE[..]].concat()).await;
+    let said = job.out.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(said.contains(case.unseen), "{said}{}", job.err);
 }

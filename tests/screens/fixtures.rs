@@ -248,6 +248,7 @@ pub fn job_4700(second: u64, payload: bool) -> JobDetail {
     let row = jobs_of_mail(second).jobs.value().unwrap()[0].clone();
     let facts = JobFacts {
         held_back: None,
+        unseen: Vec::new(),
         headline: None,
         worker: None,
         log: Reading::default(),
@@ -291,6 +292,7 @@ pub fn detail_of(id: &str, second: u64) -> JobDetail {
     let failed = row.state == Some(JobState::Failed);
     let facts = JobFacts {
         held_back: None,
+        unseen: Vec::new(),
         headline: None,
         worker: None,
         log: Reading::default(),

@@ -72,6 +72,9 @@ fn find_reason(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
     } else if let Some(text) = failing::of_type(facts, &job.row.job_type).filter(|_| has_failed) {
         why.text += &format!(" · {text}");
     }
+    for text in &job.unseen {
+        why.text += &format!(" · {text}");
+    }
     why
 }
 

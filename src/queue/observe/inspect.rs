@@ -66,6 +66,7 @@ impl Queue {
             log: Reading::default(),
             place: None,
             held_back: None,
+            unseen: Vec::new(),
             waits_for: clean_column(r, "waits_for")?,
             payload: Payload {
                 stored: column::<Option<i64>>(r, "stored_bytes")?.map(i64::unsigned_abs),

@@ -170,6 +170,7 @@ impl Passes {
             sample.cost.pass_ms += first_jobs_ms;
             let history = self.histories.entry(sample.queue.clone()).or_default();
             history.estimator.follow(sample, followed, thresholds);
+            sample.activity.missed.extend(history.missed());
             history.glimpses.plan(history.estimator.wants_glimpses(sample), sample.taken_at);
         }
         for (sample, queue) in samples.iter_mut().zip(&queues) {

@@ -355,13 +355,18 @@ impl SlowSampler {
             if let Ok(Some(job)) = &mut found
                 && job.row.state == Some(JobState::Ready)
             {
-                // If the query fails, the job's position in the queue stays unknown.
-                job.place = queue.place_in_line(session, &job.row).await.ok();
+                match queue.place_in_line(session, &job.row).await {
+                    Ok(place) => job.place = Some(place),
+                    Err(e) => job.unseen.extend(describe_unseen("its place in line", &e)),
+                }
             }
             if let Ok(Some(job)) = &mut found
                 && matches!(job.row.state, Some(JobState::Ready | JobState::Blocked))
             {
-                job.held_back = Box::pin(queue.hindrance(session, id)).await.ok().flatten();
+                match Box::pin(queue.hindrance(session, id)).await {
+                    Ok(hindrance) => job.held_back = hindrance,
+                    Err(e) => job.unseen.extend(describe_unseen("what holds it back", &e)),
+                }
             }
             if let Ok(Some(job)) = &mut found
                 && let Some(log) = Box::pin(queue.job_log(session, id)).await.transpose()
@@ -442,6 +447,12 @@ impl SlowSampler {
         let queue = catalog.known.queues.iter().find(|l| l.name() == name).ok_or_else(missing)?;
         Ok((session, queue))
     }
+}
+
+/// `None` if the table has no such thing to read.
+fn describe_unseen(what: &str, error: &Error) -> Option<String> {
+    let why = error.trouble();
+    (!why.is_unasked() && why != Trouble::Missing).then(|| format!("can't see {what}: {why}"))
 }
 
 async fn with_deadline<T>(

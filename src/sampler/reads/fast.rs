@@ -24,12 +24,12 @@ use crate::config::{Sampling, Thresholds};
 use crate::diagnosis::Facts;
 use crate::estimate::{Counted, Estimator};
 use crate::model::{
-    Cost, Evidence, Limits, LockedRows, Reading, Sample, Trouble, VacuumBlocker, VacuumBlockerKind, Vitals,
-    WorkerRow,
+    Cost, Evidence, Limits, LockedRows, MissedRead, Reading, Sample, Subject, Trouble, VacuumBlocker,
+    VacuumBlockerKind, Vitals, WorkerRow,
 };
 use crate::postgres::{Error, Session};
 use crate::queue::{HistoryPoint, HistoryWatch, Queue, RowChanges};
-use crate::sampler::pacer::Pacer;
+use crate::sampler::pacer::{Pacer, Periodic};
 
 #[derive(Default)]
 pub(in crate::sampler) struct History {
@@ -39,6 +39,7 @@ pub(in crate::sampler) struct History {
     pub(in crate::sampler) glimpses: Glimpses,
     pub(in crate::sampler) unserved: UnservedReader,
     pub(in crate::sampler) calm: Calm,
+    row_changes: Periodic<Option<RowChanges>>,
     /// Findings need each lease of a dead worker.
     has_dead_holder: bool,
     usage: VecDeque<(DateTime<Utc>, f64)>,
@@ -148,6 +149,17 @@ impl History {
         );
         let others = OtherAnswers { arrived: jobs.arrived(), workers, locked, row_changes };
         (jobs, others)
+    }
+
+    fn take_row_changes(&mut self, answer: Option<Result<RowChanges, Error>>) -> Option<RowChanges> {
+        self.row_changes.set_aside();
+        self.row_changes.keep(answer?.map(Some)).map_or(None, Option::take)
+    }
+
+    /// Without the server's counts of rows, a rolled-back insert only counts as a job. So the verdict stays known.
+    pub(in crate::sampler) fn missed(&self) -> Option<MissedRead> {
+        let missed = self.row_changes.missed(Subject::RolledBackInserts)?;
+        Some(MissedRead { why: Trouble::Skipped(missed.why.to_string()), ..missed })
     }
 
     /// Whether the last pass found a worker, or there was none.
@@ -430,8 +442,8 @@ fn build_sample(
         has_all_backends: backends.is_some_and(|all| all.len() < server_figures::MAX_BACKENDS),
         is_standby: clock.in_recovery,
     };
-    // Without them, a rolled-back insert only counts as a job.
-    history.estimator.add_row_changes(answers.row_changes.and_then(Result::ok), now);
+    let row_changes = history.take_row_changes(answers.row_changes);
+    history.estimator.add_row_changes(row_changes, now);
     let mut sample = history.estimator.count(counted, &last);
     // The first pass asks before it knows whether any job waits.
     if !sample.evidence.locked_rows.is_current()

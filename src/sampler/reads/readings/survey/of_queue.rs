@@ -171,7 +171,12 @@ impl Survey {
             self.has_ordered_key == Some(true) && !figures.skips_dead_rows && !pass.avoids_indexes;
         let extents = join_all(self.sweeps.iter().map(|sweep| queue.extent(session, &sweep.scan)));
         let (extents, by_key) = join!(extents, only_if(uses_key, queue.pages_by_key(session)));
-        let hints: Vec<u64> = by_key.and_then(Result::ok).unwrap_or_default();
+        let hints: Vec<u64> = match by_key {
+            Some(Ok(pages)) => pages,
+            Some(Err(e)) if e.is_session_lost() => return Err(e),
+            // The sweep then finds those pages later, and its figures say that they're estimates.
+            Some(Err(_)) | None => Vec::new(),
+        };
         let reader = Reader { session, queue, sampling, surveys, now, has_pauses: figures.has_pauses() };
         for (sweep, extent) in self.sweeps.iter_mut().zip(extents) {
             sweep.begin(extent?);
