@@ -273,7 +273,7 @@ pub fn lease(queue: &str, l: &Lease, s: &Sample) -> Value {
         "token": l.token,
         "expires": l.expires,
         "expired": l.is_expired(s.taken_at),
-        "held_s": l.known_run_s(s.taken_at).filter(|_| l.is_start_known()),
+        "held_s": l.known_run_s(s.leases_held_at()).filter(|_| l.is_start_known()),
         "end_is_assumed": s.ways.lease_assumption.is_some(),
         "attempts": l.attempts,
         "max_attempts": l.max_attempts,

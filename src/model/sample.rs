@@ -269,6 +269,12 @@ impl Sample {
         self.leases.is_current() && self.leases.at() < Some(self.taken_at)
     }
 
+    /// The last moment at which the shown leases are known to be held.
+    pub(crate) fn leases_held_at(&self) -> DateTime<Utc> {
+        let is_earlier = self.row_locks.is_none() && self.has_earlier_leases();
+        self.leases.at().filter(|_| is_earlier).unwrap_or(self.taken_at)
+    }
+
     /// The leases that people see, which may be row locks. Those come and go unseen, so no estimate compares them.
     pub(crate) fn shown_leases(&self) -> &Reading<Vec<Lease>> {
         self.row_locks.as_ref().map_or(&self.leases, |locks| &locks.leases)

@@ -166,3 +166,19 @@ fn a_slow_pass_does_not_replace_the_rows_that_a_sample_is_the_sum_of() {
     super::view::assert_shows(&app, (80, 24), &[" 900 ready  NOTIFY", "· 900 ready", " 893 "]);
     assert_eq!(app.types().iter().filter_map(|line| line.jobs[0]).sum::<u64>(), 900);
 }
+
+#[test]
+fn leases_that_rest_show_their_age_and_do_not_grow_longer_meanwhile() {
+    let (mut app, mut s) = (connected(setup()), quiet(10));
+    let read_at = s.taken_at - chrono::TimeDelta::seconds(4);
+    let since = Some(read_at - chrono::TimeDelta::milliseconds(300));
+    let lease = Lease { id: "7".to_owned(), holder: "w1".to_owned(), since, ..Lease::default() };
+    let holder = Holder { name: "w1".to_owned(), held: 1, oldest_since: since, ..Holder::default() };
+    s.counts.running = Reading::exact(1, read_at);
+    s.leases = Reading::exact(vec![lease], read_at);
+    s.holders = Reading::exact(vec![holder], read_at);
+    send(&mut app, 10.0, Event::Sample(Box::new(s)));
+    let screen = rows(&app, 120, 10.0).join("\n");
+    assert!(screen.contains("1 held  4s old") && screen.contains("Lease holders · 4s old"), "{screen}");
+    assert!(screen.contains(" 0.3s ") && !screen.contains("4.3s"), "{screen}");
+}

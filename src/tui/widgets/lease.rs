@@ -57,7 +57,7 @@ pub(in crate::tui) fn expiry_bar(
 
 /// The time at which the verdict has measured how long leases are held. A row says the same.
 pub(in crate::tui) fn sampled_at(ui: Ui<'_>) -> DateTime<Utc> {
-    ui.app.sample().map_or_else(|| ui.app.server_now(ui.now), |sample| sample.taken_at)
+    ui.app.sample().map_or_else(|| ui.app.server_now(ui.now), |sample| sample.leases_held_at())
 }
 
 /// How long a lease has been held: `12m03s`, or `≥40.0s` if it was there before pgwake looked.
