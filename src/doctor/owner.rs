@@ -1,7 +1,7 @@
 //! Who owns a queue's table. That decides which changes the checks may advise.
 //!
-//! A library's schema belongs to the library. Advice for it is an index, a grant or a policy for pgwake's role, vacuum, or the library's own
-//! setting.
+//! A library's schema belongs to the library. Advice for it is an index, a grant or a policy for pgwake's role, vacuum,
+//! or the library's own setting.
 
 use crate::queue::Queue;
 
