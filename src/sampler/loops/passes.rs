@@ -14,7 +14,7 @@ use crate::sampler::catalog::known::Known;
 use crate::sampler::pacer::Pacer;
 use crate::sampler::reads::activity::{ActivityWatch, Context};
 use crate::sampler::reads::ask_server::SharedFigures;
-use crate::sampler::reads::calm::Calm;
+use crate::sampler::reads::calm::{Calm, Ease};
 use crate::sampler::reads::deeds::{DeedWatch, PassStart};
 use crate::sampler::reads::fast::{Batch, Histories, Pass, Rewinds, note_dead_holders, run_pass};
 use crate::sampler::reads::readings::{Audience, Surveys};
@@ -96,8 +96,16 @@ impl Passes {
         queues: &[Queue],
         extent: Extent<'_>,
     ) -> Result<Batch, Error> {
-        let batch = self.read_once(site, queues, extent).boxed().await?;
         let may_rest = extent.audience.is_lasting() && site.known.queues.len() <= BATCH;
+        if !may_rest {
+            // There may have been fewer queues before, and nothing would end such a calm.
+            for history in self.histories.values_mut() {
+                if std::mem::take(&mut history.calm).ease() > Ease::None {
+                    history.readings.end_calm();
+                }
+            }
+        }
+        let batch = self.read_once(site, queues, extent).boxed().await?;
         if !may_rest || self.follow_calm(&batch.samples, &site.setup.thresholds) {
             return Ok(batch);
         }
