@@ -16,7 +16,7 @@ use super::observation::{FirstJobs, Followed};
 use crate::model::constants::{
     FORGOTTEN_AFTER, FRESH_ATTEMPTS, MISSING_IDS, MOST_LEFTOVERS, OVERTAKING_IDS, SAME_AGE_S, WAITS_S,
 };
-use crate::model::{Clients, JobState, Lease, Line, OvertakenJob, Pace, Sample, UnheardJob};
+use crate::model::{JobState, Lease, Line, OvertakenJob, Pace, Sample, UnheardJob};
 use crate::queue::FirstJob;
 use crate::text::clean;
 
@@ -31,7 +31,14 @@ struct Waiting {
     /// Ids up to this one were gone before it was seen to wait. A retried job has an old id, but they didn't pass it.
     joined_after: Option<i64>,
     /// Set if a listener was away when it became due.
-    listener_back_at: Option<DateTime<Utc>>,
+    listener_back: Option<ListenerBack>,
+}
+
+#[derive(Clone, Copy)]
+struct ListenerBack {
+    at: DateTime<Utc>,
+    /// In the first sample since.
+    ready_jobs: Option<u64>,
 }
 
 /// What has become of the followed jobs since the last pass.
@@ -114,7 +121,7 @@ impl LineWatch {
                     job: job.clone(),
                     is_replaced: false,
                     is_overtaken: false,
-                    listener_back_at: None,
+                    listener_back: None,
                     joined_after: if (self.last_front - job.due).as_seconds_f64() <= WAITS_S {
                         self.last_gone
                     } else {
@@ -210,16 +217,20 @@ impl LineWatch {
     }
 
     /// The job remembers the reconnect, which the sample has for only some minutes.
-    pub(super) fn find_unheard(&mut self, clients: &Clients) -> Option<UnheardJob> {
-        for known in &mut self.waiting {
-            known.listener_back_at = known.listener_back_at.or(clients.listener_back_after(known.job.due));
+    pub(super) fn find_unheard(&mut self, sample: &Sample) -> Option<UnheardJob> {
+        let ready_jobs = sample.counts.ready.current().copied();
+        for known in self.waiting.iter_mut().filter(|known| known.listener_back.is_none()) {
+            let back_at = sample.clients.listener_back_after(known.job.due);
+            known.listener_back = back_at.map(|at| ListenerBack { at, ready_jobs });
         }
-        let known = self.waiting.iter().find(|known| known.listener_back_at.is_some())?;
+        let known = self.waiting.iter().find(|known| known.listener_back.is_some())?;
+        let back = known.listener_back?;
         Some(UnheardJob {
             id: clean(&known.job.id),
             due: known.job.due,
-            listener_back_at: known.listener_back_at?,
+            listener_back_at: back.at,
             is_overtaken: known.is_overtaken,
+            has_line_grown: ready_jobs > back.ready_jobs,
         })
     }
 

@@ -11,6 +11,8 @@ pub struct UnheardJob {
     pub due: DateTime<Utc>,
     pub listener_back_at: DateTime<Utc>,
     pub is_overtaken: bool,
+    /// Whether more jobs wait than when the listener came back.
+    pub has_line_grown: bool,
 }
 
 /// A type's last runs took far longer than those before.

@@ -104,11 +104,31 @@ fn a_job_from_a_listeners_absence_has_lost_its_wake_up_unless_it_only_waits_its_
             due,
             listener_back_at: due + TimeDelta::seconds(4),
             is_overtaken,
+            has_line_grown: false,
         };
         sample.activity.pace.as_mut().unwrap().unheard_job = Some(job);
         let overtaken = vec![OvertakenJob { id: "7".to_owned(), due }];
         sample.activity.line = is_overtaken.then_some(Line { overtaken, has_more: false, others_s: None });
         assert_eq!(verdict(&sample).name == "wake-ups-missing", is_overtaken);
+    }
+}
+
+#[test]
+fn a_lost_wake_up_is_not_blamed_if_later_jobs_wait_too() {
+    for (has_line_grown, name) in [(false, "wake-ups-missing"), (true, "type-waits")] {
+        let mut sample = waiting(END, 3, 90.0, 90);
+        let at = sample.taken_at;
+        let sessions =
+            WorkerSessions { workers: 1, listeners: 1, last_active: Some(at), ..WorkerSessions::default() };
+        sample.activity.sessions = Reading::exact(sessions, at);
+        sample.activity.pace.as_mut().unwrap().unheard_job = Some(UnheardJob {
+            id: "7".to_owned(),
+            due: at - TimeDelta::seconds(90),
+            listener_back_at: at - TimeDelta::seconds(86),
+            is_overtaken: false,
+            has_line_grown,
+        });
+        assert_eq!(verdict(&sample).name, name);
     }
 }
 

@@ -46,7 +46,9 @@ fn job_without_wake_up(facts: Facts<'_>) -> Option<&UnheardJob> {
     // Any other late job is a larger fault, which this doesn't explain.
     let is_passed_over = job.is_overtaken && !facts.is_any_late();
     let is_first = facts.oldest() <= (facts.sample.taken_at - job.due).as_seconds_f64() + SAME_AGE_S;
+    // A later job has had its wake-up. If that starts nothing either, a lost one isn't the cause.
     let is_idle = is_first
+        && !job.has_line_grown
         && facts.at_work() <= Some(0)
         && facts.quiet_s().is_none_or(|quiet_s| quiet_s > back_s)
         && facts.worker_sessions().is_some_and(|sessions| sessions.listeners > 0);
