@@ -152,7 +152,9 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount) -> Option<String> {
         return None;
     }
     let patience = patience(facts, job_type).max(facts.poll_patience(Some(job_type)));
-    let has_run = flow.ran_ago_s.is_some_and(|ago| ago < patience.min(waited));
+    let is_passed_over = waited > facts.wait_limit(None) && facts.is_passed_over_alone(of);
+    // A long run that has just ended may have started before these jobs came.
+    let has_run = !is_passed_over && flow.ran_ago_s.is_some_and(|ago| ago < patience.min(waited));
     // In a backlog, the types that get done wait, too.
     let gets_done = |other: &&TypeCount| {
         other.job_type != job_type
@@ -169,7 +171,7 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount) -> Option<String> {
     if waited <= patience || has_run || do_all_stand || next * SKIPPED_TYPE >= waited {
         return None;
     }
-    if are_others_done(facts, waited) || waited > facts.wait_limit(None) && facts.is_passed_over_alone(of) {
+    if are_others_done(facts, waited) || is_passed_over {
         return Some(match facts.standing_queue(job_type, waited) {
             Some(queue) => format!("the queue {queue} stands, and other queues get done"),
             None => "other types get done".to_owned(),

@@ -285,6 +285,14 @@ fn seeds() -> std::ops::Range<u64> {
     first.parse().unwrap()..end.parse().unwrap()
 }
 
+/// On this day, workers stop taking a type whose last runs go on for 49 s.
+#[test]
+fn the_end_of_a_long_run_does_not_hide_that_its_type_is_passed_over() {
+    let mut day = Day::draw(728);
+    assert_eq!(day.play(), Ok(()));
+    assert!(day.fault == Some(Workers::Skip("rare")));
+}
+
 #[test]
 fn a_working_queue_does_not_page_and_a_fault_pages_once_in_time() {
     let mut wrong = Vec::new();
