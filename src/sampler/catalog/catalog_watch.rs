@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use crate::model::FEW_QUEUES;
 use crate::queue::{CatalogStamp, Queue};
-use crate::sampler::pacer::{Pacer, Read};
+use crate::sampler::pacer::{Pacer, Periodic, Read};
 
 /// While the catalog stays the same, only the rows can bring news, such as a channel. A watch looks for those after this
 /// many of its intervals, but no later than [`RARELY`].
@@ -20,32 +20,31 @@ pub(in crate::sampler) struct CatalogWatch {
     interval: Duration,
     pacer: Pacer,
     /// The catalog just before the last search. `None` if it couldn't be read, or if the search failed or met a lock.
-    stamp: Option<CatalogStamp>,
-    search_at: Instant,
+    search: Periodic<Option<CatalogStamp>>,
 }
 
 impl CatalogWatch {
     /// The first search is due at once. `interval` is the time between two samples.
     pub(in crate::sampler) fn new(interval: Duration, pacer: Pacer) -> Self {
-        Self { interval, pacer, stamp: None, search_at: Instant::now() }
+        Self { interval, pacer, search: Periodic::default() }
     }
 
     pub(in crate::sampler) fn stamp(&self) -> Option<CatalogStamp> {
-        self.stamp
+        *self.search.value()?
     }
 
     /// Whether it's time for a search, whatever the catalog says.
     pub(in crate::sampler) fn is_due(&self) -> bool {
-        self.search_at <= Instant::now()
+        self.search.is_due()
     }
 
     /// `stamp` is the catalog as it is now.
     pub(in crate::sampler) fn needs_search(&self, stamp: Option<CatalogStamp>) -> bool {
-        self.is_due() || self.stamp.is_some() && stamp != self.stamp
+        self.is_due() || self.stamp().is_some() && stamp != self.stamp()
     }
 
     pub(in crate::sampler) fn search_soon(&mut self) {
-        self.search_at = Instant::now();
+        self.search.make_due();
     }
 
     /// A search has ended after `took`. Without a `stamp`, it's repeated after a few intervals.
@@ -66,7 +65,7 @@ impl CatalogWatch {
             pause = pause.max(self.pacer.pause(Read::Search, took, Instant::now()));
         }
         // The members of a fleet mustn't all search at the same time.
-        self.search_at = Instant::now() + pause.mul_f64(0.75 + fastrand::f64() / 2.0);
-        self.stamp = stamp;
+        self.search.rest(Instant::now(), pause.mul_f64(0.75 + fastrand::f64() / 2.0));
+        self.search.keep_value(stamp);
     }
 }

@@ -51,7 +51,8 @@ pub(in crate::sampler) struct PastReader {
     round: Option<Round>,
     /// How the last complete round read the rows.
     meaning: String,
-    last_round: Option<LastRound>,
+    /// It counts from its beginning.
+    last_round: Periodic<LastRound>,
     slices: Periodic<Option<PastRead>>,
     /// Why a look has ended its round early.
     cut_short: Option<Trouble>,
@@ -60,7 +61,6 @@ pub(in crate::sampler) struct PastReader {
 }
 
 struct LastRound {
-    began: Instant,
     took: Duration,
     /// When it began.
     failed_jobs: Option<u64>,
@@ -133,7 +133,7 @@ impl PastReader {
         let read = Box::pin(self.go_on(allowance, queue, plan, sample, most_rows, began));
         let past = slices.run(&allowance.budget.pacer, Read::Past, read).await.map(Option::take);
         self.slices = slices;
-        if let Some(last) = &mut self.last_round {
+        if let Some(last) = self.last_round.value_mut() {
             last.took += began.elapsed();
         }
         let schedules = self.schedules.finish_pass(allowance.session, sample.taken_at).await;
@@ -151,13 +151,12 @@ impl PastReader {
     /// A read of the ends has only the newest rows. It misses an old job that ends, and a retry among many failed jobs.
     fn is_due(&self, allowance: Allowance<'_>, sample: &Sample) -> bool {
         if allowance.reads_all {
-            return self.round.is_some() || self.last_round.is_none();
+            return self.round.is_some() || !self.last_round.has_run();
         }
         if !self.slices.is_due() {
             return false;
         }
-        let now = Instant::now();
-        let (None, Some(last)) = (&self.round, &self.last_round) else { return true };
+        let (None, Some(last)) = (&self.round, self.last_round.value()) else { return true };
         let failed = failed_jobs(sample);
         let have_many_gone = last.failed_jobs.zip(failed).is_some_and(|(was, is)| was >= is + LAST_JOBS);
         let is_urgent = have_many_gone || allowance.do_deaths_count && failed != last.failed_jobs;
@@ -168,7 +167,7 @@ impl PastReader {
         } else {
             Read::Recount
         };
-        now - last.began >= allowance.budget.pacer.pause(read, last.took, now)
+        !self.last_round.is_newer_than(allowance.budget.pacer.pause(read, last.took, Instant::now()))
     }
 
     /// `None` if the table keeps no finished jobs.
@@ -185,8 +184,8 @@ impl PastReader {
         let part = if queue.has_costly_ends() { COSTLY_PART } else { 1 };
         if self.round.is_none() {
             let source = Box::pin(queue.past_source(session, plan)).await?;
-            self.last_round =
-                Some(LastRound { began, took: Duration::ZERO, failed_jobs: failed_jobs(sample) });
+            self.last_round
+                .keep_value(LastRound { took: Duration::ZERO, failed_jobs: failed_jobs(sample) });
             self.round = source.map(|source| Round {
                 source,
                 until: sample.taken_at,

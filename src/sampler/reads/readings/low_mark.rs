@@ -44,8 +44,8 @@ pub(in crate::sampler) struct LowMark {
     dead_pages: Periodic<DeadPages>,
     /// Passes in a row in which even a few rows timed out.
     timeouts: u32,
-    /// When to read everything again.
-    full_at: Option<Instant>,
+    /// The read that begins before all jobs.
+    full_read: Periodic<()>,
     /// How far back from now the marks reach after a full read has timed out. Doubles as long as reads stay cheap.
     back: Option<Duration>,
     /// Whether the last full read timed out, so that nothing is known about the jobs below the mark.
@@ -89,7 +89,7 @@ impl LowMark {
 
     /// Whether it's too early to read everything again.
     pub(super) fn is_resting(&self) -> bool {
-        self.full_at.is_some_and(|at| Instant::now() < at)
+        !self.full_read.is_due()
     }
 
     pub(super) fn is_mark_guessed(&self) -> bool {
@@ -174,16 +174,20 @@ impl LowMark {
             if self.dead_rows == DeadRows::Few {
                 self.blocker.set_aside();
             }
-            let now = Instant::now();
-            let pause = pacer.pause(Read::PastDeadRows, took.max(self.passing_took()), now);
-            self.full_at = self.is_sick().then_some(now + pause);
+            if self.is_sick() {
+                let now = Instant::now();
+                self.full_read
+                    .rest(now, pacer.pause(Read::PastDeadRows, took.max(self.passing_took()), now));
+            } else {
+                self.full_read.make_due();
+            }
             self.is_mark_guessed = found.took.is_none();
             self.back = self.is_mark_guessed.then_some(SLACK);
         } else if let Some(back) = self.back {
             self.back = (took < SLOW / 4).then_some(back * 2);
         }
         if self.timeouts >= KEEPS_TIMING_OUT && !self.is_resting() {
-            self.full_at = Some(Instant::now() + RETRY_AFTER);
+            self.full_read.rest(Instant::now(), RETRY_AFTER);
         }
         let back = self.back.map_or(SLACK, |back| back.max(SLACK));
         let lowest = Mark::at(found.now).earlier_by(back);
@@ -205,7 +209,7 @@ impl LowMark {
             oldest.is_some_and(|o| (o.pid, &o.name) == (blocker.pid, &blocker.name))
         };
         if self.blocker().is_some_and(|blocker| !is_same(blocker)) {
-            self.full_at = None;
+            self.full_read.make_due();
             self.dead_pages.make_due();
         }
         self.has_no_blocker = oldest.is_none();
