@@ -77,8 +77,17 @@ pub(super) fn diagnose(
     health: &Health,
 ) -> Diagnosis {
     let facts = grounds.facts;
-    let mut found =
-        worst_problem(grounds, ranked).or_else(|| withheld(facts)).unwrap_or_else(|| flow(facts, health));
+    let mut found = match worst_problem(grounds, ranked).or_else(|| withheld(facts)) {
+        Some(mut problem) => {
+            // The failed read may have shown a worse problem, or the cause of this one.
+            if let Some(unseen) = health.reads.text() {
+                problem.detail += &format!(" · {unseen}");
+                problem.notes.push(unseen);
+            }
+            problem
+        }
+        None => flow(facts, health),
+    };
     if found.is_pending {
         let otherwise = flow(facts, health);
         if otherwise.level == Level::Unknown {

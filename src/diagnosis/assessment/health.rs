@@ -37,7 +37,7 @@ pub(crate) struct Health {
     pub(in crate::diagnosis) succeeds: Answer,
     pub(in crate::diagnosis) ends: Answer,
     /// Whether the other reads work.
-    reads: Answer,
+    pub(super) reads: Answer,
     /// Whether jobs wait, and nothing shows that any will start. That's neither healthy nor an alarm yet.
     pub awaits_a_start: bool,
     /// What a healthy line adds: the deaths of the last hour, and recurring jobs that have failed or are absent.
