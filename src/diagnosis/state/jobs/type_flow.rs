@@ -134,8 +134,15 @@ impl<'a> Facts<'a> {
         let flow = self.flow_of(job_type);
         let is_new =
             |lease: &Lease| lease.known_run_s(self.sample.taken_at).is_some_and(|run_s| run_s < seconds);
-        flow.ran_ago_s.is_some_and(|ago_s| ago_s + flow.longest_run_s.unwrap_or(0.0) < seconds)
+        let ended_ago_s = self.recorded_end_s(job_type).or(flow.ran_ago_s);
+        ended_ago_s.is_some_and(|ago_s| ago_s + flow.longest_run_s.unwrap_or(0.0) < seconds)
             || self.leases().iter().any(|lease| lease.job_type == job_type && is_new(lease))
+    }
+
+    /// Seconds since the type's last end, if the table records all. A lease is seen to go up to one sample later.
+    fn recorded_end_s(&self, job_type: &str) -> Option<f64> {
+        let attempts = self.sample.activity.attempts.current().filter(|all| all.has_successes)?;
+        attempts.types.iter().find(|of| of.job_type == job_type)?.outcomes.last_end_s()
     }
 
     /// Whether two hints agree that jobs get done.
