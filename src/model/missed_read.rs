@@ -1,9 +1,8 @@
 //! Evidence that a sample lacks because a read has failed, or was cut short.
 
-use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use super::{Reading, Trouble};
+use super::Trouble;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct MissedRead {
@@ -57,13 +56,5 @@ impl MissedRead {
     pub(crate) fn new(subject: Subject, why: &Trouble, age_s: Option<f64>) -> Option<Self> {
         let is_missed = !matches!(why, Trouble::NotYet | Trouble::NotApplicable(_));
         is_missed.then(|| Self { subject, why: why.clone(), age_s })
-    }
-
-    pub(crate) fn of_reading<T>(
-        subject: Subject,
-        reading: &Reading<T>,
-        now: DateTime<Utc>,
-    ) -> Option<Self> {
-        Self::new(subject, reading.trouble()?, reading.at().map(|at| (now - at).as_seconds_f64()))
     }
 }

@@ -1,6 +1,6 @@
 //! The evidence that a queue without a finding is healthy: do jobs start, do they succeed, and do they end?
 
-use super::missed_reads::{makes_unknown, missed_reads};
+use super::missed_reads::makes_unknown;
 use super::verdicts::Verdicts;
 use crate::diagnosis::findings::{job_runs_long, no_success};
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
@@ -186,14 +186,14 @@ fn remarks(facts: Facts<'_>) -> Vec<String> {
     if facts.sample.activity.recurring.is_bound() {
         remarks.push(format!("only {} of the schedules are checked", schedules.len()));
     }
-    for read in missed_reads(facts.sample).iter().filter(|read| !makes_unknown(read)) {
+    for read in facts.sample.activity.missed.iter().filter(|read| !makes_unknown(read)) {
         remarks.push(format!("can't see {}", read.subject.words()));
     }
     remarks
 }
 
 fn reads(sample: &Sample) -> Answer {
-    match missed_reads(sample).into_iter().find(makes_unknown) {
+    match sample.activity.missed.iter().find(|read| makes_unknown(read)) {
         Some(read) => Answer::NotGot { what: read.subject.words(), why: read.why.to_string() },
         None => Answer::Idle,
     }

@@ -3,16 +3,9 @@
 //! A read that's put off, cut at a limit or not permitted is only named. One that fails makes a queue unknown, once its last
 //! value is stale.
 
-use crate::model::{MissedRead, Sample, Subject, Trouble};
+use crate::model::{MissedRead, Trouble};
 
 const STALE_AFTER_S: f64 = 60.0;
-
-pub(super) fn missed_reads(sample: &Sample) -> Vec<MissedRead> {
-    let (activity, now) = (&sample.activity, sample.taken_at);
-    let mut all = activity.missed.clone();
-    all.extend(MissedRead::of_reading(Subject::Schedules, &activity.recurring, now));
-    all
-}
 
 pub(super) fn makes_unknown(read: &MissedRead) -> bool {
     matches!(read.why, Trouble::Failed { .. }) && read.age_s.is_none_or(|age_s| age_s > STALE_AFTER_S)
@@ -21,6 +14,7 @@ pub(super) fn makes_unknown(read: &MissedRead) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::Subject;
 
     #[test]
     fn only_a_failure_without_a_fresh_value_makes_a_queue_unknown() {

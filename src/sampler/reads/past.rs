@@ -140,12 +140,13 @@ impl PastReader {
         Found { past: past.map_err(|e| e.trouble()).transpose(), schedules }
     }
 
-    pub(in crate::sampler) fn missed(&self) -> Option<MissedRead> {
-        match &self.cut_short {
+    pub(in crate::sampler) fn missed(&self) -> Vec<MissedRead> {
+        let finished_jobs = match &self.cut_short {
             Some(why @ Trouble::TimedOut) => MissedRead::new(Subject::OlderFinishedJobs, why, None),
             Some(why) => MissedRead::new(Subject::FinishedJobs, why, None),
             None => self.slices.missed(Subject::FinishedJobs),
-        }
+        };
+        finished_jobs.into_iter().chain(self.schedules.missed()).collect()
     }
 
     /// A read of the ends has only the newest rows. It misses an old job that ends, and a retry among many failed jobs.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 
-use crate::model::{Limited, Recurring, RunResult, Sample, Trouble};
+use crate::model::{Limited, MissedRead, Recurring, RunResult, Sample, Subject, Trouble};
 use crate::postgres::{Error, Session};
 use crate::queue::{JobRange, Queue, StoredSchedule, ZONE_AGES, zone_offsets};
 use crate::sampler::pacer::{Pacer, Periodic, Read};
@@ -71,6 +71,10 @@ impl ScheduleReader {
             Ok(None) => {}
             Err(e) => self.found = Some(Err(e.trouble())),
         }
+    }
+
+    pub(super) fn missed(&self) -> Option<MissedRead> {
+        self.newest.missed(Subject::Schedules)
     }
 
     /// Looks among older jobs, beside a slice of the finished ones.
