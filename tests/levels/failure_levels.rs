@@ -7,7 +7,7 @@ use crate::program::patient_config;
 use crate::support::own_table::Own;
 
 /// The last of them ended `ago`, and the others `apart` before each other.
-fn ended(jobs: u32, kind: &str, status: &str, ago: &str, apart: &str) -> String {
+pub fn ended(jobs: u32, kind: &str, status: &str, ago: &str, apart: &str) -> String {
     format!(
         "insert into jobs (kind, status, attempts, run_at, locked_at, locked_by, finished_at, last_error)
          select '{kind}', '{status}', 1, t, t, 'w1', t, case '{status}' when 'failed' then 'no account' end

@@ -1,5 +1,8 @@
 //! A read that fails never leaves a queue looking healthy.
 
+use serde_json::Value;
+
+use super::failure_levels::ended;
 use super::harm::{TABLE, done, table, waiting};
 use super::recovery::cancelled;
 use crate::program;
@@ -21,8 +24,11 @@ macro_rules! case {
     };
 }
 
-/// Makes it a syntax error.
+/// Makes it a syntax error. A statement that the server can't even plan would count as one that doesn't fit the table.
 fn blot_out(word: &[u8], request: &mut [u8]) {
+    if request.windows(7).any(|window| window.eq_ignore_ascii_case(b"explain")) {
+        return;
+    }
     while let Some(at) = request.windows(word.len()).position(|window| window == word) {
         request[at..at + word.len()].fill(b')');
     }
@@ -41,48 +47,141 @@ async fn check_without(own: &Own, case: &Case, options: &[&'static str]) -> prog
     run_without(own, case, [&["check", "--timeout", "60s"], options].concat()).await
 }
 
-#[tokio::test]
-async fn each_failed_read_is_named_by_the_verdict() {
-    let own = table(&[done("1 s", "1 s"), waiting(1, "mail", "0 s")]).await;
-    // The verdict can do without the last two, so they change no exit code.
-    for (case, code) in [
-        (case!(b"r.first_death", "the finished jobs"), 3),
-        (case!(b"f(id, due, attempts)", "the first jobs in line"), 3),
-        (case!(b"r.age_s", "coming back"), 3),
-        (case!(b"from bounds b", "jobs fail"), 3),
-        (case!(b"as recounts", "the inserts that were rolled back"), 0),
-        (case!(b" o(word)", "the rows in unknown states"), 0),
-    ] {
-        own.execute("update jobs set run_at = now() where status = 'pending'").await;
-        own.execute(&done("0 s", "0.01 s")).await;
-        let check = check_without(&own, &case, &TABLE).await;
-        assert!(check.code == code && check.out.contains(case.unseen), "{}: {}", case.unseen, check.out);
-    }
+async fn verdict_without(own: &Own, case: &Case, options: &[&'static str]) -> Value {
+    let status = run_without(own, case, [&["status", "--json"], options].concat()).await;
+    let status: Value = serde_json::from_str(&status.out).expect(&status.err);
+    status["queues"][0]["diagnosis"].clone()
+}
+
+/// The verdict has the words of the `fault` only while the read works. Without the read, it names what it can't see.
+async fn expect_lost(own: &Own, options: &[&'static str], fault: &str, case: Case) -> Value {
+    let with_read = &own.queue(options)["diagnosis"];
+    assert!(with_read.to_string().contains(fault), "{with_read}");
+    let verdict = verdict_without(own, &case, options).await;
+    assert!(!verdict.to_string().contains(fault), "{verdict}");
+    assert!(verdict["detail"].as_str().unwrap().contains(case.unseen), "{verdict}");
+    verdict
+}
+
+async fn of_library(name: &str, rows: &str) -> Own {
+    let own = Own { db: database_of(name).await };
+    own.execute(rows).await;
+    own
 }
 
 #[tokio::test]
-async fn each_failed_read_of_a_library_is_named_by_the_verdict() {
-    const OBAN: &str = "
+async fn without_the_ends_failures_are_unknown() {
+    let own = table(&[ended(30, "mail", "failed", "1 s", "1 s")]).await;
+    let verdict =
+        expect_lost(&own, &TABLE, "no account", case!(b"from bounds b", "couldn't be read")).await;
+    assert_ne!(verdict["level"], "ok");
+}
+
+#[tokio::test]
+async fn without_the_older_ends_it_is_unknown_for_how_long_jobs_have_failed() {
+    /// The limit of the second read, 6,000 rows, as a parameter with its length.
+    const LIMIT: &[u8] = b"\0\0\0\x08\0\0\0\0\0\0\x17\x70";
+    let negate = |request: &mut [u8]| {
+        let at = request.windows(LIMIT.len()).position(|window| window == LIMIT).unwrap();
+        request[at + 4] = 0xff;
+    };
+    let own = table(&[ended(4_000, "mail", "failed", "1 s", "0.1 s")]).await;
+    let case = Case { word: LIMIT, spoil: negate, unseen: "how jobs ended a few minutes ago" };
+    let verdict = verdict_without(&own, &case, &TABLE).await;
+    assert!(verdict["detail"].as_str().unwrap().contains(case.unseen), "{verdict}");
+    assert_ne!(verdict["level"], "ok");
+}
+
+#[tokio::test]
+async fn without_the_finished_jobs_an_hourly_job_that_fails_is_not_ok() {
+    let rows = [
+        ended(30, "backup", "done", "5 hours", "1 hour"),
+        ended(4, "backup", "failed", "50 min", "1 hour"),
+        ended(3_000, "mail", "done", "1 s", "0.1 s"),
+    ];
+    let own = table(&rows).await;
+    let verdict = expect_lost(&own, &TABLE, "backup", case!(b"r.first_death", "the finished jobs")).await;
+    assert_eq!(verdict["level"], "unknown");
+}
+
+#[tokio::test]
+async fn without_the_first_jobs_a_leftover_is_only_late() {
+    let own = table(&[waiting(1, "mail", "4 min"), done("1 s", "1 s")]).await;
+    let case = case!(b"f(id, due, attempts)", "the first jobs in line");
+    assert_eq!(expect_lost(&own, &TABLE, "leftovers", case).await["level"], "warning");
+}
+
+#[tokio::test]
+async fn without_the_repeats_a_job_that_comes_back_is_not_ok() {
+    let again = "delete from pgmq.q_orders where msg_id <> 10; update pgmq.q_orders set read_ct = 29";
+    let own = of_library("pgmq", again).await;
+    let case = case!(b"r.age_s", "the jobs that keep coming back");
+    assert_eq!(expect_lost(&own, &[], "job-repeats", case).await["level"], "unknown");
+}
+
+#[tokio::test]
+async fn without_the_other_states_the_verdict_says_so() {
+    let own =
+        table(&[done("1 s", "1 s"), "insert into jobs (status) values ('limbo'), ('limbo');".to_owned()])
+            .await;
+    expect_lost(&own, &TABLE, "limbo", case!(b" o(word)", "the rows in unknown states")).await;
+}
+
+/// They only correct the rate of arrivals, so no fault depends on them.
+#[tokio::test]
+async fn without_the_counts_of_rows_a_queue_stays_ok() {
+    let own = table(&[done("1 s", "1 s")]).await;
+    let case = case!(b"as recounts", "the inserts that were rolled back");
+    let check = check_without(&own, &case, &TABLE).await;
+    assert!(check.code == 0 && check.out.contains(case.unseen), "{}", check.out);
+}
+
+/// It only tells jobs that were given up from jobs that ran, so no fault depends on it.
+#[tokio::test]
+async fn without_the_last_give_up_the_verdict_on_late_jobs_says_so() {
+    let own = of_library("pgmq", "").await;
+    let case = case!(b"max(a.archived_at)", "when jobs were given up");
+    let verdict = verdict_without(&own, &case, &[]).await;
+    assert!(verdict["detail"].as_str().unwrap().contains(case.unseen), "{verdict}");
+}
+
+const OVERDUE: &str = "
+    delete from oban_jobs;
+    create table if not exists oban_peers (name text, node text, started_at timestamp, expires_at timestamp);
+    insert into oban_peers values ('other', 'web-1', '2020-01-01', '2020-01-01');
+    insert into oban_jobs (worker, state, scheduled_at) values ('Mail', 'scheduled', now() - interval '4 min')";
+
+#[tokio::test]
+async fn without_the_overdue_jobs_a_queue_is_not_ok() {
+    let own = of_library("oban", OVERDUE).await;
+    let verdict = expect_lost(&own, &[], "late", case!(b") o(ago)", "the overdue jobs")).await;
+    assert_eq!(verdict["level"], "unknown");
+}
+
+#[tokio::test]
+async fn without_the_leader_none_is_said_to_be_missing() {
+    let own = of_library("oban", OVERDUE).await;
+    expect_lost(&own, &[], "no leader", case!(b"p.expires_at >", "the workers' leader")).await;
+}
+
+#[tokio::test]
+async fn without_the_schedules_a_missed_run_is_not_ok() {
+    let last_run = r#"
         delete from oban_jobs;
-        create table if not exists oban_peers (name text, node text, started_at timestamp, expires_at timestamp);
-        insert into oban_peers values ('other', 'web-1', now(), now() + interval '1 day');
-        insert into oban_jobs (worker, state, scheduled_at) values ('Mail', 'scheduled', now() + interval '2 days')";
-    const GOOD_JOB: &str = "
-        delete from good_jobs;
-        update good_job_processes set updated_at = now(), lock_type = null;
-        insert into good_jobs (queue_name, job_class, scheduled_at, created_at, updated_at)
-          values ('default', 'Mail', now(), now(), now())";
-    for (library, rows, case) in [
-        ("oban", OBAN, case!(b"p.expires_at >", "the workers' leader")),
-        ("oban", OBAN, case!(b") o(ago)", "the overdue jobs")),
-        ("oban", OBAN, case!(b"as knows_its_jobs", "the schedules")),
-        ("good-job", GOOD_JOB, case!(b"from groups k", "the jobs that are held back")),
-    ] {
-        let own = Own { db: database_of(library).await };
-        own.execute(rows).await;
-        let status = run_without(&own, &case, vec!["status", "--json"]).await;
-        assert!(status.out.contains(case.unseen), "{}: {}", case.unseen, status.out);
-    }
+        insert into oban_jobs (worker, state, meta, inserted_at, scheduled_at, attempted_at, completed_at)
+        select 'Report', 'completed', '{"cron": true, "cron_expr": "0 * * * *"}', t, t, t, t
+        from date_trunc('hour', now() at time zone 'UTC' - interval '4 hours') t"#;
+    let own = of_library("oban", last_run).await;
+    let verdict = expect_lost(&own, &[], "Report", case!(b"as knows_its_jobs", "the schedules")).await;
+    assert_eq!(verdict["level"], "unknown");
+}
+
+#[tokio::test]
+async fn without_the_jobs_that_are_held_back_their_cause_is_not_named() {
+    let used_up = "delete from oban_jobs where id <> 1; update oban_jobs set attempt = max_attempts";
+    let own = of_library("oban", used_up).await;
+    expect_lost(&own, &[], "attempts are used up", case!(b"from groups k", "the jobs that are held back"))
+        .await;
 }
 
 /// Only the cancelled jobs show this outage.
