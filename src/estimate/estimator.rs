@@ -133,7 +133,9 @@ impl Estimator {
             newly_given_up: given_up(&sample).zip(given_up(last)).map_or(0, |(is, was)| (is - was).max(0)),
             ..FromCounters::default()
         };
-        if let Some(last_id) = last_id.filter(|_| !sample.has_earlier_leases()) {
+        if !sample.has_earlier_leases()
+            && let Some(last_id) = last_id
+        {
             mark_overtaken(&mut sample, last_id);
         }
 

@@ -136,7 +136,7 @@ impl<T> Periodic<T> {
 
     /// The value, unless the last read has failed.
     pub(in crate::sampler) fn current(&self) -> Option<&T> {
-        self.value.as_ref().filter(|_| self.trouble.is_none())
+        if self.trouble.is_some() { None } else { self.value.as_ref() }
     }
 
     /// The last value, however old.

@@ -105,7 +105,9 @@ impl EndsReader {
         let newer_than_s = self.newest.take().and_then(|last| self.newer_than_s(last, failed));
         let named_types = Limits::named_types(limits, queue.name());
         let span = Span { rows: DEPTHS[0], newer_than_s, waiting: waiting_jobs_to_read(sample) };
-        if let Some(span_s) = newer_than_s.filter(|_| is_calm && !self.needs_depth)
+        if is_calm
+            && !self.needs_depth
+            && let Some(span_s) = newer_than_s
             && let Some(read) =
                 queue.ends(session, plan, Span { rows: SHALLOW, ..span }, &named_types).await?
         {

@@ -207,7 +207,7 @@ impl Readings {
         let mut reader = queue.reading_from(Default::default());
         let avoids_indexes =
             self.opened.as_ref().is_some_and(|opened| self.low_mark.avoids_indexes(opened));
-        if let Some(without_indexes) = self.without_indexes.value().filter(|_| avoids_indexes) {
+        if avoids_indexes && let Some(without_indexes) = self.without_indexes.value() {
             reader = without_indexes.clone();
             if answer.as_ref().is_err_and(|e| e.trouble() == Trouble::TimedOut) {
                 estimated =

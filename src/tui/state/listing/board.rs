@@ -132,7 +132,7 @@ pub(in crate::tui::state) fn on_fleet(app: &mut App, mut view: FleetView, now: N
         return None;
     }
     let was_told = app.board.fleet.as_ref().is_some_and(|before| before.news == view.news);
-    if let Some(news) = view.news.as_ref().filter(|_| !was_told) {
+    if !was_told && let Some(news) = &view.news {
         crate::tui::state::notice(app, news, now);
     }
     let was_complete = app.board.fleet.replace(view).is_some_and(|before| before.awaited == 0);
