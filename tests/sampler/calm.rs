@@ -50,8 +50,8 @@ async fn first(
     timeout(DEADLINE * 2, find).await.expect(what)
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn running_jobs_rest_while_all_is_well_but_no_problem_shows_with_old_counts() {
+/// Watches the table until its counts rest. Then `look` gets that sample, and the later ones.
+async fn once_calm(look: impl AsyncFnOnce(&Own, Sample, &mut mpsc::UnboundedReceiver<Sample>)) {
     let own = Own::new(JOBS).await;
     let profile = Profile::parse(&own.ok(&["profile", "suggest", "jobs"]), "jobs.toml").unwrap();
     let mut setup = Setup { profiles: vec![profile], ..patient(own.db.conninfo()) };
@@ -63,6 +63,15 @@ async fn running_jobs_rest_while_all_is_well_but_no_problem_shows_with_old_count
     let run = sampler.run(Arc::new(Samples(sender)), interval.subscribe(), stop.subscribe());
     let look = async {
         let calm = first(&mut samples, "a rest", |it| it.counts.running.at() < Some(it.taken_at)).await;
+        look(&own, calm, &mut samples).await;
+        stop.send_replace(true);
+    };
+    tokio::join!(Box::pin(run), look);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn running_jobs_rest_while_all_is_well_but_no_problem_shows_with_old_counts() {
+    once_calm(async |own, calm, samples| {
         assert_eq!(calm.counts.running.current(), Some(&1));
         assert_eq!(calm.leases.at(), calm.counts.running.at());
         assert_eq!(calm.holders.current().unwrap()[0].name, "w1");
@@ -72,10 +81,28 @@ async fn running_jobs_rest_while_all_is_well_but_no_problem_shows_with_old_count
              insert into jobs (run_at) values (now() - interval '10 min')",
         )
         .await;
-        let late = first(&mut samples, "the late job", |it| it.counts.ready.current() == Some(&1)).await;
+        let late = first(samples, "the late job", |it| it.counts.ready.current() == Some(&1)).await;
         assert_eq!((late.counts.running.current(), late.counts.failed.current()), (Some(&0), Some(&1)));
         assert_eq!(late.leases.current().map(Vec::len), Some(0));
-        stop.send_replace(true);
-    };
-    tokio::join!(Box::pin(run), look);
+    })
+    .await;
+}
+
+/// A calm queue's new ends are first looked for in 200 rows.
+#[tokio::test(flavor = "multi_thread")]
+async fn a_burst_of_ends_on_a_calm_queue_is_counted_whole() {
+    fn reports_done(sample: &Sample) -> u64 {
+        let types = sample.activity.attempts.value().map_or(&[][..], |attempts| &attempts.types);
+        let reports = types.iter().find(|of| of.job_type == "report");
+        reports.map_or(0, |of| of.outcomes.last_minute.succeeded)
+    }
+    once_calm(async |own, _, samples| {
+        own.execute(
+            "insert into jobs (job_type, status, attempts, finished_at)
+             select 'report', 'done', 1, now() from generate_series(1, 600)",
+        )
+        .await;
+        assert_eq!(reports_done(&first(samples, "the burst", |it| reports_done(it) > 0).await), 600);
+    })
+    .await;
 }
