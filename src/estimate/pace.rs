@@ -128,6 +128,7 @@ impl Progress {
             }
             self.line.mark_overtaken(sample, &pace, counters.last_id, ends.served_after, read);
             sample.activity.line = self.line.describe(now);
+            pace.is_first_overtaken = self.line.is_first_overtaken();
             pace.unheard_job = self.line.find_unheard(sample);
             if counters.do_retried_jobs_wait && sample.activity.line.is_none() {
                 sample.activity.line = Some(Line {

@@ -460,6 +460,9 @@ pub struct Pace {
     /// Whether far more jobs were added than are open. That's only a hint.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_jobs: bool,
+    /// Whether later jobs have passed the first one in line, alone or with many others.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_first_overtaken: bool,
     /// Jobs per second by which the backlog has been worked off in the last minutes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shrinks_by: Option<f64>,

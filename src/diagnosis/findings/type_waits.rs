@@ -153,8 +153,11 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount) -> Option<String> {
     }
     let patience = patience(facts, job_type).max(facts.poll_patience(Some(job_type)));
     let is_passed_over = waited > facts.wait_limit(None) && facts.is_passed_over_alone(of);
-    // A long run that has just ended may have started before these jobs came.
-    let has_run = !is_passed_over && flow.ran_ago_s.is_some_and(|ago| ago < patience.min(waited));
+    // A long run that has just ended may have started before these jobs came. Later work that passes them shows that.
+    let is_overtaken = is_passed_over
+        && are_others_done(facts, waited)
+        && facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.is_first_overtaken);
+    let has_run = !is_overtaken && flow.ran_ago_s.is_some_and(|ago| ago < patience.min(waited));
     // In a backlog, the types that get done wait, too.
     let gets_done = |other: &&TypeCount| {
         other.job_type != job_type
