@@ -1,5 +1,8 @@
 //! One search for the queues of a database, by the profiles that hold at that time.
 
+use std::borrow::Cow;
+use std::sync::Arc;
+
 use tokio::join;
 use tokio::sync::watch;
 
@@ -12,7 +15,9 @@ use crate::sampler::pacer::Periodic;
 use crate::sampler::setup::Setup;
 
 pub(in crate::sampler) struct Searcher {
-    /// Those of the last search.
+    /// They come first, and never change. The members of a fleet share them, because a copy of the built-in ones is large.
+    shared: Arc<[Profile]>,
+    /// The others of the last search.
     pub profiles: Vec<Profile>,
     live_profiles: Option<watch::Receiver<Vec<Profile>>>,
     /// Set if a search that finds no queue with a profile adds guesses to the live profiles.
@@ -24,10 +29,25 @@ pub(in crate::sampler) struct Searcher {
 impl Searcher {
     pub(in crate::sampler) fn new(setup: &Setup, guesses_to: Option<watch::Sender<Vec<Profile>>>) -> Self {
         Self {
+            shared: Arc::default(),
             profiles: setup.profiles.clone(),
             live_profiles: setup.live_profiles.clone(),
             guesses_to,
             stamp: Periodic::default(),
+        }
+    }
+
+    pub(in crate::sampler) fn sharing(self, shared: Arc<[Profile]>) -> Self {
+        Self { shared, ..self }
+    }
+
+    fn all_profiles(&self) -> Cow<'_, [Profile]> {
+        if self.shared.is_empty() {
+            Cow::Borrowed(&self.profiles)
+        } else if self.profiles.is_empty() {
+            Cow::Borrowed(&self.shared)
+        } else {
+            Cow::Owned([&self.shared[..], &self.profiles[..]].concat())
         }
     }
 
@@ -63,13 +83,15 @@ impl Searcher {
         before: &[Queue],
     ) -> Result<Known, QueueError> {
         let probe_timeout = setup.sampling.probe_timeout;
+        let profiles = self.all_profiles();
         // In this order: the limits hold for all, and the stamp is older than the listing.
         let (limited, stamp, found) = join!(
             biased;
             limit_search(session, probe_timeout),
             CatalogStamp::read(session),
-            Box::pin(Known::find(session, setup, &self.profiles, before)),
+            Box::pin(Known::find(session, setup, &profiles, before)),
         );
+        drop(profiles);
         _ = self.stamp.keep(stamp);
         limited?;
         let mut known = Box::pin(self.fall_back_on_guesses(session, setup, found)).await?;
@@ -87,14 +109,14 @@ impl Searcher {
         let Some(guesses_to) = self.guesses_to.clone() else { return found };
         let open = match &found {
             Ok(known) if known.queues.iter().all(|queue| is_fallback(queue, setup)) => &known.queues[..],
-            Err(error) if error.is_misfit_among(&self.profiles) => &[],
+            Err(error) if error.is_misfit_among(&self.all_profiles()) => &[],
             _ => return found,
         };
-        let Guessed { profiles, tables } = guess_tables(session, open, &self.profiles, None).await?;
+        let Guessed { profiles, tables } = guess_tables(session, open, &self.all_profiles(), None).await?;
         if !profiles.is_empty() {
             guesses_to.send_modify(|all| all.extend(profiles));
             self.take_new_profiles();
-            found = Known::find(session, setup, &self.profiles, &[]).await;
+            found = Known::find(session, setup, &self.all_profiles(), &[]).await;
         }
         let mut known = found?;
         if known.queues.is_empty() {

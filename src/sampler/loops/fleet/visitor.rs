@@ -1,5 +1,6 @@
 //! Looks at one database of a fleet again and again, and remembers between the looks what it has found out.
 
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use chrono::{DateTime, Utc};
@@ -39,7 +40,9 @@ const SHARED_KINDS: usize = 256;
 struct Visitor<'a> {
     shared: &'a Shared<'a>,
     gate: &'a Gate,
+    /// Its profiles are only those that may change.
     setup: Setup,
+    fixed_profiles: Arc<[Profile]>,
     /// `None` until a search has succeeded.
     catalog: Option<Catalog>,
     pacer: Pacer,
@@ -151,25 +154,31 @@ impl Reader for Visitor<'_> {
 }
 
 impl<'a> Visitor<'a> {
-    fn new(shared: &'a Shared<'a>, gate: &'a Gate, profiles: &[Profile], conninfo: Conninfo) -> Self {
+    fn new(shared: &'a Shared<'a>, gate: &'a Gate, given: &Arc<[Profile]>, conninfo: Conninfo) -> Self {
         let fleet = shared.setup;
         let longest_sweep = Some(
             fleet.sampling.longest_sweep.unwrap_or(Duration::MAX).min(fleet.sampling.probe_timeout * 2),
         );
         let sampling = Sampling { interval: fleet.settings.interval, longest_sweep, ..fleet.sampling };
+        let (mut fixed_profiles, mut profiles) = (given.clone(), Vec::new());
+        // Each database revises a guess in its own way.
+        if given.iter().any(Profile::is_guessed) {
+            (fixed_profiles, profiles) = (Arc::default(), given.to_vec());
+        }
         let mut guesses = NewGuesses::default();
-        guesses.profiles = watch::Sender::new(profiles.to_vec());
+        guesses.profiles = watch::Sender::new(profiles.clone());
         Self {
             shared,
             gate,
             setup: Setup {
-                profiles: profiles.to_vec(),
+                profiles,
                 live_profiles: Some(guesses.profiles.subscribe()),
                 sampling,
                 thresholds: fleet.thresholds,
                 limits: fleet.limits.clone(),
                 ..Setup::new(conninfo)
             },
+            fixed_profiles,
             catalog: None,
             pacer: Pacer::new(&sampling),
             guesses,
@@ -233,7 +242,7 @@ impl<'a> Visitor<'a> {
         session.forget_plans();
         self.guesses.profiles.send_replace(self.setup.profiles.clone());
         let guesses_to = self.shared.setup.guesses.then(|| self.guesses.profiles.clone());
-        let searcher = Searcher::new(&self.setup, guesses_to);
+        let searcher = Searcher::new(&self.setup, guesses_to).sharing(self.fixed_profiles.clone());
         let interval = self.setup.sampling.interval;
         self.catalog =
             Some(Catalog::open(session, &self.setup, searcher, &self.pacer, &[], interval).await?);
