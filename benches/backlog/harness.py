@@ -30,6 +30,8 @@ SETTINGS = {
 }
 #: The first box.
 BELOW_VERDICT = re.compile("╭")
+# The rates and the forecast, in the pane beside the lists.
+EVIDENCE = re.compile(r"│ (\S+ in, \S+ done|catching up, empty in \S+)")
 BEGAN = time.monotonic()
 
 Item = TypeVar("Item")
@@ -103,14 +105,14 @@ class Dashboard:
         return subprocess.run([*self.tmux, *words], capture_output=True, encoding="utf-8", check=False).stdout
 
     def read_verdict(self) -> str:
-        """The verdict's lines and the number of ready jobs, as one line. Two spaces follow the headline."""
+        """The verdict's lines, its evidence and the number of ready jobs, as one line. Two spaces follow the headline."""
         screen = self.ask_tmux("capture-pane", "-p")
         if "1 Overview" not in screen or self.ask_tmux("display-message", "-p", "#{pane_dead}").strip() != "0":
             output = self.ask_tmux("capture-pane", "-p", "-S", "-").strip()
             raise BrokenRun(f"{self.program} shows no dashboard for {self.database.name}: {' '.join(output.split())}")
         lines = (line.strip("▶ ") for line in screen.splitlines()[2:])
         verdict = takewhile(lambda line: line and not BELOW_VERDICT.search(line), lines)
-        return " ".join([*verdict, *re.findall(r"│ Queue +(\S+ ready)", screen)])
+        return " ".join([*verdict, *EVIDENCE.findall(screen), *re.findall(r"│ Queue +(\S+ ready)", screen)])
 
     def read_interval(self) -> str:
         """The time between samples, which the title line shows if the dashboard has slowed down."""
