@@ -111,7 +111,7 @@ impl EndsReader {
             && let Some(read) =
                 queue.ends(session, plan, Span { rows: SHALLOW, ..span }, &named_types).await?
         {
-            self.needs_depth = read.is_cut && read.oldest_at.is_none_or(|at| read.now - at < span_s * 1.5);
+            self.needs_depth = may_miss_ends(&read, span_s);
             if !self.needs_depth {
                 self.newest = Some(Newest { began, has_few_rows: read.rows < FEW_ROWS });
                 return Ok(Some(read));
@@ -155,6 +155,19 @@ impl EndsReader {
         }
         Ok(Some(read))
     }
+}
+
+/// Whether a shallow read may lack ends of the last `span_s` seconds.
+fn may_miss_ends(read: &Ends, span_s: f64) -> bool {
+    const MARGIN: f64 = 1.5;
+    if !read.is_cut {
+        return false;
+    }
+    let is_short = read.oldest_at.is_none_or(|at| read.now - at < span_s * MARGIN);
+    // A record may also have the rows before the oldest open job. Their age says nothing about the rows between.
+    let has_gap = read.rows > SHALLOW && read.is_dense == Some(false);
+    let new_ends: usize = read.types.iter().map(|of| of.logged.len()).sum();
+    is_short || has_gap || new_ends as f64 * MARGIN > SHALLOW as f64
 }
 
 /// The first read has gone back `reach_s`. The second should cover the minutes that make failures a page, because on a busy
