@@ -50,6 +50,29 @@ async fn delayed(
     }
 }
 
+/// Reads up to the end of a message, so that no word is cut in two. `None` once the client has gone.
+async fn whole_messages(client: &mut (impl AsyncRead + Unpin)) -> Option<Vec<u8>> {
+    let mut bytes = Vec::with_capacity(65_536);
+    let mut end = 0;
+    loop {
+        if client.read_buf(&mut bytes).await.ok()? == 0 {
+            return None;
+        }
+        while let Some(&[a, b, c, d, e]) = bytes.get(end..end + 5) {
+            // A connection's first message has no type before its length.
+            let length = if a == 0 {
+                u32::from_be_bytes([a, b, c, d])
+            } else {
+                u32::from_be_bytes([b, c, d, e]) + 1
+            };
+            end += length as usize;
+        }
+        if end == bytes.len() {
+            return Some(bytes);
+        }
+    }
+}
+
 /// A proxy that can hold back or edit the requests that contain a given word.
 pub struct Proxy {
     folder: tempfile::TempDir,
@@ -96,9 +119,8 @@ impl Proxy {
                 let (mut held, count, catch) = (held.clone(), count.clone(), catch.clone());
                 count.fetch_add(1, Ordering::SeqCst);
                 tokio::spawn(async move {
-                    let mut buffer = vec![0; 65_536];
-                    while let Ok(n @ 1..) = from_client.read(&mut buffer).await {
-                        let bytes = &mut buffer[..n];
+                    while let Some(mut request) = whole_messages(&mut from_client).await {
+                        let bytes = request.as_mut_slice();
                         if bytes.windows(word.len()).any(|w| w == word) {
                             catch.send_modify(|n| *n += 1);
                             if held.wait_for(|held| !held).await.is_err() {
