@@ -18,6 +18,7 @@ pub mod sqlstate {
     /// lock_timeout, or NOWAIT.
     pub const LOCK_NOT_AVAILABLE: &str = "55P03";
     pub const OBJECT_NOT_IN_PREREQUISITE_STATE: &str = "55000";
+    pub(crate) const SYNTAX_ERROR: &str = "42601";
     pub const UNDEFINED_TABLE: &str = "42P01";
     pub const INVALID_SCHEMA: &str = "3F000";
     pub const UNDEFINED_COLUMN: &str = "42703";
@@ -162,6 +163,16 @@ impl Error {
         let is_own = |class: &str| class >= "A" && !["F0", "HV", "XX"].contains(&class);
         let class = self.sqlstate().and_then(|code| code.get(..2));
         class.is_some_and(|class| ["22", "23", "45"].contains(&class) || is_own(class))
+    }
+
+    /// Whether a statement's types or values aren't those of the table, or the server lacks a feature.
+    pub(crate) fn is_misfit(&self) -> bool {
+        match self.sqlstate() {
+            None | Some(sqlstate::SYNTAX_ERROR) => false,
+            Some(code) => {
+                code.starts_with("22") || code.starts_with("42") || code == sqlstate::FEATURE_NOT_SUPPORTED
+            }
+        }
     }
 
     /// Whether the error will persist on retry: class 42, such as a missing privilege, table or column.

@@ -24,11 +24,8 @@ macro_rules! case {
     };
 }
 
-/// Makes it a syntax error. A statement that the server can't even plan would count as one that doesn't fit the table.
+/// Makes it a syntax error, also when the statement is only planned.
 fn blot_out(word: &[u8], request: &mut [u8]) {
-    if request.windows(7).any(|window| window.eq_ignore_ascii_case(b"explain")) {
-        return;
-    }
     while let Some(at) = request.windows(word.len()).position(|window| window == word) {
         request[at..at + word.len()].fill(b')');
     }
@@ -101,7 +98,7 @@ async fn without_the_finished_jobs_an_hourly_job_that_fails_is_not_ok() {
     ];
     let own = table(&rows).await;
     let verdict = expect_lost(&own, &TABLE, "backup", case!(b"r.first_death", "the finished jobs")).await;
-    assert_eq!(verdict["level"], "unknown");
+    assert_eq!(verdict["level"], "unknown", "{verdict}");
 }
 
 #[tokio::test]
@@ -155,7 +152,7 @@ const OVERDUE: &str = "
 async fn without_the_overdue_jobs_a_queue_is_not_ok() {
     let own = of_library("oban", OVERDUE).await;
     let verdict = expect_lost(&own, &[], "late", case!(b") o(ago)", "the overdue jobs")).await;
-    assert_eq!(verdict["level"], "unknown");
+    assert_eq!(verdict["level"], "unknown", "{verdict}");
 }
 
 #[tokio::test]
@@ -173,7 +170,7 @@ async fn without_the_schedules_a_missed_run_is_not_ok() {
         from date_trunc('hour', now() at time zone 'UTC' - interval '4 hours') t"#;
     let own = of_library("oban", last_run).await;
     let verdict = expect_lost(&own, &[], "Report", case!(b"as knows_its_jobs", "the schedules")).await;
-    assert_eq!(verdict["level"], "unknown");
+    assert_eq!(verdict["level"], "unknown", "{verdict}");
 }
 
 #[tokio::test]

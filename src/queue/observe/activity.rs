@@ -4,7 +4,8 @@ use tokio_postgres::Row;
 
 use super::activity_plan::{ActivityPlan, Choice, ROWS};
 use crate::model::{
-    Attempts, Blocked, HeldBack, Hindrance, JobState, Obstacle, Overdue, Repeater, Repeats, Unclaimable,
+    Attempts, Blocked, ErrorDetails, HeldBack, Hindrance, JobState, Obstacle, Overdue, Repeater, Repeats,
+    Trouble, Unclaimable,
 };
 use crate::postgres::{Error, Session, clean_column, column, text_column};
 use crate::queue::statement::parameters::{LIMIT, MOST_RESULTS, WANTED_ID};
@@ -140,8 +141,16 @@ impl Queue {
     }
 }
 
+/// A statement that has failed when it was planned fails as if it had run.
 pub(super) fn chosen<T>(choice: &Choice<T>) -> Result<Option<&T>, Error> {
-    choice.as_ref().map(Option::as_ref).map_err(Error::unasked)
+    match choice {
+        Ok(source) => Ok(source.as_ref()),
+        Err(Trouble::Failed { sqlstate: Some(code), text }) => {
+            Err(Error::Statement(ErrorDetails::new(Some(code), text)))
+        }
+        Err(Trouble::Failed { sqlstate: None, text }) => Err(Error::Value(text.clone())),
+        Err(why) => Err(Error::unasked(why)),
+    }
 }
 
 /// A count. Null and negative numbers are 0.

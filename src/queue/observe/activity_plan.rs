@@ -30,6 +30,19 @@ pub(crate) struct ActivityPlan {
 
 pub(in crate::queue) type Choice<T> = Result<Option<T>, Trouble>;
 
+impl ActivityPlan {
+    /// Whether a kind has no statement because of an error, which may pass.
+    pub(crate) fn has_failed_part(&self) -> bool {
+        let troubles = [
+            self.history.as_ref().err(),
+            self.held_back.as_ref().err(),
+            self.overdue.as_ref().err(),
+            self.other_states.as_ref().err(),
+        ];
+        troubles.iter().any(|why| matches!(why, Some(Trouble::Failed { .. })))
+    }
+}
+
 struct Trial<'a> {
     sql: &'a Statement,
     /// The key in the profile's `[index]`.
@@ -135,6 +148,9 @@ impl Queue {
             Err(e) if e.trouble() == Trouble::Missing => {
                 let why = "this version of the library doesn't record it";
                 return Ok(Some(Trouble::NotApplicable(why.to_owned())));
+            }
+            Err(e) if matches!(e.trouble(), Trouble::Failed { .. }) && !e.is_misfit() => {
+                return Ok(Some(e.trouble()));
             }
             Err(e) if has_stand_in => return Ok(Some(Trouble::NotApplicable(e.trouble().to_string()))),
             Err(e) => return Ok(Some(Trouble::Skipped(e.trouble().to_string()))),

@@ -155,6 +155,8 @@ impl Read {
 pub(in crate::sampler) enum SmallRead {
     /// A table that has grown may need another statement.
     ActivityPlan,
+    /// The server couldn't plan one of the statements. It's asked again before that read's last value is stale.
+    FlawedActivityPlan,
     /// Whether jobs can be found by their ids. A table that has grown may need an index.
     LookupPlan,
     TableSize,
@@ -190,7 +192,7 @@ impl SmallRead {
             Self::OlderEnds if !has_succeeded => 30.0,
             Self::ActivityPlan | Self::OlderEnds => 300.0,
             Self::LookupPlan | Self::AuditTables | Self::LastHour | Self::StatementTexts => 60.0,
-            Self::DeadPages => 30.0,
+            Self::DeadPages | Self::FlawedActivityPlan => 30.0,
             Self::LostConnections | Self::StatementCounts => 10.0,
             Self::TableSize | Self::ScanSizes | Self::VacuumBlockers | Self::PlansWithoutIndexes => 5.0,
             Self::AuditEntries | Self::WriteAccess => 4.0,

@@ -402,8 +402,12 @@ impl Watch {
         if let Some(plan) = self.plan.value().filter(|_| !self.plan.is_due()) {
             return Ok(plan.clone());
         }
-        let plan =
-            self.plan.run_small(SmallRead::ActivityPlan, Box::pin(queue.plan_activity(session))).await?;
+        let answer = Box::pin(queue.plan_activity(session)).await;
+        let kind = match &answer {
+            Ok(plan) if plan.has_failed_part() => SmallRead::FlawedActivityPlan,
+            _ => SmallRead::ActivityPlan,
+        };
+        let plan = self.plan.keep_small(kind, answer)?;
         self.ends_reader.restart();
         Ok(plan.clone())
     }
