@@ -72,6 +72,11 @@ impl Trouble {
         matches!(self, Self::NotApplicable(_) | Self::Skipped(_))
     }
 
+    /// Whether a read went wrong, and the next one may work.
+    pub(crate) fn is_failure(&self) -> bool {
+        matches!(self, Self::TimedOut | Self::Locked | Self::Disconnected | Self::Failed { .. })
+    }
+
     pub fn hidden_rows() -> Self {
         Self::Failed { sqlstate: None, text: "row security hides jobs from this role".to_owned() }
     }
@@ -190,6 +195,11 @@ impl<T> Reading<T> {
 
     pub fn trouble(&self) -> Option<&Trouble> {
         self.trouble.as_ref()
+    }
+
+    /// The trouble, if it's a read that went wrong.
+    pub(crate) fn failure(&self) -> Option<&Trouble> {
+        self.trouble().filter(|why| why.is_failure())
     }
 
     pub(crate) fn current_mut(&mut self) -> Option<&mut T> {

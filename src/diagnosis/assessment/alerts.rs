@@ -259,7 +259,9 @@ mod tests {
     use crate::config::Thresholds;
     use crate::diagnosis::Watch;
     use crate::diagnosis::findings::calm;
-    use crate::model::{Hidden, JobState, Lease, OtherState, OtherStates, Session, SessionMark};
+    use crate::model::{
+        Hidden, JobState, Lease, OtherState, OtherStates, Overdue, Pace, Recurring, Session, SessionMark,
+    };
     use proptest::prelude::*;
 
     const BAD: Verdict = Verdict::Bad;
@@ -326,6 +328,76 @@ mod tests {
         assert!(outlasts("oldest-ready", &late, &later));
         later.counts.ready = Reading::exact(0, late.taken_at);
         assert!(!outlasts("oldest-ready", &late, &later));
+    }
+
+    fn failures() -> [Trouble; 3] {
+        let damaged =
+            Trouble::Failed { sqlstate: Some("XX001".to_owned()), text: "invalid page".to_owned() };
+        [Trouble::TimedOut, Trouble::Locked, damaged]
+    }
+
+    #[test]
+    fn a_failed_read_of_overdue_jobs_ends_no_alert() {
+        let mut overdue = calm("jobs");
+        overdue.counts.scheduled = Reading::exact(50, overdue.taken_at);
+        let jobs = Overdue { jobs: 50, more: false, longest_s: 1_800.0 };
+        overdue.activity.overdue = Reading::exact(jobs, overdue.taken_at);
+        for name in ["scheduled-overdue", "stopped", "very-late"] {
+            let mut later = overdue.clone();
+            for why in failures() {
+                later.activity.overdue = Reading::unknown(why.clone());
+                assert!(outlasts(name, &overdue, &later), "{name}: {why}");
+            }
+            assert!(!outlasts(name, &overdue, &calm("jobs")), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_success_shows_that_work_goes_on_although_a_read_fails() {
+        let mut stopped = calm("jobs");
+        stopped.counts.ready = Reading::exact(50, stopped.taken_at);
+        stopped.vitals.oldest_ready = Reading::exact(Some(400.0), stopped.taken_at);
+        let mut later = calm("jobs");
+        later.activity.overdue = Reading::unknown(Trouble::TimedOut);
+        assert!(outlasts("stopped", &stopped, &later));
+        later.activity.pace = Some(Pace { last_progress: Some(later.taken_at), ..Pace::default() });
+        assert!(!outlasts("stopped", &stopped, &later));
+    }
+
+    #[test]
+    fn a_failed_read_of_leases_does_not_show_that_work_goes_on() {
+        let mut stuck = calm("jobs");
+        let at = stuck.taken_at;
+        stuck.counts.running = Reading::exact(5, at);
+        let lease = Lease {
+            since: Some(at - TimeDelta::hours(2)),
+            expires: Some(at - TimeDelta::hours(1)),
+            attempts: Some(9),
+            ..Lease::default()
+        };
+        stuck.leases = Reading::exact(vec![lease; 5], at);
+        let mut later = stuck.clone();
+        for why in failures() {
+            later.leases = Reading::unknown(why.clone());
+            assert!(outlasts("stopped", &stuck, &later), "{why}");
+        }
+        assert!(!outlasts("stopped", &stuck, &calm("jobs")));
+    }
+
+    #[test]
+    fn a_failed_read_of_the_schedules_does_not_end_the_alert_for_a_missed_one() {
+        let mut missed = calm("jobs");
+        let due = missed.taken_at - TimeDelta::minutes(30);
+        let job =
+            Recurring { next_run: Some(due), is_stated: true, is_stored: true, ..Recurring::default() };
+        missed.activity.recurring = Reading::exact(vec![job].into(), missed.taken_at);
+        let mut later = missed.clone();
+        for why in failures() {
+            later.activity.recurring = Reading::unknown(why.clone()).or_last(&missed.activity.recurring);
+            assert!(outlasts("no-success", &missed, &later), "{why}");
+        }
+        later.activity.recurring = Reading::exact(Vec::new().into(), missed.taken_at);
+        assert!(!outlasts("no-success", &missed, &later));
     }
 
     #[test]

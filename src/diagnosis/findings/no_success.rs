@@ -30,11 +30,18 @@ fn judge(facts: Facts<'_>) -> Judged {
     if let Some(judged) = by_limits.clone().filter(|judged| judged.verdict == Verdict::Bad) {
         return judged;
     }
-    let otherwise = match facts.sample.activity.recurring.is_current() {
-        true => Judged::good("no"),
-        false => Judged::not_applicable("expect_every isn't set"),
-    };
-    judge_schedules(facts).or(by_limits).unwrap_or(otherwise)
+    if let Some(judged) = judge_schedules(facts) {
+        return judged;
+    }
+    let recurring = &facts.sample.activity.recurring;
+    match (by_limits, recurring.failure()) {
+        (Some(open), _) if open.verdict != Verdict::Good => open,
+        // A read that failed doesn't show that the schedules are on time.
+        (_, Some(why)) => Judged::skipped(why.to_string()),
+        (Some(good), None) => good,
+        (None, None) if recurring.is_current() => Judged::good("no"),
+        (None, None) => Judged::not_applicable("expect_every isn't set"),
+    }
 }
 
 /// The one that has been due for longest comes first.

@@ -36,9 +36,16 @@ fn judge(facts: Facts<'_>) -> Judged {
             && !work.has(Harm::VeryLate);
         // Nor does it end because the waiting jobs have all been taken, and lost.
         let running = facts.at_work().unwrap_or(0);
-        let are_lost = work.queue.last_success_s.is_none_or(|seconds| seconds > STOPPED_AFTER_S)
-            && (running >= MANY_HELD || running > 0 && facts.oldest() > WAITS_S);
+        let lacks_success = work.queue.last_success_s.is_none_or(|seconds| seconds > STOPPED_AFTER_S);
+        let are_lost = lacks_success && (running >= MANY_HELD || running > 0 && facts.oldest() > WAITS_S);
         let verdict = if may_get_very_late || are_lost { Verdict::Near } else { Verdict::Good };
+        // Work may be owed for overdue jobs or for leases, which a read that failed doesn't show.
+        let failure = facts.sample.activity.overdue.failure().or(facts.sample.leases.failure());
+        if let Some(why) = failure
+            && lacks_success
+        {
+            return Judged::skipped(why.to_string());
+        }
         return Judged { verdict, ..Judged::good("no") };
     }
     if let Some(why) = facts.why_work_may_go_on() {

@@ -4,7 +4,6 @@ use super::{Clues, Facts, Judged, Since, finding};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::figures;
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::model::Trouble;
 use crate::text::age;
 
 finding! {
@@ -35,9 +34,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     let work = facts.work();
     if !work.has(Harm::VeryLate) {
         // A read that failed doesn't show that scheduled jobs are on time.
-        return match facts.sample.activity.overdue.trouble() {
-            Some(why @ (Trouble::TimedOut | Trouble::Locked)) => Judged::skipped(why.to_string()),
-            _ => Judged::good("no"),
+        return match facts.sample.activity.overdue.failure() {
+            Some(why) => Judged::skipped(why.to_string()),
+            None => Judged::good("no"),
         };
     }
     if let Some(seconds) = overdue_s(facts) {
