@@ -156,6 +156,17 @@ async fn without_the_overdue_jobs_a_queue_is_not_ok() {
 }
 
 #[tokio::test]
+async fn overdue_jobs_are_unknown_while_their_table_is_locked() {
+    let own = of_library("oban", OVERDUE).await;
+    let holder = own.db.connect().await;
+    holder.batch_execute("begin; lock table oban_jobs").await.unwrap();
+    let queue = own.queue(&[]);
+    let alerts = queue["alerts"].as_array().unwrap();
+    let alert = alerts.iter().find(|alert| alert["name"] == "scheduled-overdue").unwrap();
+    assert_eq!(alert["reason"], "locked", "{alert}");
+}
+
+#[tokio::test]
 async fn without_the_leader_none_is_said_to_be_missing() {
     let own = of_library("oban", OVERDUE).await;
     expect_lost(&own, &[], "no leader", case!(b"p.expires_at >", "the workers' leader")).await;

@@ -287,6 +287,9 @@ impl Watch {
                 let sessions = self.follow(queue.worker_sessions(session).await.map(Some), at);
                 return Activity { sessions, ..Activity::default() };
             }
+            Err(why) if why.is_failure() && queue.ways().mover.is_some() => {
+                return Activity { overdue: Reading::unknown(why), ..Activity::default() };
+            }
             Err(_) => return Activity::default(),
         };
         let may_have = |count: &Reading<u64>| count.current() != Some(&0);
