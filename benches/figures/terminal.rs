@@ -10,6 +10,10 @@ use portable_pty::{Child, CommandBuilder, MasterPty, PtySize, native_pty_system}
 /// The benchmark fails if it has to wait longer than this for the screen.
 const LIMIT: Duration = Duration::from_secs(90);
 
+/// The end of pgwake's question about the colours, and what a dark terminal answers. Without an answer, the start waits.
+const QUESTION: &[u8] = b"\x1b[c";
+const ANSWER: &[u8] = b"\x1b]10;rgb:ffff/ffff/ffff\x07\x1b]11;rgb:0000/0000/0000\x07\x1b[?62c";
+
 pub struct Seen {
     screen: vt100::Parser,
     pub bytes: usize,
@@ -24,7 +28,7 @@ impl Seen {
 pub struct Running {
     child: Box<dyn Child + Send + Sync>,
     seen: Arc<(Mutex<Seen>, Condvar)>,
-    keys: Box<dyn Write + Send>,
+    keys: Arc<Mutex<Box<dyn Write + Send>>>,
     _master: Box<dyn MasterPty + Send>,
 }
 
@@ -43,10 +47,14 @@ impl Running {
         let seen = Seen { screen: vt100::Parser::new(cells(36), cells(120), 0), bytes: 0 };
         let seen = Arc::new((Mutex::new(seen), Condvar::new()));
         let (mut reader, filled) = (pair.master.try_clone_reader().unwrap(), seen.clone());
-        let keys = pair.master.take_writer().unwrap();
+        let keys = Arc::new(Mutex::new(pair.master.take_writer().unwrap()));
+        let answers = keys.clone();
         std::thread::spawn(move || {
             let mut buf = [0; 65536];
             while let Ok(n @ 1..) = reader.read(&mut buf) {
+                if buf[..n].windows(QUESTION.len()).any(|bytes| bytes == QUESTION) {
+                    _ = answers.lock().unwrap().write_all(ANSWER);
+                }
                 let mut seen = filled.0.lock().unwrap();
                 seen.screen.process(&buf[..n]);
                 seen.bytes += n;
@@ -71,8 +79,8 @@ impl Running {
     /// Presses a key. Returns the time until `wanted` accepts the screen.
     pub fn press(&mut self, keys: &str, what: &str, wanted: impl Fn(&str) -> bool) -> Duration {
         let began = Instant::now();
-        self.keys.write_all(keys.as_bytes()).unwrap();
-        self.keys.flush().unwrap();
+        self.keys.lock().unwrap().write_all(keys.as_bytes()).unwrap();
+        self.keys.lock().unwrap().flush().unwrap();
         self.wait(what, wanted);
         began.elapsed()
     }
