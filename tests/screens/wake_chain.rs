@@ -15,6 +15,10 @@ const POLL: u64 = 20;
 enum Phase {
     Prompt,
     Deaf,
+    /// The same, but the jobs of a poll run for so many seconds, and the next ones arrive meanwhile.
+    DeafAfterRun(u64),
+    /// Other jobs come as rarely as polls and run for so many seconds. No worker takes the first one.
+    PassedOver(u64),
     /// Only a health check of the worker arrives now and then.
     NoTrigger,
     NoWorker,
@@ -40,10 +44,15 @@ fn play(always_wakes: bool, phases: &[(Phase, u64)]) -> App {
             let at = s.taken_at;
             let waiting = match phase {
                 Phase::Prompt | Phase::QuickPoll => 0,
-                Phase::NoWorker => second,
+                Phase::NoWorker | Phase::PassedOver(_) => second,
                 _ => second % POLL,
             };
-            if waiting == 0 {
+            let run_s = match phase {
+                Phase::Busy => POLL,
+                Phase::DeafAfterRun(seconds) | Phase::PassedOver(seconds) => seconds,
+                _ => 0,
+            };
+            if waiting == 0 || run_s > 0 && [0, run_s].contains(&(second % POLL)) {
                 last_progress = Some(at);
             }
             s.ways.always_wakes = always_wakes;
@@ -58,8 +67,8 @@ fn play(always_wakes: bool, phases: &[(Phase, u64)]) -> App {
             s.flow.done = Reading::exact(if waiting == 0 { 1.0 } else { 0.0 }, at);
             s.counts.ready = Reading::exact(waiting, at);
             s.vitals.oldest_ready = Reading::exact((waiting > 0).then_some(waiting as f64 - 0.4), at);
-            let runs: Vec<Lease> = (phase == Phase::Busy)
-                .then(|| lease(t, second / POLL, "w", waiting as i64, 100))
+            let runs: Vec<Lease> = (second % POLL < run_s)
+                .then(|| lease(t, second / POLL, "w", (second % POLL) as i64, 100))
                 .into_iter()
                 .collect();
             s.counts.running = Reading::exact(runs.len() as u64, at);
@@ -90,6 +99,17 @@ fn a_worker_that_stops_hearing_is_named_from_its_second_poll_until_it_hears_agai
     let verdict =
         play(false, &[(Phase::Prompt, 15), (Phase::Deaf, 60), (Phase::Prompt, 35)]).diagnosis(end());
     assert!(verdict.name == "healthy" && verdict.detail.ends_with("claimed within 1.0s"), "{verdict:?}");
+}
+
+#[test]
+fn a_job_that_came_during_a_run_shows_deafness_unless_later_ones_overtake_it() {
+    for run_s in [1, 2, 3, 4, 8] {
+        let detail = warning(true, &[(Phase::DeafAfterRun(run_s), 57)]).unwrap_or_default();
+        assert!(detail.contains("nobody answers"), "runs of {run_s} s: {detail}");
+        for seconds in (1..=80).step_by(4) {
+            assert_eq!(warning(true, &[(Phase::PassedOver(run_s), seconds)]), None, "{run_s} {seconds}");
+        }
+    }
 }
 
 #[test]

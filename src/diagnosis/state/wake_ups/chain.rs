@@ -28,6 +28,10 @@ pub(in crate::diagnosis) enum Wait {
     Idle(f64),
     /// Workers are busy or can't claim, so its wait says nothing about wake-ups.
     Excused,
+    /// The same, but only jobs run that had started before it became due.
+    BehindRuns,
+    /// Workers have worked since it became due, but not in the last seconds.
+    AfterWork(f64),
 }
 
 impl Wait {
@@ -115,6 +119,8 @@ pub struct Chain {
 pub(in crate::diagnosis) struct ChainWatch {
     /// The last two steps, newest first. A job may be counted one sample before its wake-up, or after it.
     before: [Option<Step>; 2],
+    /// Seconds since the runs have ended that the first job came behind, unless there was other work since.
+    after_runs_s: Option<f64>,
     lull: Lull,
     /// The last lull that a poll ended, unless jobs have started at once since.
     polled: Option<Polling>,
@@ -158,8 +164,31 @@ impl ChainWatch {
     /// pgwake didn't listen, or didn't get the waiting jobs.
     pub(in crate::diagnosis) fn interrupt(&mut self) {
         (self.before, self.lull) = Default::default();
+        self.after_runs_s = None;
         self.woken_ago_s = None;
         self.miss = None;
+    }
+
+    /// Makes a wait idle or excused. A job that came while others ran waits for a wake-up from their end on. If further work
+    /// passes it by, its wait has another cause.
+    fn settle(&mut self, step: Step) -> Wait {
+        let after_runs_s = self.after_runs_s.take();
+        let was_excused = self.before[0].is_some_and(|last| last.wait == Wait::Excused);
+        match step.wait {
+            Wait::BehindRuns => {
+                self.after_runs_s = Some(0.0);
+                Wait::Excused
+            }
+            Wait::AfterWork(quiet_s) if after_runs_s.is_some_and(|seconds| quiet_s >= seconds) => {
+                self.after_runs_s = Some(quiet_s);
+                // A moment between two runs isn't a prompt claim.
+                if quiet_s >= PICK_UP_S { Wait::Idle(quiet_s) } else { Wait::Excused }
+            }
+            Wait::AfterWork(_) => Wait::Excused,
+            // A job that has waited behind something else starts no lull.
+            Wait::Idle(seconds) if was_excused && seconds > step.seconds + PICK_UP_S => Wait::Excused,
+            wait => wait,
+        }
     }
 
     pub(in crate::diagnosis) fn add(&mut self, mut step: Step) {
@@ -167,12 +196,7 @@ impl ChainWatch {
             if step.has_wake_up { Some(0.0) } else { self.woken_ago_s.map(|ago_s| ago_s + step.seconds) };
         self.age_miss(step);
         let [last, second_last] = self.before;
-        // A job that has waited behind something else starts no lull.
-        if last.is_some_and(|last| last.wait == Wait::Excused)
-            && step.wait.seconds() > step.seconds + PICK_UP_S
-        {
-            step.wait = Wait::Excused;
-        }
+        step.wait = self.settle(step);
         self.before = [Some(step), last];
         let waited_s = step.wait.seconds();
         if waited_s < self.lull.seconds {

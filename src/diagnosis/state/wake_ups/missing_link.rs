@@ -5,7 +5,7 @@ use crate::diagnosis::state::wake_ups::chain::{Break, Chain, Polling, Step, Wait
 use crate::model::constants::{
     FAR_BEYOND_POLL, JUST_NOW_S, NOT_ANNOUNCED, NOT_POLLED_S, PICK_UP_S, SAME_AGE_S, WAITS_S,
 };
-use crate::model::{BudgetState, Reading, WorkerRow};
+use crate::model::{BudgetState, Lease, Reading, WorkerRow};
 use crate::text::{age, millis};
 
 const UNHEARD: &str = "wake-ups are sent, but no session is seen to listen";
@@ -53,16 +53,7 @@ impl<'a> Facts<'a> {
     /// What this sample adds to the chain. It came `seconds` after the one before.
     pub(in crate::diagnosis) fn step_of_chain(&self, wake_ups: f64, seconds: f64) -> Option<Step> {
         self.sample.vitals.oldest_ready.current()?;
-        let waited_s = self.oldest_free();
-        // Work is dated by the sample that first shows it.
-        let has_worked = self.quiet_s().is_some_and(|quiet_s| quiet_s + seconds + SAME_AGE_S < waited_s);
-        let wait = if waited_s <= 0.0 {
-            Wait::Nobody
-        } else if self.at_work() != Some(0) || has_worked || self.is_blocked() {
-            Wait::Excused
-        } else {
-            Wait::Idle(waited_s)
-        };
+        let wait = self.wait_of_first_job(seconds);
         let newest =
             self.leases().iter().filter(|lease| lease.attempts <= Some(1)).max_by_key(|lease| lease.since);
         let claimed_after_s = newest.and_then(|lease| {
@@ -80,6 +71,30 @@ impl<'a> Facts<'a> {
             wait,
             claimed_after_s,
         })
+    }
+
+    fn wait_of_first_job(&self, step_s: f64) -> Wait {
+        let waited_s = self.oldest_free();
+        if waited_s <= 0.0 {
+            return Wait::Nobody;
+        }
+        if self.is_blocked() {
+            return Wait::Excused;
+        }
+        if self.at_work() != Some(0) {
+            let is_older = |lease: &Lease| {
+                lease
+                    .known_start()
+                    .is_some_and(|start| (self.sample.taken_at - start).as_seconds_f64() >= waited_s)
+            };
+            let are_all_older = !self.leases().is_empty() && self.leases().iter().all(is_older);
+            return if are_all_older { Wait::BehindRuns } else { Wait::Excused };
+        }
+        match self.quiet_s() {
+            // Work is dated by the sample that first shows it.
+            Some(quiet_s) if quiet_s + step_s + SAME_AGE_S < waited_s => Wait::AfterWork(quiet_s),
+            _ => Wait::Idle(waited_s),
+        }
     }
 
     fn chain(&self) -> Chain {
