@@ -65,6 +65,7 @@ struct Sieve {
     text: String,
     holds_until: Option<Instant>,
     passed: VecDeque<Event>,
+    has_passed_key: bool,
 }
 
 impl Sieve {
@@ -74,6 +75,7 @@ impl Sieve {
             Some(piece) if is_expected || piece == START => piece,
             _ => {
                 self.stop_holding();
+                self.has_passed_key |= event.is_key();
                 return self.passed.push_back(event);
             }
         };
@@ -84,7 +86,7 @@ impl Sieve {
         }
         self.text += &piece;
         self.held.push(event);
-        if ends_answer(&self.text) {
+        if ends_answer(&self.text, self.has_passed_key) {
             self.held.clear();
             return self.stop_holding();
         }
@@ -96,6 +98,7 @@ impl Sieve {
         if self.text.contains(START) {
             self.held.clear();
         }
+        self.has_passed_key |= !self.held.is_empty();
         self.passed.extend(self.held.drain(..));
         self.text.clear();
         self.holds_until = None;
@@ -115,11 +118,15 @@ fn piece_of_answer(event: &Event) -> Option<String> {
 }
 
 /// A colour ends with BEL or `ESC \`. The terminal's attributes follow, as `ESC [ ? 62;4 c`.
-fn ends_answer(text: &str) -> bool {
+///
+/// People type `4c`, too. The rest of attributes whose start was read with the question comes before any key.
+fn ends_answer(text: &str, is_after_key: bool) -> bool {
     let is_of_attributes = |c: char| c.is_ascii_digit() || "\x1b[?;".contains(c);
     let ends_attributes =
         text.strip_suffix('c').is_some_and(|rest| !rest.is_empty() && rest.chars().all(is_of_attributes));
-    text.ends_with('\x07') || text.ends_with("\x1b\\") || ends_attributes
+    text.ends_with('\x07')
+        || text.ends_with("\x1b\\")
+        || ends_attributes && (!is_after_key || text.contains("\x1b["))
 }
 
 #[cfg(test)]
@@ -162,14 +169,24 @@ mod tests {
             "^]10;rgb:0000/0000/0000!^]11;rgb:ffff/ffff/ffff!",
             "E]11;rgb:1c/1c/1cE\\E[?62;4c",
             "f/fdfd/f6f6^\\",
-            "62c",
+            "E[?62c",
         ] {
             assert_eq!(passed(&format!("3 {answer}rq"), 0), "3rq", "{answer}");
+        }
+        for rest in ["62c", "[?62;4c", "ffff!62c"] {
+            assert_eq!(passed(&format!("{rest}rq"), 0), "rq", "{rest}");
         }
         for seconds_later in [0, 60] {
             assert_eq!(passed("3^]11;rgb:ffff/ffff/ffff^\\r", seconds_later), "3r");
         }
         assert_eq!(passed("3E]11;rgb:ffff/ffff/ffff!r", 0), "3r");
+    }
+
+    #[test]
+    fn typed_text_keeps_digits_before_a_c() {
+        for typed in ["w./tmpX5cY", "2 4c", "wx[1c", "wE2c", "wtrue;c"] {
+            assert_eq!(passed(typed, 0), typed.replace(' ', ""));
+        }
     }
 
     #[test]
