@@ -5,6 +5,7 @@ use std::mem::take;
 use chrono::{DateTime, Utc};
 
 use super::account::{Balance, DoneSources, JobCounts, Rollbacks, Vanished, best_rates, done_rate};
+use super::claims;
 use super::history::Sums;
 use super::leases::{MissingWorkers, group_by_holder};
 use super::observation::{Counted, Followed};
@@ -198,18 +199,20 @@ impl Estimator {
         if let Some(first_jobs) = &mut read.first_jobs {
             self.counters.do_retried_jobs_wait = self.retries.redate(first_jobs, sample);
         }
-        self.pace.update(sample, &read, self.counters, &self.ends, limits);
+        let pace = self.pace.update(sample, &read, self.counters, &self.ends, limits);
         if let Some(connected) = &read.connected {
             self.sessions.add(connected, sample.taken_at);
         }
-        let last_job = sample.activity.pace.as_ref().and_then(|pace| pace.last_progress);
-        self.sessions.complete(sample.activity.sessions.current_mut(), last_job);
+        self.sessions.complete(sample.activity.sessions.current_mut(), pace.last_progress);
         self.runs.update(sample);
         sample.activity.seen_ends = self.vanished.update(turnover, sample);
         let gone = self.vanished.just_succeeded().or(gone);
         self.past.complete(sample, self.ends.oldest_success_s(), gone);
         sample.flow = best_rates(sample, take(&mut self.done), &self.vanished);
         sample.activity.last_jobs = self.ends.last_jobs(sample, &self.vanished);
+        if let Some(reads) = read.claims.take() {
+            claims::add_success(sample, &pace, reads);
+        }
         if sample.ways.holds_by_lock {
             sample.row_locks = self.row_locks.update(sample).map(Box::new);
         }

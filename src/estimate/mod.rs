@@ -6,6 +6,7 @@
 //! | How long do jobs usually wait for a start? | `pauses` |
 //! | When will the backlog be gone? | `shrinking`, `dropped` |
 //! | How many jobs arrive and get done? | `account`, and `rates` for pgwake's own workers |
+//! | How many claims succeed, if the workers don't report? | `claims` |
 //! | What has ended, and how much of it failed? | `history` |
 //! | What does the table remember of each type, and which jobs recur? | `past` |
 //! | How long do jobs run, and who holds them? | `runs`, `leases`, `session_watch` |
@@ -20,6 +21,7 @@
 
 mod account;
 mod change;
+mod claims;
 mod dropped;
 mod estimator;
 mod history;
@@ -45,6 +47,7 @@ mod slowdown;
 mod tests;
 mod times;
 
+pub(crate) use claims::Calls;
 pub(crate) use estimator::Estimator;
 pub(crate) use history::{History, last_hour};
 pub(crate) use observation::{Counted, FirstJobs, Followed};

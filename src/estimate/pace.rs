@@ -85,7 +85,7 @@ impl Progress {
         self.dropped = Dropped::default();
     }
 
-    /// Adds the pace and the line to the sample.
+    /// Adds the pace and the line to the sample. It also returns the pace, so that a later step can't be put before it.
     pub(super) fn update(
         &mut self,
         sample: &mut Sample,
@@ -93,7 +93,7 @@ impl Progress {
         counters: FromCounters,
         ends: &Sums,
         limits: &Thresholds,
-    ) {
+    ) -> Pace {
         let now = sample.taken_at;
         if counters.are_ids_gone != Some(false) {
             self.may_have_succeeded_at = Some(now);
@@ -141,10 +141,11 @@ impl Progress {
         pace.dropped = self.dropped.update(sample, |seconds| ends.succeeded_within(seconds));
         pace.shrinks_by = self.shrinks_by(sample, &change, ends);
         pace.late_since = self.late_since(sample, limit_s);
-        sample.activity.pace = Some(pace);
+        sample.activity.pace = Some(pace.clone());
         if sample.ways.lacks_due_times && read.first_jobs.is_some() {
             self.stand_in_for_due_times(sample, limit_s);
         }
+        pace
     }
 
     /// The moment before, unless anything may have happened since. It's replaced by this sample's.

@@ -174,7 +174,10 @@ impl Passes {
             let start = PassStart { on_server: sample.taken_at, here: began };
             self.deeds.tell(session, &known.queues, &mut self.histories, start).await?;
         }
-        for (sample, followed) in samples.iter_mut().zip(followed) {
+        for ((sample, mut followed), queue) in samples.iter_mut().zip(followed).zip(&queues) {
+            if !is_standby {
+                followed.claims = self.rewinds.clients.recent_claims(queue, sample);
+            }
             sample.cost.pass_ms += first_jobs_ms;
             let history = self.histories.entry(sample.queue.clone()).or_default();
             history.estimator.follow(sample, followed, thresholds);

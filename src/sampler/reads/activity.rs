@@ -259,6 +259,7 @@ impl Watch {
             may_keep_rows: queue.may_keep_rows(),
             past: None,
             schedules: None,
+            claims: None,
         }
     }
 

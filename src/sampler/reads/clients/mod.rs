@@ -1,7 +1,6 @@
-//! Follows the connections of workers from pass to pass, and fills in [`Sample::clients`] and claim success.
+//! Follows the connections of workers from pass to pass, and fills in [`Sample::clients`].
 //! For workers that don't report, it says why the vital signs about claims and reconnects are unknown.
 
-mod claim_estimate;
 mod claiming;
 mod claims;
 mod departures;
@@ -17,6 +16,7 @@ use chrono::{DateTime, Utc};
 use tokio::join;
 
 use super::standby;
+use crate::estimate::Calls;
 use crate::model::{Clients, ConnectionLimit, Reading, Sample, SessionMark, Trouble, WorkerRow};
 use crate::postgres::{Error, Session};
 use crate::queue::{self, Fact, LocalReports, Queue, WorkerPast};
@@ -180,14 +180,6 @@ impl ClientWatch {
                 Ok(rates) => Reading::estimate(rates, now),
                 Err(trouble) => Reading::unknown(trouble),
             };
-            sample.clients.claim_success = match self.statements.recent_calls(queue) {
-                _ if has_live_report(sample) || is_standby => Reading::default(),
-                Ok(calls) => {
-                    sample.clients.counted_claims = Some(claim_estimate::counted(&calls));
-                    claim_estimate::success(&calls, sample)
-                }
-                Err(trouble) => Reading::unknown(trouble),
-            };
             if is_standby {
                 standby::clear_unknown_in_clients(&mut sample.clients);
             }
@@ -197,6 +189,15 @@ impl ClientWatch {
             state.needs_limits = may_lack_connections(sample) && !is_standby;
             self.queues.insert(queue.name().to_owned(), state);
         }
+    }
+
+    /// The claims from which the estimator makes claim success. `None` where workers report their own.
+    pub(in crate::sampler) fn recent_claims(
+        &self,
+        queue: &Queue,
+        sample: &Sample,
+    ) -> Option<Result<Vec<Calls>, Trouble>> {
+        (!has_live_report(sample)).then(|| self.statements.recent_calls(queue))
     }
 
     fn follow_sessions(&mut self, backends: &Result<Vec<Backend>, Error>, now: DateTime<Utc>) {

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use tokio_postgres::types::Type;
 
-use super::claim_estimate::Calls;
+use crate::estimate::Calls;
 use crate::model::{ClaimRates, Trouble};
 use crate::postgres::{Error, Fields, Param, Session, Used, column, raw_text};
 use crate::queue::profile::{ClaimForm, Profile};

@@ -9,7 +9,7 @@
 //! Example: two reads in a row have 20 claims and 2 starts each, and a locked job has been due since before the second.
 //! Its 18 empty claims failed, so 55 % of the 40 succeeded.
 
-use crate::model::{CountedClaims, Reading, Sample, Trouble};
+use crate::model::{CountedClaims, Pace, Reading, Sample, Trouble};
 
 const DUE_S: f64 = 1.0;
 /// A worker that claims locks rows, too, but not for this long.
@@ -25,7 +25,7 @@ const SILENCE_S: f64 = 5.0;
 
 /// The claims between two reads.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Calls {
+pub(crate) struct Calls {
     pub calls: u64,
     /// The jobs that they got, if the statements show that.
     pub jobs: Option<u64>,
@@ -54,7 +54,18 @@ fn seconds(reads: &[Calls]) -> f64 {
     reads.iter().map(|read| read.seconds).sum()
 }
 
-pub(super) fn counted(all: &[Calls]) -> CountedClaims {
+/// Adds claim success to a sample. `reads` has the newest first.
+pub(super) fn add_success(sample: &mut Sample, pace: &Pace, reads: Result<Vec<Calls>, Trouble>) {
+    match reads {
+        Ok(reads) => {
+            sample.clients.counted_claims = Some(counted(&reads));
+            sample.clients.claim_success = success(&reads, sample, pace);
+        }
+        Err(why) => sample.clients.claim_success = Reading::unknown(why),
+    }
+}
+
+fn counted(all: &[Calls]) -> CountedClaims {
     let reads = recent(all);
     CountedClaims {
         claims: reads.iter().map(|read| read.calls).sum(),
@@ -65,7 +76,7 @@ pub(super) fn counted(all: &[Calls]) -> CountedClaims {
 }
 
 /// `None` without claims.
-pub(super) fn success(all: &[Calls], sample: &Sample) -> Reading<Option<f64>> {
+fn success(all: &[Calls], sample: &Sample, pace: &Pace) -> Reading<Option<f64>> {
     let reads = recent(all);
     let calls: u64 = reads.iter().map(|read| read.calls).sum();
     if calls == 0 && seconds(reads) < SILENCE_S {
@@ -78,8 +89,7 @@ pub(super) fn success(all: &[Calls], sample: &Sample) -> Reading<Option<f64>> {
         return Reading::unknown(Trouble::NotApplicable("needs the age of the oldest job".to_owned()));
     };
     let due_s = oldest.unwrap_or(0.0) - DUE_S;
-    let last_progress = sample.activity.pace.as_ref().and_then(|pace| pace.last_progress);
-    let still_s = last_progress.map(|at| (sample.taken_at - at).as_seconds_f64());
+    let still_s = pace.last_progress.map(|at| (sample.taken_at - at).as_seconds_f64());
     let watched_s = all.last().map_or(0.0, |read| read.began_s);
     // A job that was running before pgwake began to look doesn't show that claims work now.
     let is_any_running = sample.counts.running.current().is_some_and(|jobs| *jobs > 0);
@@ -134,7 +144,7 @@ mod tests {
     }
 
     fn share(reads: &[Calls], sample: &Sample) -> Option<f64> {
-        *success(reads, sample).current().unwrap()
+        *success(reads, sample, sample.activity.pace.as_ref().unwrap()).current().unwrap()
     }
 
     #[test]
@@ -161,7 +171,7 @@ mod tests {
         sample.counts.running = Reading::exact(1, sample.taken_at);
         assert_eq!(share(&reads(&[20, 20], Some(0)), &sample), Some(0.0));
         let first = Calls { calls: 1, jobs: Some(0), seconds: 1.0, began_s: 1.0 };
-        assert_eq!(success(&[first], &sample).value(), None);
+        assert_eq!(success(&[first], &sample, &Pace::default()).value(), None);
     }
 
     #[test]
