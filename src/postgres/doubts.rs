@@ -67,9 +67,11 @@ impl Session {
         types: &[&str],
         then: &str,
     ) -> Result<Option<Vec<TextRow>>, Error> {
-        let block = BLOCK.replace("{parse}", &quote_literal(&parse_only(sql, types)));
+        // `pg_stat_statements` keeps an entry for each text of a block, so the statement is passed in a setting.
+        let parse = quote_literal(&parse_only(sql, types));
+        let pass = format!("select where set_config('pgwake.to_parse', {parse}, true) is null");
         let message =
-            format!("{}do {}; {CAUGHT}; {then}", self.settings.set_local(), quote_literal(&block));
+            format!("{}{pass}; do {}; {CAUGHT}; {then}", self.settings.set_local(), quote_literal(BLOCK));
         let mut rows = match self.query_simple(&message).await {
             Ok(rows) => rows.into_iter(),
             Err(e) if e.is_session_lost() || matches!(e.trouble(), Trouble::Locked | Trouble::TimedOut) => {

@@ -41,6 +41,7 @@ pub mod sqlstate {
     /// A NOTIFY while the notification queue is full.
     pub const PROGRAM_LIMIT_EXCEEDED: &str = "54000";
     pub const NO_SUCH_STATEMENT: &str = "26000";
+    pub(crate) const DUPLICATE_PREPARED_STATEMENT: &str = "42P05";
 }
 
 #[derive(Clone, Debug, thiserror::Error)]

@@ -10,6 +10,7 @@
 //! meaningless, so JIT, which depends on them, is off too. Manual: "PREPARE", "Planner Method Configuration".
 
 use std::collections::HashMap;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -187,7 +188,9 @@ impl Session {
         let limit = lock_timeout.map(|limit| format!("set local lock_timeout = {}; ", limit.as_millis()));
         let limit = limit.unwrap_or_default();
         if self.prepared.is_pooled.load(Ordering::Relaxed) {
-            return self.prepare_and_run(&(limit + &guard.to_sql()), "execute", sql, args).await;
+            return self
+                .prepare_and_run(&unique_name(), &(limit + &guard.to_sql()), "execute", sql, args)
+                .await;
         }
         // The guard is prepared, too: planning it costs as much as a claim of ten jobs.
         let check = guard.check();
@@ -210,7 +213,7 @@ impl Session {
                     "a pooler drops this session's prepared statements, so they are planned each time"
                 );
                 self.prepared.is_pooled.store(true, Ordering::Relaxed);
-                self.prepare_and_run(&(limit + &guard.to_sql()), "execute", sql, args).await
+                self.prepare_and_run(&unique_name(), &(limit + &guard.to_sql()), "execute", sql, args).await
             }
             Err(e) => {
                 // a column's type has changed, so the prepared statement can never run again
@@ -300,7 +303,7 @@ impl Session {
 
     pub async fn explain_prepared(&self, sql: &str, args: &[Arg<'_>]) -> Result<String, Error> {
         self.apply_planner_settings().await?;
-        let lines = self.prepare_and_run("", "explain execute", sql, args).await?;
+        let lines = self.prepare_and_explain("", "explain execute", sql, args).await?;
         Ok(lines.iter().filter_map(|line| line.cell(0)).collect::<Vec<_>>().join("\n"))
     }
 
@@ -335,21 +338,38 @@ impl Session {
         let guard = self.approve(sql, &types(&args)).await?.to_sql();
         let settings = as_sql("set local", settings.iter().copied()) + &guard;
         let command = format!("explain ({options}) execute");
-        let rows = self.prepare_and_run(&settings, &command, sql, &args).await?;
+        let rows = self.prepare_and_explain(&settings, &command, sql, &args).await?;
         let plan = rows.first().and_then(|row| row.cell(0)).unwrap_or("null");
         serde_json::from_str(plan).map_err(|e| Error::Value(format!("the plan is not JSON: {e}")))
     }
 
-    /// Prepares, runs and deallocates a statement in one transaction, which a pooler gives to one backend.
-    async fn prepare_and_run(
+    /// `pg_stat_statements` keeps an entry for each text of an EXPLAIN, so the same statement always gets the same name.
+    async fn prepare_and_explain(
         &self,
         settings: &str,
         command: &str,
         sql: &str,
         args: &[Arg<'_>],
     ) -> Result<Vec<TextRow>, Error> {
-        let name = unique_name();
-        let (prepare, execute) = (prepare(&name, sql, args), execute(command, &name, args));
+        match self.prepare_and_run(&name_from_text(sql, args), settings, command, sql, args).await {
+            // Another client of a pooler has left it behind. The failed try has deallocated it.
+            Err(e) if e.sqlstate() == Some(sqlstate::DUPLICATE_PREPARED_STATEMENT) => {
+                self.prepare_and_run(&unique_name(), settings, command, sql, args).await
+            }
+            rows => rows,
+        }
+    }
+
+    /// Prepares, runs and deallocates a statement in one transaction, which a pooler gives to one backend.
+    async fn prepare_and_run(
+        &self,
+        name: &str,
+        settings: &str,
+        command: &str,
+        sql: &str,
+        args: &[Arg<'_>],
+    ) -> Result<Vec<TextRow>, Error> {
+        let (prepare, execute) = (prepare(name, sql, args), execute(command, name, args));
         let message = format!("begin; {}{settings}{prepare}{execute}", self.settings.set_local());
         // an aborted transaction would reject DEALLOCATE, so COMMIT comes first
         let end = format!("commit; deallocate {name}");
@@ -373,6 +393,11 @@ impl Session {
 /// Name for a prepared statement that no other client of a pooler uses.
 pub(super) fn unique_name() -> String {
     format!("pgwake_{:016x}", super::random_u64())
+}
+
+fn name_from_text(sql: &str, args: &[Arg<'_>]) -> String {
+    let hash = BuildHasherDefault::<DefaultHasher>::new().hash_one((sql, types(args)));
+    format!("pgwake_plan_{hash:016x}")
 }
 
 /// Makes the server parse a statement, which locks its relations until the transaction ends.

@@ -87,7 +87,8 @@ pub async fn test_wake_up(
         listener.close().await;
         return Ok(WakeUpTest { shared: true, ..WakeUpTest::default() });
     }
-    let own = format!("pgwake_doctor_{:08x}", super::random_u64() as u32);
+    // A random name would add an entry to `pg_stat_statements` each time.
+    let own = "pgwake_doctor".to_owned();
     listener.batch(&format!("listen {}", quote_ident(&own)), DEADLINE).await?;
     let sent = Instant::now();
     sender.query("select pg_notify($1, '')", &[(&own, Type::TEXT)]).await?;
