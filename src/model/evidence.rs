@@ -93,6 +93,9 @@ pub struct HeldRows {
     pub connected_at: Option<DateTime<Utc>>,
     /// Whether the session has begun no statement for many seconds.
     pub is_silent: bool,
+    /// The longest wait among its jobs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waited_s: Option<f64>,
     /// The longest wait among the checked rows that nobody holds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub free_waited_s: Option<f64>,

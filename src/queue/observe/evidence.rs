@@ -164,6 +164,7 @@ fn read_held(row: &Row) -> Result<Option<HeldRows>, Error> {
         user: clean(&text_column(row, "role_name")?.unwrap_or_default()),
         connected_at: column(row, "backend_start")?,
         is_silent: column(row, "is_silent")?,
+        waited_s: column(row, "waited_s")?,
         free_waited_s: column(row, "free_waited_s")?,
     }))
 }

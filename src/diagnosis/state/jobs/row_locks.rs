@@ -24,16 +24,27 @@ impl<'a> Facts<'a> {
         own.unwrap_or(STOPPED_AFTER_S.max(self.wait_limit(job_type)))
     }
 
-    /// The longest limit of its jobs. If their types weren't read, they may be of any type that waits.
-    fn lock_limit(&self, locker: &RowLocker) -> f64 {
+    /// The longest of a limit for its jobs. If their types weren't read, they may be of any type that waits.
+    fn longest_limit(&self, locker: &RowLocker, limit_of: impl Fn(Option<&str>) -> f64) -> f64 {
         let mut limits = Vec::new();
         match &locker.held {
-            Some(held) => {
-                limits.extend(held.jobs.iter().map(|job| self.lock_limit_of(Some(&job.job_type))))
-            }
-            None => limits.extend(self.ready_types().map(|of| self.lock_limit_of(Some(&of.job_type)))),
+            Some(held) => limits.extend(held.jobs.iter().map(|job| limit_of(Some(&job.job_type)))),
+            None => limits.extend(self.ready_types().map(|of| limit_of(Some(&of.job_type)))),
         }
-        limits.into_iter().max_by(f64::total_cmp).unwrap_or(self.lock_limit_of(None))
+        limits.into_iter().max_by(f64::total_cmp).unwrap_or(limit_of(None))
+    }
+
+    fn lock_limit(&self, locker: &RowLocker) -> f64 {
+        self.longest_limit(locker, |job_type| self.lock_limit_of(job_type))
+    }
+
+    /// Whether it holds a job that was late when it began, and no job has ended within the limit of its lock. A relay that
+    /// times out and rolls back always has a young transaction.
+    fn is_late_without_work(&self, locker: &RowLocker) -> bool {
+        let Some(waited_s) = locker.held.as_ref().and_then(|held| held.waited_s) else { return false };
+        let wait_limit_s = self.longest_limit(locker, |job_type| self.wait_limit(job_type));
+        let was_late = waited_s - locker.seconds.unwrap_or(0.0) > wait_limit_s;
+        was_late && self.quiet_s().is_none_or(|quiet_s| quiet_s > self.lock_limit(locker))
     }
 
     /// Whether this may be a worker whose job still has time. If its age is hidden, the oldest job's stands in.
@@ -50,16 +61,26 @@ impl<'a> Facts<'a> {
         if locks.is_taken_again || !holders.all(|locker| self.is_in_time(locker)) {
             return 0;
         }
-        self.sample.row_lockers().map(|locker| locker.rows).sum()
+        self.sample
+            .row_lockers()
+            .filter(|locker| !self.is_late_without_work(locker))
+            .map(|locker| locker.rows)
+            .sum()
     }
 
-    /// The longest wait of a job that no worker holds. `None` if none is held, or that wait is unknown.
+    /// The longest wait of a job that isn't among the [`Facts::rows_at_work`]. `None` if none is, or that wait is unknown.
     pub(super) fn oldest_beside_held_rows(&self) -> Option<f64> {
         let held = self.rows_at_work();
         if held == 0 {
             return None;
         }
-        let free_s = self.sample.row_lockers().find_map(|locker| locker.held.as_ref()?.free_waited_s);
+        let mut free_s = self.sample.row_lockers().find_map(|locker| locker.held.as_ref()?.free_waited_s);
+        for locker in self.sample.row_lockers().filter(|locker| self.is_late_without_work(locker)) {
+            let waited_s = locker.held.as_ref().and_then(|held| held.waited_s);
+            if waited_s > free_s {
+                free_s = waited_s;
+            }
+        }
         let are_all_held = self.sample.counts.ready.exact_value().is_some_and(|ready| *ready <= held);
         free_s.or(are_all_held.then_some(0.0))
     }
