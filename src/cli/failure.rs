@@ -18,6 +18,8 @@ pub struct Failure {
     pub(super) no_queue_in: Option<Box<Conninfo>>,
     /// Whether no profile fits a table of the database, so that a command that only watches may guess one.
     pub(super) may_guess: bool,
+    /// Whether it's worth a warning even if the table is then guessed.
+    pub(super) warns_beside_guess: bool,
     /// Whether the database can't be reached or has no queue.
     pub(super) is_wrong_place: bool,
     /// Whether the server has said that it has no database of this name.
@@ -55,6 +57,7 @@ impl Failure {
             untrusted: None,
             no_queue_in: None,
             may_guess: false,
+            warns_beside_guess: false,
             is_wrong_place: false,
             is_no_such_database: false,
             wants_password: false,
@@ -83,9 +86,12 @@ impl Failure {
     /// The same for a command that only watches.
     pub(super) fn of_watching(error: QueueError, setup: &Setup) -> Self {
         let is_misfit = error.is_misfit_among(&setup.profiles);
+        let is_users_profile = !matches!(error, QueueError::Resembles { .. });
+        let is_plain_table = matches!(error, QueueError::Resembles { difference: None, .. });
         let mut failure = Self::of_opening(error, &setup.conninfo);
-        if is_misfit {
-            failure.may_guess = true;
+        failure.may_guess |= is_misfit;
+        failure.warns_beside_guess = is_misfit && !is_plain_table;
+        if is_misfit && is_users_profile {
             failure.notes.push(
                 "correct its profile, or write a new one with `pgwake profile suggest TABLE`".to_owned(),
             );

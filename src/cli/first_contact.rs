@@ -59,7 +59,7 @@ pub(super) async fn add_guesses(
             describe_nothing(connect, &setup.conninfo, &session, found).await
         });
     }
-    if is_misfit {
+    if failure.warns_beside_guess {
         print_warnings(&[failure.in_one_line()]);
     }
     setup.profiles.extend(guessed);

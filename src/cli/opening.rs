@@ -23,7 +23,7 @@ pub(super) async fn open_sampler(setup: &sampler::Setup) -> Result<Sampler, Fail
         Err(error) => error,
     };
     let mut notes = Vec::new();
-    if matches!(error, QueueError::Problem { .. })
+    if matches!(error, QueueError::Problem { .. } | QueueError::Resembles { .. })
         && let Ok(session) = Session::connect(&setup.conninfo, Purpose::Stats).await
     {
         notes = queue::release_warnings(&session, &setup.profiles).await;

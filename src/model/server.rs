@@ -121,11 +121,17 @@ pub struct UnreadQueue {
     pub reason: String,
     /// Whether a grant would help.
     pub is_denied: bool,
+    /// The table, if `name` is that of a built-in profile which it only resembles. People don't know that name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub table: Option<String>,
 }
 
 impl UnreadQueue {
     pub(crate) fn describe(&self) -> String {
-        format!("queue {} isn't read: {}", self.name, self.reason)
+        match self.table {
+            Some(_) => self.reason.clone(),
+            None => format!("queue {} isn't read: {}", self.name, self.reason),
+        }
     }
 }
 
@@ -160,7 +166,8 @@ impl Server {
 }
 
 fn list_names<'a>(queues: impl IntoIterator<Item = &'a UnreadQueue>, most: usize) -> String {
-    let names: Vec<&str> = queues.into_iter().map(|queue| queue.name.as_str()).collect();
+    let names: Vec<&str> =
+        queues.into_iter().map(|queue| queue.table.as_deref().unwrap_or(&queue.name)).collect();
     if names.len() > most {
         return format!("{} and {} more", names[..most].join(", "), names.len() - most);
     }

@@ -62,7 +62,7 @@ fn add_given_up(backlog: &mut Backlog) {
 fn add_unread(server: &mut Server) {
     for name in &server.denied {
         let reason = "this role may not read it".to_owned();
-        server.unread.push(UnreadQueue { name: name.clone(), reason, is_denied: true });
+        server.unread.push(UnreadQueue { name: name.clone(), reason, is_denied: true, table: None });
     }
 }
 

@@ -294,7 +294,7 @@ async fn open_existing(
             // A saved profile may be meant for a table of this name in another database.
             Err(e) if e.lacks_column() && !ours && !with_table.contains(profile.name.as_str()) => {}
             Err(e) if is_essential && Obstacle::of(&e) != Obstacle::Untrusted => return Err(e),
-            Err(e) => found.skip(profile, e),
+            Err(e) => found.skip(profile, e.of_search(profile)),
         }
     }
     let is_default = |queue: &Queue| queue.profile().is_generic();
@@ -319,7 +319,7 @@ async fn open_existing(
             // The queue exists, so leaving it out would hide it.
             Err(e) if ends_search(&e) => return Err(e),
             // This role may not read the table, or the profile doesn't match this version of the library.
-            Err(e) => found.skip(profile, e),
+            Err(e) => found.skip(profile, e.of_search(profile)),
         }
     }
     // Several profiles may fit one table.

@@ -21,7 +21,7 @@ use crate::queue::plans::{MissingFigures, find_missing};
 use crate::queue::profile::{COLUMNS, Column, Layout, Library, Profile, Shape};
 use crate::queue::sql::{Description, LibraryBuilder, Statements, Types, column_name, plain_library};
 use crate::queue::{BATCH, IdSequence, Inner, Queue};
-use crate::text::{channel_problem, clean, quote_ident};
+use crate::text::{channel_problem, clean, quote_ident, quote_shell};
 
 #[derive(Debug, thiserror::Error)]
 pub enum QueueError {
@@ -33,6 +33,14 @@ pub enum QueueError {
     NoQueue(String),
     #[error(transparent)]
     Pg(#[from] Error),
+    /// A table only resembles a built-in profile that nobody has named. `difference` is there for a library's table.
+    #[error("table {table} {}", describe_resemblance(.table, .difference.as_deref()))]
+    #[doc(hidden)]
+    Resembles { table: String, difference: Option<String> },
+}
+
+fn describe_resemblance(table: &str, difference: Option<&str>) -> String {
+    format!("{}; to read it, add `--table {}`", difference.unwrap_or("has no profile"), quote_shell(table))
 }
 
 impl QueueError {
@@ -43,7 +51,19 @@ impl QueueError {
 
     /// Whether a table lacks a column of its profile. A guess may still read it.
     pub(crate) fn lacks_column(&self) -> bool {
-        matches!(self, Self::Problem { problem: Problem::NoColumn { .. }, .. })
+        matches!(self, Self::Problem { problem: Problem::NoColumn { .. }, .. } | Self::Resembles { .. })
+    }
+
+    /// The error for a search, in which the user has neither named nor written a built-in profile.
+    pub(super) fn of_search(self, profile: &Profile) -> Self {
+        let Self::Problem { problem: Problem::NoColumn { missing, .. }, .. } = &self else { return self };
+        if !profile.is_builtin() || profile.schema == "pgwake" {
+            return self;
+        }
+        let library = profile.library_name();
+        let difference =
+            library.map(|library| format!("looks like one of {library}, but has no column {missing}"));
+        Self::Resembles { table: profile.typed_table(), difference }
     }
 
     /// Whether that's so, and the user has named none of these profiles.

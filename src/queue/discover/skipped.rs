@@ -13,6 +13,8 @@ pub(crate) struct Skipped {
     /// The reason and the remedy.
     pub why: String,
     pub obstacle: Obstacle,
+    /// The table, if `name` is that of a profile which it only resembles.
+    pub table: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -44,6 +46,10 @@ impl Skipped {
             relation: profile.relation(),
             why: explain(profile, error),
             obstacle: Obstacle::of(error),
+            table: match error {
+                QueueError::Resembles { table, .. } => Some(table.clone()),
+                _ => None,
+            },
         }
     }
 
@@ -54,6 +60,7 @@ impl Skipped {
             relation: table,
             why: error.to_string(),
             obstacle: Obstacle::of(&error.into()),
+            table: None,
         }
     }
 
@@ -66,6 +73,7 @@ impl Skipped {
             name: clean(&self.name),
             reason: self.why.clone(),
             is_denied: self.obstacle == Obstacle::Denied,
+            table: self.table.clone(),
         }
     }
 
@@ -89,7 +97,7 @@ fn explain(profile: &Profile, error: &QueueError) -> String {
     };
     let lacks_something =
         error.lacks_column() || matches!(error, QueueError::Pg(e) if e.trouble() == Trouble::Missing);
-    if !lacks_something {
+    if !lacks_something || matches!(error, QueueError::Resembles { .. }) {
         reason
     } else if profile.schema == "pgwake" {
         format!("{reason}; undo the change to the table")

@@ -99,6 +99,13 @@ impl Profile {
         like.filter(|_| BUILTIN.iter().any(|(name, _)| *name == self.name)).unwrap_or(&self.name)
     }
 
+    /// A search names a library's tables `river:shop`. A file with a built-in profile's name counts, too.
+    pub(in crate::queue) fn is_builtin(&self) -> bool {
+        let name = self.name.split(':').next();
+        BUILTIN.iter().any(|(known, _)| Some(*known) == name)
+            && (self.library.is_some() || self.is_generic())
+    }
+
     pub(crate) fn is_for_older_releases(&self) -> bool {
         self.usual_name() != self.name
     }

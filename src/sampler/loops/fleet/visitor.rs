@@ -98,6 +98,7 @@ fn is_absent(error: &QueueError) -> bool {
         QueueError::Problem { problem, .. } => problem.is_absent(),
         QueueError::Pg(error) => error.sqlstate() == Some(sqlstate::INVALID_CATALOG),
         QueueError::NoQueue(_) => true,
+        QueueError::Resembles { .. } => false,
     }
 }
 
