@@ -73,7 +73,12 @@ impl App {
         if action == JobAction::GiveUp {
             return None;
         }
-        self.problem_lines.iter().find(|row| row.summary.recommends(key))
+        let safe = self.problem_lines.iter().find(|row| row.summary.recommends(key));
+        if action != JobAction::Release || selected.summary.stuck.is_some() {
+            return safe;
+        }
+        // The preview says whether these jobs may still run.
+        safe.or_else(|| self.problem_lines.iter().find(|row| row.summary.offers(key) && !row.is_quiet()))
     }
 
     /// The row that a finding's runbook is about: the selected one, or else its worst.
@@ -92,6 +97,16 @@ pub(super) fn select_for_remedy(app: &mut App, finding: &Finding, key: Action) -
     app.table_mut(List::Problems).selection.aim_at(row);
     arrange(app, List::Problems);
     true
+}
+
+/// Moves the cursor to the problem whose stuck jobs a release is about to list.
+pub(super) fn select_stuck_jobs(app: &mut App) {
+    if app.list() == List::Problems
+        && let Some(row) = app.problem_for(JobAction::Release).map(Row::key)
+    {
+        app.table_mut(List::Problems).selection.aim_at(row);
+        arrange(app, List::Problems);
+    }
 }
 
 pub(super) fn refresh(app: &mut App, now: Now) {

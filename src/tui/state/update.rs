@@ -485,6 +485,9 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
         Action::Job(JobAction::Release) if app.holds_by_lock() => release_lock::offer(app, None, now),
         Action::ReleaseExpired if app.holds_by_lock() => release_lock::explain(app),
         Action::Job(action) => {
+            if action == JobAction::Release {
+                problems::select_stuck_jobs(app);
+            }
             return start_operation::on_jobs(app, action, job_sets::of_cursor(app, action), now);
         }
         Action::ReleaseExpired | Action::RetryAll | Action::GiveUpAll | Action::RunAllNow => {
