@@ -12,6 +12,8 @@ const POLL_COUNTS_FOR_S: f64 = 300.0;
 
 /// A link that was missing counts as missing for this long, unless new jobs start at once.
 const MISSING_FOR_S: f64 = 30.0;
+/// After a poll, a worker may keep finding a next job for this many seconds although none waits.
+const DRAINS_FOR_S: f64 = 15.0;
 
 /// The link of the chain that is missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,6 +55,8 @@ pub(in crate::diagnosis) struct Step {
     pub wait: Wait,
     /// The time from due to start of the job that has started last.
     pub claimed_after_s: Option<f64>,
+    /// Sessions that are seen to listen, if that was read.
+    pub listeners: Option<u64>,
 }
 
 /// A time in which a job waited beside idle workers.
@@ -132,6 +136,9 @@ pub(in crate::diagnosis) struct ChainWatch {
     quick: u32,
     /// Seconds in which workers have kept up, since a job last waited for long beside idle ones.
     calm_s: f64,
+    listeners: Option<u64>,
+    /// Seconds since their number has last grown.
+    new_listener_s: Option<f64>,
     measured_s: Option<f64>,
     woken_ago_s: Option<f64>,
     claimed_within_s: Option<f64>,
@@ -158,6 +165,15 @@ impl ChainWatch {
         }
         if miss.ago_s > MISSING_FOR_S || miss.served >= PROMPT_JOBS {
             self.miss = None;
+        }
+    }
+
+    fn follow_listeners(&mut self, step: Step) {
+        self.new_listener_s = self.new_listener_s.map(|ago_s| ago_s + step.seconds);
+        if let Some(listeners) = step.listeners
+            && self.listeners.replace(listeners).is_some_and(|before| listeners > before)
+        {
+            self.new_listener_s = Some(0.0);
         }
     }
 
@@ -195,6 +211,7 @@ impl ChainWatch {
         self.woken_ago_s =
             if step.has_wake_up { Some(0.0) } else { self.woken_ago_s.map(|ago_s| ago_s + step.seconds) };
         self.age_miss(step);
+        self.follow_listeners(step);
         let [last, second_last] = self.before;
         step.wait = self.settle(step);
         self.before = [Some(step), last];
@@ -227,7 +244,7 @@ impl ChainWatch {
                 self.lull.unannounced += 1;
             }
         }
-        if !step.has_moved || step.wait == Wait::Excused || self.may_still_drain() {
+        if !step.has_moved || step.wait == Wait::Excused || self.may_still_drain(is_announced) {
             return;
         }
         if is_announced && waited_s < AT_ONCE_S {
@@ -238,16 +255,24 @@ impl ChainWatch {
         }
         if self.quick >= PROMPT_JOBS {
             self.forget_polls();
+            self.miss = None;
         }
     }
 
-    /// A worker that has just polled goes on claiming for a while, without any wake-up.
-    fn may_still_drain(&self) -> bool {
+    /// A worker that has just polled goes on claiming for a while, without any wake-up. That's no explanation once the
+    /// missing link is seen to be back.
+    fn may_still_drain(&self, is_announced: bool) -> bool {
         let Some(polled) = self.polled else { return false };
-        if self.is_certain(polled) {
-            return self.calm_s < polled.wait_s.max(WAITS_S * 5.0);
-        }
-        self.calm_s < (polled.wait_s / 4.0).max(WAITS_S * 2.0)
+        let is_link_back = match polled.missing {
+            Break::Unsent => is_announced,
+            Break::Unanswered => self.new_listener_s.is_some_and(|ago_s| ago_s <= self.calm_s + WAITS_S),
+        };
+        let longest_s = if self.is_certain(polled) {
+            DRAINS_FOR_S
+        } else {
+            (polled.wait_s / 4.0).clamp(WAITS_S * 2.0, DRAINS_FOR_S)
+        };
+        !is_link_back && self.calm_s < longest_s
     }
 
     /// Whether it was no deploy. That doesn't come twice in a row, and doesn't make wake-ups stop.

@@ -70,6 +70,7 @@ impl<'a> Facts<'a> {
                 || self.sample.flow.done.current() > Some(&0.0),
             wait,
             claimed_after_s,
+            listeners: self.worker_sessions().map(|sessions| sessions.listeners),
         })
     }
 
