@@ -202,6 +202,11 @@ impl<T> Reading<T> {
         self.trouble().filter(|why| why.is_failure())
     }
 
+    /// Why the read failed, or was put off.
+    pub(crate) fn missed(&self) -> Option<&Trouble> {
+        self.trouble().filter(|why| why.is_failure() || matches!(why, Trouble::Skipped(_)))
+    }
+
     pub(crate) fn current_mut(&mut self) -> Option<&mut T> {
         if self.is_current() { self.value.as_mut() } else { None }
     }

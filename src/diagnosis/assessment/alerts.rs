@@ -4,13 +4,14 @@ use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
 use super::known_onsets::Onsets;
+use super::leader::Leader;
 use super::open_questions::OpenQuestions;
 use super::verdicts::Verdicts;
 use crate::diagnosis::findings::{FINDINGS, find, numbers_stale, unknown_state};
-use crate::diagnosis::rule::finding::{Finding, Gap, Judged, LeadsTo, Needs, Scope, Verdict};
+use crate::diagnosis::rule::finding::{Finding, Gap, Judged, Needs, Scope, Verdict};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{FACT_IS_OVER_S, JUST_NOW_S};
-use crate::model::{Reading, Sample, Trouble};
+use crate::model::{Sample, Trouble};
 
 /// Phase of an alert. Times are sample timestamps, from the server's clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -98,6 +99,8 @@ pub struct QueueAlerts {
     pub(super) onsets: Onsets,
     #[serde(skip)]
     questions: OpenQuestions,
+    #[serde(skip)]
+    pub(super) leader: Option<Leader>,
 }
 
 /// An alert that fired or ended.
@@ -122,6 +125,9 @@ impl QueueAlerts {
     pub(in crate::diagnosis) fn judge(&self, facts: Facts<'_>) -> Verdicts {
         let mut verdicts = Verdicts::new(facts);
         verdicts.doubt(|finding| self.is_in_question(finding), "some rows are in an unknown state");
+        if let Some(leader) = self.leader {
+            leader.carry_over(verdicts.of_mut(leader.finding));
+        }
         verdicts
     }
 
@@ -151,7 +157,7 @@ impl QueueAlerts {
             let is_harmless_again = judged.is_pending() && state.phase.is_firing();
             let mut verdict = if is_harmless_again { &Verdict::Good } else { &judged.verdict };
             let mut ends = alert.ends_after_s(facts);
-            if state.phase != Phase::Ok && has_lost_its_subject(alert, judged, facts) {
+            if state.phase != Phase::Ok && no_longer_applies(alert, judged, facts) {
                 verdict = &Verdict::Good;
                 ends = ends.min(FACT_IS_OVER_S);
             }
@@ -219,38 +225,27 @@ impl QueueAlerts {
     }
 }
 
-/// Whether an alert is over, although its finding can't be judged. A read that failed never shows that.
-fn has_lost_its_subject(alert: &Finding, judged: &Judged, facts: Facts<'_>) -> bool {
+/// Whether an alert is over, although its finding can't be judged. A read that failed or was put off never shows that.
+fn no_longer_applies(alert: &Finding, judged: &Judged, facts: Facts<'_>) -> bool {
     // The session that it blamed was visible, and none of the visible ones is at fault now.
     if judged.gap == Some(Gap::HiddenSessions) {
         return true;
     }
-    let (sample, verdict) = (facts.sample, &judged.verdict);
-    let counts = &sample.counts;
-    let is_unrecorded = |count: &Reading<u64>| matches!(count.trouble(), Some(Trouble::NotApplicable(_)));
+    let sample = facts.sample;
     let is_about_waiting = alert.needs == Needs::WaitingJobs;
     // An answer or a new guess has withdrawn the rule by which the rows waited.
-    if is_about_waiting && is_unrecorded(&counts.ready) {
-        return matches!(verdict, Verdict::NotApplicable(_) | Verdict::Skipped(_));
+    if is_about_waiting && matches!(sample.counts.ready.trouble(), Some(Trouble::NotApplicable(_))) {
+        return matches!(judged.verdict, Verdict::NotApplicable(_) | Verdict::Skipped(_));
     }
-    if alert.scope != Scope::Queue || !matches!(verdict, Verdict::NotApplicable(_)) {
+    if !matches!(judged.verdict, Verdict::NotApplicable(_)) {
         return false;
     }
-    // The same for the rule by which they ran.
-    if matches!(alert.leads_to, LeadsTo::Leases) && !is_about_waiting && is_unrecorded(&counts.running) {
-        return true;
-    }
-    // Once every row has a state, nothing looks for others.
-    if *alert == unknown_state::FINDING {
-        return counts.ready.is_current();
-    }
-    let is_none_ready = counts.ready.exact_value() == Some(&0);
     // Such a table has an age only while its first job is late.
     if is_about_waiting && sample.ways.lacks_due_times && !sample.vitals.oldest_ready.is_current() {
-        return is_none_ready || facts.quiet_s().is_some_and(|quiet| quiet <= JUST_NOW_S);
+        return sample.counts.ready.exact_value() == Some(&0)
+            || facts.quiet_s().is_some_and(|quiet| quiet <= JUST_NOW_S);
     }
-    let mut others = [&counts.scheduled, &counts.running].into_iter().chain(&counts.blocked);
-    is_none_ready && others.all(|count| count.exact_value() == Some(&0) || is_unrecorded(count))
+    true
 }
 
 #[cfg(test)]
@@ -260,7 +255,8 @@ mod tests {
     use crate::diagnosis::Watch;
     use crate::diagnosis::findings::calm;
     use crate::model::{
-        Hidden, JobState, Lease, OtherState, OtherStates, Overdue, Pace, Recurring, Session, SessionMark,
+        Hidden, JobState, Lease, OtherState, OtherStates, Overdue, Pace, Reading, Recurring, Session,
+        SessionMark,
     };
     use proptest::prelude::*;
 

@@ -2,7 +2,7 @@
 //!
 //! 1. `verdicts`: each finding is judged. Its level follows from `rule::policy`.
 //! 2. `alerts`: a finding that lasts fires its alert.
-//! 3. `ranking`: each harm is linked to its best cause, and the worst comes first.
+//! 3. `ranking`: each harm is linked to its best cause, and the worst comes first. The `leader` keeps its place.
 //! 4. `headline`: the first of them, or else the evidence of `health`.
 //! 5. `problem`: one row for each cause, with its consequences below it.
 
@@ -12,6 +12,7 @@ pub(super) mod grounds;
 pub(super) mod headline;
 pub(super) mod health;
 mod known_onsets;
+mod leader;
 mod missed_reads;
 pub(super) mod onset;
 mod open_questions;

@@ -65,9 +65,10 @@ fn best_causes(sorted: &[(&'static Finding, Judged)]) -> Vec<CauseOfHarm> {
         }
         let mut best = None;
         for (finding, judged) in sorted {
-            let is_cause =
-                symptom.folds_under(finding) || judged.acts_as.is_some_and(|it| symptom.folds_under(it));
-            if !is_cause || judged.verdict != Verdict::Bad || judged.is_pending() {
+            if !is_cause_of(symptom, finding, judged)
+                || judged.verdict != Verdict::Bad
+                || judged.is_pending()
+            {
                 continue;
             }
             if finding.level_for(judged) == Level::Critical
@@ -115,6 +116,28 @@ fn sort(found: &mut [(&'static Finding, Judged)], causes: &[CauseOfHarm]) {
             found[symptom..=at].rotate_right(1);
         }
     }
+    keep_leader(found);
+}
+
+/// Moves the finding that has led to the front of its level, unless its own cause stands there.
+fn keep_leader(found: &mut [(&'static Finding, Judged)]) {
+    let Some(at) = found.iter().position(|(_, judged)| judged.has_led) else { return };
+    let (leader, of_leader) = &found[at];
+    let mut first = at;
+    for (place, (other, judged)) in found[..at].iter().enumerate().rev() {
+        if other.level_for(judged) != leader.level_for(of_leader) {
+            break;
+        }
+        if is_cause_of(leader, other, judged) {
+            return;
+        }
+        first = place;
+    }
+    found[first..=at].rotate_right(1);
+}
+
+fn is_cause_of(symptom: &Finding, finding: &Finding, judged: &Judged) -> bool {
+    symptom.folds_under(finding) || judged.acts_as.is_some_and(|it| symptom.folds_under(it))
 }
 
 #[cfg(test)]

@@ -27,8 +27,11 @@ impl Verdicts {
     }
 
     pub(crate) fn of(&self, finding: &Finding) -> &Judged {
-        // A finding is only made for that list.
-        &self.0[FINDINGS.iter().take_while(|other| *other != finding).count()]
+        &self.0[place_of(finding)]
+    }
+
+    pub(super) fn of_mut(&mut self, finding: &Finding) -> &mut Judged {
+        &mut self.0[place_of(finding)]
     }
 
     /// The same with the sample's present age, which is the one figure that changes between two samples.
@@ -40,6 +43,11 @@ impl Verdicts {
     pub(in crate::diagnosis) fn ignored(&self) -> impl Iterator<Item = (&'static Finding, &Judged)> {
         self.all().filter_map(|(finding, judged)| Some((finding, judged.ignored.as_deref()?)))
     }
+}
+
+/// A finding is only made for that list.
+fn place_of(finding: &Finding) -> usize {
+    FINDINGS.iter().take_while(|other| *other != finding).count()
 }
 
 #[cfg(test)]

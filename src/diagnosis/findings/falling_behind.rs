@@ -33,14 +33,14 @@ fn judge(facts: Facts<'_>) -> Judged {
         return judged;
     }
     let arrived = facts.trend.now.arrived.map_or_else(|| "—".to_owned(), rate);
-    let end = facts.forecast().map_or_else(String::new, |end| format!(" · {end}"));
+
     Judged { title: Some("a long backlog"), ..Judged::bad(facts.waiting()) }
         .pending_until(false)
         .blaming(facts.worst_type(|of| of.jobs as f64))
-        .about(facts.largest_backlog())
+        .about_backlog(facts, facts.largest_backlog())
         .because(format!(
-            "{} · {arrived} in · {} done{end}",
-            facts.about_backlog(),
+            "{} · {arrived} in · {} done",
+            facts.about_backlog(facts.waiting()),
             facts.done_text(facts.trend.now.done)
         ))
 }
@@ -61,7 +61,7 @@ fn judge_growth(facts: Facts<'_>) -> Judged {
         return Judged::skipped("more jobs may get done than were seen");
     }
     let (Some(arrived), Some(done)) = (facts.inflow(), facts.trend.now.done) else {
-        return Judged::not_applicable("the rates aren't known");
+        return Judged::skipped("the rates aren't known");
     };
     let ended = facts.outflow().unwrap_or(done);
     let growth = arrived - ended;
@@ -77,12 +77,13 @@ fn judge_growth(facts: Facts<'_>) -> Judged {
     Judged::bad(rate(growth))
         .pending_until_late(facts)
         .blaming(facts.worst_type(|of| of.jobs as f64))
-        .about(facts.largest_backlog())
+        .about_backlog(facts, facts.largest_backlog())
         .because(format!(
-            "{} · {} in · {} done, grows by {}",
-            facts.about_backlog(),
+            "{} · growing by {}{} · {} in · {} done",
+            facts.waiting(),
+            rate(growth),
+            facts.about_makeup(),
             rate(arrived),
-            rate(done),
-            rate(growth)
+            rate(done)
         ))
 }

@@ -47,7 +47,10 @@ fn judge(facts: Facts<'_>) -> Judged {
         if has_undated {
             return Judged::not_applicable("the table doesn't say when jobs started");
         }
-        if s.leases.is_bound() || s.activity.are_leases_cut {
+        if s.activity.are_leases_cut {
+            return Judged::skipped("not all running jobs were read");
+        }
+        if s.leases.is_bound() {
             return Judged::not_applicable("not all running jobs were found");
         }
         return Judged::good("none");

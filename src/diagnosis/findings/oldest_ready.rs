@@ -36,16 +36,20 @@ fn judge(facts: Facts<'_>) -> Judged {
         mean.or(last.current().copied()).map_or_else(|| "—".to_owned(), rate)
     };
     let late = facts.lateness();
-    let of_type = late.job_type.map_or_else(String::new, |job_type| {
-        format!("{job_type} has waited {}, limit {} · ", age(late.seconds), age(late.limit_s))
-    });
-    let end = facts.forecast().map_or_else(String::new, |end| format!(" · catching up, {end}"));
-    judged.advising(facts.on_demand_advice()).blaming(facts.latest_type()).about(facts.late_jobs()).because(
-        format!(
-            "{of_type}{} · {} in, {} done{end}",
-            facts.about_backlog(),
+    let backlog = match late.job_type {
+        Some(name) => {
+            let lead = format!("{name} has waited {}, limit {}", age(late.seconds), age(late.limit_s));
+            format!("{} · {}", facts.about_backlog(lead), facts.waiting())
+        }
+        None => facts.about_backlog(facts.waiting()),
+    };
+    judged
+        .advising(facts.on_demand_advice())
+        .blaming(facts.latest_type())
+        .about_backlog(facts, facts.late_jobs())
+        .because(format!(
+            "{backlog} · {} in, {} done",
             known(facts.trend.now.arrived, &s.flow.arrived),
             facts.done_text(facts.trend.now.done.or(s.flow.done.current().copied()))
-        ),
-    )
+        ))
 }

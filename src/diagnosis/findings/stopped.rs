@@ -40,7 +40,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         let are_lost = lacks_success && (running >= MANY_HELD || running > 0 && facts.oldest() > WAITS_S);
         let verdict = if may_get_very_late || are_lost { Verdict::Near } else { Verdict::Good };
         // Work may be owed for overdue jobs or for leases, which a read that failed doesn't show.
-        let failure = facts.sample.activity.overdue.failure().or(facts.sample.leases.failure());
+        let failure = facts.sample.activity.overdue.missed().or(facts.sample.leases.failure());
         if let Some(why) = failure
             && lacks_success
         {
@@ -49,7 +49,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged { verdict, ..Judged::good("no") };
     }
     if let Some(why) = facts.why_work_may_go_on() {
-        return Judged::not_applicable(why);
+        return Judged::skipped(why);
     }
     let time = age(work.queue.without_success_s());
     let mut owed = match facts.sample.counts.running.current() {

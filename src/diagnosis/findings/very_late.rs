@@ -34,7 +34,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let work = facts.work();
     if !work.has(Harm::VeryLate) {
         // A read that failed doesn't show that scheduled jobs are on time.
-        return match facts.sample.activity.overdue.failure() {
+        return match facts.sample.activity.overdue.missed() {
             Some(why) => Judged::skipped(why.to_string()),
             None => Judged::good("no"),
         };
@@ -46,8 +46,12 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     Judged::bad(age(facts.lateness().seconds))
         .blaming(facts.latest_type())
-        .about(facts.late_jobs())
-        .because(format!("{}, limit {}", facts.about_backlog(), age(work.queue.wait_limit_s)))
+        .about_backlog(facts, facts.late_jobs())
+        .because(format!(
+            "{} · limit {}",
+            facts.about_backlog(facts.waiting()),
+            age(work.queue.wait_limit_s)
+        ))
 }
 
 /// The wait in the queue's record, if no ready job has it.

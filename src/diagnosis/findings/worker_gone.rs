@@ -35,7 +35,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     if orphans.is_empty()
         && let Some(why) = facts.why_deaths_are_unseen()
     {
-        return Judged::lacking(why);
+        return match s.library_workers.failure() {
+            Some(why) => Judged::skipped(why.to_string()),
+            None => Judged::lacking(why),
+        };
     }
     let Some(((name, death), leases)) = orphans.iter().max_by_key(|(_, leases)| leases.len()) else {
         return Judged::good(if s.activity.are_leases_cut {

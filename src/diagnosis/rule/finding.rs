@@ -335,7 +335,7 @@ pub enum Verdict {
     Bad,
     /// The finding can't be judged right now, for the given reason.
     Unknown(String),
-    /// The finding doesn't apply to this queue, for the given reason.
+    /// The finding doesn't apply to this queue, for the given reason. That ends its alert.
     NotApplicable(String),
     /// The table could tell, but pgwake didn't get a figure that the finding needs, for the given reason.
     Skipped(String),
@@ -371,6 +371,10 @@ pub struct Judged {
     pub(in crate::diagnosis) case: Case,
     /// A finding whose consequences it explains, too, in this case.
     pub(in crate::diagnosis) acts_as: Option<&'static Finding>,
+    /// Whether its jobs are a backlog that's being worked off.
+    pub(in crate::diagnosis) is_shrinking: bool,
+    /// Whether it has led the verdict of the last sample.
+    pub(in crate::diagnosis) has_led: bool,
     /// What it would say without the user's `ignore`.
     pub(in crate::diagnosis) ignored: Option<Box<Judged>>,
 }
@@ -409,6 +413,8 @@ impl Judged {
             gap: None,
             case: Case::default(),
             acts_as: None,
+            is_shrinking: false,
+            has_led: false,
             ignored: None,
         }
     }
@@ -555,7 +561,11 @@ impl Judged {
     #[must_use]
     pub(in crate::diagnosis) fn unless_blind(self, facts: Facts<'_>) -> Self {
         match facts.blind_spot() {
-            Some(spot) if matches!(self.verdict, Verdict::Good | Verdict::Near) => Self::skipped(spot.why),
+            Some(spot)
+                if matches!(self.verdict, Verdict::Good | Verdict::Near | Verdict::NotApplicable(_)) =>
+            {
+                Self::skipped(spot.why)
+            }
             _ => self,
         }
     }
@@ -581,6 +591,12 @@ impl Judged {
             self.set = Some(set);
         }
         self
+    }
+
+    /// Names the jobs of a backlog, and notes which way it goes.
+    #[must_use]
+    pub(in crate::diagnosis) fn about_backlog(self, facts: Facts<'_>, set: JobMatch) -> Self {
+        Self { is_shrinking: facts.is_backlog_shrinking(), ..self }.about(set)
     }
 
     #[must_use]

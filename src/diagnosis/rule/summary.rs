@@ -30,6 +30,8 @@ pub(crate) struct Summary {
     pub failed_jobs: u64,
     /// Whether the set is most of a very large backlog.
     pub is_flood: bool,
+    /// Whether the workers are getting through the set, so that giving up isn't the first thing to do.
+    pub is_shrinking: bool,
     /// Whether the jobs of the set can never succeed. Only they and a flood are worth giving up.
     pub is_hopeless: bool,
     /// Those of its finding that fit this row, the best first.
@@ -122,7 +124,7 @@ impl Summary {
                 self.stuck.as_ref().is_some_and(|stuck| stuck.are_abandoned || stuck.are_workers_replaced)
             }
             Remedy::Retry => self.may_retry,
-            Remedy::GiveUp => self.is_flood,
+            Remedy::GiveUp => self.is_flood && !self.is_shrinking,
             Remedy::EndSession | Remedy::StartWorker | Remedy::Wake | Remedy::Pause | Remedy::RunNow => {
                 true
             }

@@ -284,14 +284,11 @@ impl Watch {
         let plan = match plan {
             Ok(plan) => plan,
             // Other sessions can be read, however slow the table is.
-            Err(Trouble::Skipped(_)) if is_foreign && !context.is_standby => {
+            Err(why @ Trouble::Skipped(_)) if is_foreign && !context.is_standby => {
                 let sessions = self.follow(queue.worker_sessions(session).await.map(Some), at);
-                return Activity { sessions, ..Activity::default() };
+                return Activity { sessions, ..self.put_off(queue, why) };
             }
-            Err(why) if why.is_failure() && queue.ways().mover.is_some() => {
-                return Activity { overdue: Reading::unknown(why), ..Activity::default() };
-            }
-            Err(_) => return Activity::default(),
+            Err(why) => return self.put_off(queue, why),
         };
         let may_have = |count: &Reading<u64>| count.current() != Some(&0);
         let has_ready = may_have(&counts.ready);
@@ -347,6 +344,28 @@ impl Watch {
             },
             ..Activity::default()
         }
+    }
+
+    /// The activity of a table that can't be read now. An unread part would mean that the queue doesn't have it, and end
+    /// its alert.
+    fn put_off(&self, queue: &Queue, why: Trouble) -> Activity {
+        fn unless_absent<T>(last: &Reading<T>, why: &Trouble) -> Reading<T> {
+            if last.is_unread() {
+                Reading::default()
+            } else {
+                Reading::unknown(Trouble::Skipped(why.to_string()))
+            }
+        }
+        let mut activity = Activity::default();
+        if let Some(last) = self.activity.value() {
+            activity.held_back = unless_absent(&last.held_back, &why);
+            activity.repeats = unless_absent(&last.repeats, &why);
+            activity.other_states = unless_absent(&last.other_states, &why);
+        }
+        if queue.ways().mover.is_some() {
+            activity.overdue = Reading::unknown(why);
+        }
+        activity
     }
 
     fn missed_parts(&self) -> Vec<MissedRead> {

@@ -174,7 +174,7 @@ impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn why_failures_are_unseen(&self) -> Option<Trouble> {
         let activity = &self.sample.activity;
         if self.awaits_successes() {
-            return Some(Trouble::NotApplicable("a short look can't tell".to_owned()));
+            return Some(Trouble::Skipped("a short look can't tell".to_owned()));
         }
         if !activity.last_jobs.is_unread() {
             return activity.last_jobs.trouble().cloned();

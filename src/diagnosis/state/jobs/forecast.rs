@@ -1,8 +1,8 @@
-//! When a backlog that shrinks will be gone.
+//! Which way a backlog goes, and when it will be gone.
 
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::series::Rates;
-use crate::model::constants::{LARGE_BACKLOG, RATE_NOISE, SMALLEST_BACKLOG};
+use crate::model::constants::{GROWTH_JOBS, LARGE_BACKLOG, RATE_NOISE, SMALLEST_BACKLOG};
 use crate::model::{Quality, TypeCount};
 use crate::text::ago;
 
@@ -17,6 +17,35 @@ impl Facts<'_> {
             (false, true) => format!("empty in {} or sooner", roughly(seconds, true)),
             (is_bound, false) => format!("empty in {}", roughly(seconds, !is_bound)),
         })
+    }
+
+    /// By the last seconds, or by the last minutes. A few new jobs between two slow runs don't end that.
+    pub(in crate::diagnosis) fn is_backlog_shrinking(&self) -> bool {
+        let grows = self.trend.ready_growth >= Some(GROWTH_JOBS);
+        self.empty_in_s().is_some()
+            || self.backlog_lasts_s().is_some() && !grows && self.standstill().is_none()
+    }
+
+    /// `catching up, empty in ~4m`, or `growing`. `None` for a few jobs without a forecast.
+    pub(in crate::diagnosis) fn direction(&self) -> Option<String> {
+        if let Some(end) = self.forecast() {
+            return Some(format!("catching up, {end}"));
+        }
+        if self.awaited_ready() < Some(SMALLEST_BACKLOG) {
+            return None;
+        }
+        if self.is_backlog_shrinking() || self.trend.has_shrunk && self.standstill().is_none() {
+            return Some("shrinking".to_owned());
+        }
+        let outflow = self.outflow().filter(|_| !self.sample.flow.done.is_bound());
+        let by_rates =
+            self.inflow().zip(outflow).map(|(inflow, outflow)| inflow - outflow * (1.0 + RATE_NOISE));
+        let word = match self.trend.ready_growth.or(by_rates) {
+            Some(growth) if growth > 0.0 => "growing",
+            Some(_) => "not shrinking",
+            None => "trend unknown",
+        };
+        Some(word.to_owned())
     }
 
     /// Seconds until the backlog is gone. A lower bound of the count promises nothing.
@@ -61,9 +90,18 @@ impl Facts<'_> {
             .find(|of| of.jobs >= SMALLEST_BACKLOG && of.jobs * 2 > all && !of.job_type.is_empty())
     }
 
-    /// `50,000 ready, the oldest for 40s · mostly letter, from 40s ago`.
-    pub(in crate::diagnosis) fn about_backlog(&self) -> String {
-        let mut text = self.waiting();
+    /// `50,000 ready, the oldest for 40s · growing · mostly letter, from 40s ago`. `lead` stands before the direction.
+    pub(in crate::diagnosis) fn about_backlog(&self, lead: String) -> String {
+        let mut text = lead;
+        if let Some(direction) = self.direction() {
+            text += &format!(" · {direction}");
+        }
+        text + &self.about_makeup()
+    }
+
+    /// ` · mostly letter, from 40s ago`, after the slower runs that may explain a backlog.
+    pub(in crate::diagnosis) fn about_makeup(&self) -> String {
+        let mut text = String::new();
         if let Some(slower) =
             self.about_slower_runs().filter(|_| self.oldest() > self.shortest_patience(None))
         {
