@@ -69,6 +69,12 @@ async fn the_database_and_the_profile_of_045be9c9_open_whole() {
 }
 
 #[tokio::test]
+async fn the_database_and_the_profile_of_e04fb778_open_whole() {
+    assert_pauses_hold(&opens_whole("e04fb778").await);
+    open_saved_profile("e04fb778").await;
+}
+
+#[tokio::test]
 async fn the_file_that_28309c1e_wrote_undoes_its_give_up() {
     let db = undo_by_values("28309c1e").await;
     assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "17", "18"], "job 19 is scheduled");
@@ -78,6 +84,12 @@ async fn the_file_that_28309c1e_wrote_undoes_its_give_up() {
 async fn the_file_that_045be9c9_wrote_undoes_its_give_up() {
     let db = undo_by_values("045be9c9").await;
     assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "20", "21"], "job 22 is scheduled");
+}
+
+#[tokio::test]
+async fn the_file_that_e04fb778_wrote_undoes_its_give_up() {
+    let db = undo_by_values("e04fb778").await;
+    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "23", "24"], "job 25 is scheduled");
 }
 
 /// A file of format 2 knows its rows by their values, so the copy gets only the new server and database.

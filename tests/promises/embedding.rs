@@ -61,6 +61,11 @@ mod public_items_of_28309c1e;
 #[path = "stored/045be9c9/items.rs"]
 mod public_items_of_045be9c9;
 
+#[allow(unused, clippy::all)]
+#[rustfmt::skip]
+#[path = "stored/e04fb778/items.rs"]
+mod public_items_of_e04fb778;
+
 // The later commits have the same example, byte for byte.
 #[allow(non_local_definitions, clippy::all)]
 #[rustfmt::skip]

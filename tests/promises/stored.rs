@@ -9,8 +9,10 @@ use crate::program::run;
 use crate::support::{Db, connect, database, database_on};
 
 /// The commits whose files are stored, oldest first.
-pub const COMMITS: [&str; 8] =
-    ["b877bf0", "bec89912", "7fc8fe51", "17509d3e", "202ce220", "c9d01924", "28309c1e", "045be9c9"];
+pub const COMMITS: [&str; 9] = [
+    "b877bf0", "bec89912", "7fc8fe51", "17509d3e", "202ce220", "c9d01924", "28309c1e", "045be9c9",
+    "e04fb778",
+];
 
 /// The commits whose `file` differs from that of the commit before.
 pub fn commits_that_changed(file: &str) -> Vec<&'static str> {
