@@ -120,7 +120,7 @@ fn a_healthy_queue_shows_its_throughput_and_time_to_empty() {
     expect(&capped, "healthy", Level::Ok, "empty in ≥1m");
     assert!(!diagnose(&with(100.0, 102.0, 0.4)).detail.contains("empty in"), "that is noise");
     expect(&with(401.0, 100.0, 0.4), "healthy", Level::Ok, "");
-    expect(&with(401.0, 100.0, 20.0), "falling-behind", Level::Ok, "grows by 301/s");
+    expect(&with(401.0, 100.0, 20.0), "falling-behind", Level::Ok, "growing by 301/s");
 }
 
 #[test]

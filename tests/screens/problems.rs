@@ -3,8 +3,8 @@
 use chrono::TimeDelta;
 use pgwake::config::keys::Key;
 use pgwake::model::*;
-use pgwake::tui::state::App;
 use pgwake::tui::state::lists::List;
+use pgwake::tui::state::{App, Msg, update};
 
 use super::fixtures::*;
 use super::view::{assert_shows, keys, rows, text};
@@ -123,8 +123,12 @@ fn long_jobs_get_a_look_and_only_they_are_released() {
     for (holder, has_name) in [("pool-28291", true), ("a worker", false), ("", false)] {
         let mut app = incident(holder, false);
         assert_line(&app, 5, &["3 jobs are stuck", "Enter details"]);
-        assert_eq!(keys(&mut app, "r"), []);
-        keys(&mut app, "j\n");
+        // The selected problem has nothing to release, so the key moves on.
+        let from_above = matched(&keys(&mut app, "r"), JobAction::Release);
+        assert_eq!(from_above.ids.unwrap(), ["1", "2", "3"]);
+        update(&mut app, Msg::Key(Key::Esc), end());
+        assert_line(&app, 5, &["▶▲ 3 jobs are stuck"]);
+        keys(&mut app, "\n");
         assert_shows(&app, SMALL, &["Stuck jobs", "r release 3 jobs"]);
         assert!(!text(&app, SMALL).contains("by ,"));
         let only = matched(&keys(&mut app, "r"), JobAction::Release);

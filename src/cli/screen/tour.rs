@@ -18,7 +18,7 @@ const fn step(from: u64, until: u64, keys: &'static str, text: &'static str) -> 
 const STEPS: &[Step] = &[
     step(10, 15, "1", "Producers add jobs, and workers run them. The queue is healthy."),
     step(15, 20, "1", "Somebody forgets a transaction that has locked waiting jobs. Watch the top."),
-    step(23, 28, "1", "The alarm names that session. Slow claims, below it, began with the lock."),
+    step(23, 28, "1", "The alarm names that session. Its lock has made the claims slow, too."),
     step(28, 33, "5", "5 lists the sessions. The one that blocks the jobs comes first."),
     step(33, 39, "5K", "K ends it. pgwake says what will happen, and asks first."),
     step(55, 61, "1", "The session is gone, and jobs start again. The warning looks back a minute."),

@@ -15,7 +15,7 @@ finding! {
     needs: Needs::OwnEvidence,
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
-    folds: Folds::Under(|cause| [super::table_locked::FINDING, super::old_snapshot::FINDING].contains(cause)),
+    folds: Folds::Under(|cause| [super::table_locked::FINDING, super::rows_locked::FINDING, super::old_snapshot::FINDING].contains(cause)),
     rows: Rows::Plain,
     leads_to: LeadsTo::Sessions,
     remedies: &[],
