@@ -110,7 +110,7 @@ async fn the_session_that_workers_wait_for_is_the_cause() {
 }
 
 #[tokio::test]
-async fn a_held_row_is_late_only_after_its_longest_run() {
+async fn a_held_row_that_was_late_is_excused_only_while_jobs_end() {
     let own = Own { db: database().await };
     add(
         &own,
@@ -126,7 +126,10 @@ async fn a_held_row_is_late_only_after_its_longest_run() {
     };
     assert_eq!(exit_code(&[]), 2);
     let _holder = begin(&own, "select from outbox where published_at is null for update").await;
-    assert_eq!(exit_code(&[]), 0);
+    assert_eq!(exit_code(&[]), 2, "a young transaction doesn't excuse late rows");
+    add(&own, "insert into outbox (created_at, published_at) values (now() - interval '10 min', now())")
+        .await;
+    assert_eq!(exit_code(&[]), 0, "a job has just ended");
     let config = crate::program::home().join(format!("{}-longest-run.toml", own.db.name));
     let limits = "[sampling]\nprobe_timeout = '8s'\n[limits.outbox]\nlongest_run = '1s'";
     std::fs::write(&config, limits).unwrap();

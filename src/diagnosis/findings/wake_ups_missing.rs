@@ -21,7 +21,7 @@ finding! {
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::Cause,
     may_be_lockout: true,
-    folds: Folds::Under(Finding::stops_queue),
+    folds: Folds::Under(|cause| cause.stops_queue() || *cause == super::worker_stuck::FINDING),
     rows: Rows::By(rows),
     leads_to: LeadsTo::WakeUps,
     remedies: &[Remedy::Wake],

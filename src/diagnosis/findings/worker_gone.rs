@@ -35,7 +35,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     if orphans.is_empty()
         && let Some(why) = facts.why_deaths_are_unseen()
     {
-        return match s.library_workers.failure() {
+        return match facts.why_heartbeats_are_unread() {
             Some(why) => Judged::skipped(why.to_string()),
             None => Judged::lacking(why),
         };

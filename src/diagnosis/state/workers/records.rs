@@ -34,6 +34,10 @@ impl<'a> Facts<'a> {
         self.sample.workers.trouble()
     }
 
+    pub(in crate::diagnosis) fn why_heartbeats_are_unread(&self) -> Option<&'a Trouble> {
+        self.sample.library_workers.failure()
+    }
+
     pub(in crate::diagnosis) fn are_leases_renewed(&self) -> bool {
         !self.sample.ways.is_foreign || self.sample.ways.leases_follow_heartbeats()
     }
