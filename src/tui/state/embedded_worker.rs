@@ -5,6 +5,7 @@ use super::dialogs::command_view::CommandView;
 use super::dialogs::dialog::Dialog;
 use super::dialogs::drain_view::DrainView;
 use super::dialogs::table_view::Next;
+use super::work_choices;
 use super::{App, WorkerSetup, refuse};
 use crate::config::keys::Action;
 use crate::model::{Embedded, FoundHandler, Intent, Now, QueueFacts, WorkReview, WriteNeed};
@@ -38,6 +39,7 @@ pub(super) fn on_handler(app: &mut App, found: FoundHandler, now: Now) -> Option
         Dialog::Text { title, .. } => title == NO_HANDLER,
         other => matches!(other, Dialog::Command(_)),
     })?;
+    work_choices::keep_command(app, &queues_to_serve(app).unwrap_or_default());
     review_worker(app, now)
 }
 
@@ -78,7 +80,8 @@ pub(super) fn toggle_worker(app: &mut App, now: Now) -> Option<Intent> {
     let need = if has_failed { WriteNeed::Failures } else { WriteNeed::Work };
     let shown = app.facts().filter(|facts| !is_final(facts)).map(|facts| facts.name.clone());
     if let Some(queue) = shown.filter(|name| app.setup.worker_queues.iter().all(|chosen| chosen == name)) {
-        let drain = Box::new(DrainView::new(vec![queue.clone()], vec![queue.clone()]));
+        let queues = vec![queue.clone()];
+        let drain = Box::new(DrainView::new(work_choices::plan(app, &queues), queues.clone(), queues));
         if let Some(intent) = ask_first(app, &queue, need, Next::Worker(drain)) {
             return Some(intent);
         }
@@ -111,7 +114,8 @@ fn choose_command(app: &mut App, now: Now) -> Option<Intent> {
         return None;
     }
     if app.setup.asks_for_command && may_start {
-        app.dialog = Some(Dialog::Command(CommandView::new(app.setup.typed_command.clone())));
+        let last = work_choices::command(app, &queues_to_serve(app).unwrap_or_default());
+        app.dialog = Some(Dialog::Command(CommandView::new(last)));
         return Some(Intent::FindHandler);
     }
     review_worker(app, now)
@@ -205,7 +209,8 @@ fn drain_of(app: &App, queues: Vec<String>) -> Option<Dialog> {
             tables.push(facts.name.clone());
         }
     }
-    (!tables.is_empty()).then(|| Dialog::Drain(Box::new(DrainView::new(queues, tables))))
+    let plan = work_choices::plan(app, &queues);
+    (!tables.is_empty()).then(|| Dialog::Drain(Box::new(DrainView::new(plan, queues, tables))))
 }
 
 /// For pgwake's own tables.

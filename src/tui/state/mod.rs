@@ -28,6 +28,7 @@ mod queues;
 mod setup;
 pub mod timeline;
 mod update;
+mod work_choices;
 mod world;
 
 pub(super) use culprit::aim_of;
@@ -125,6 +126,7 @@ pub struct App {
     awaited: Option<QueueFacts>,
     /// The offered table that a person has chosen. It's shown as soon as it's open.
     chosen_table: Option<String>,
+    work_choices: work_choices::WorkChoices,
     /// The queue that the sampler was last asked to read between passes.
     announced: Option<String>,
     /// How many leases the sampler was last asked to list.

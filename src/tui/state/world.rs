@@ -69,8 +69,7 @@ pub struct World {
     pub(super) worker_queues: Vec<String>,
     /// Whether that was for one job only.
     pub(super) is_worker_on_trial: bool,
-    /// The types that the last drain has left out.
-    pub(super) left_out: Vec<crate::model::LeftOut>,
+
     /// Tables that look like queues, and aren't shown.
     pub offers: Vec<Offer>,
     pub log: Log,

@@ -9,6 +9,8 @@ pub(in crate::tui) struct DrainPlan {
     pub line: PlanLine,
     /// `None` if a flag or the configuration names the command.
     pub command: Option<CommandView>,
+    /// The command that was last used for these queues.
+    pub last_command: String,
     /// The selected one of [`DrainPlan::types`].
     pub type_at: usize,
     pub left_out: Vec<LeftOut>,

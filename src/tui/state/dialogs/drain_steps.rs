@@ -8,6 +8,7 @@ use super::table_view::{Next, TableView};
 use crate::model::{DrainEvent, Intent, Now, TableIntent, WriteNeed};
 use crate::text::clean;
 use crate::tui::state::embedded_worker::note_start;
+use crate::tui::state::work_choices;
 use crate::tui::state::{App, notice};
 
 /// Called after each message.
@@ -23,6 +24,11 @@ pub(in crate::tui::state) fn advance(app: &mut App) -> Vec<Intent> {
         DrainStage::Unread => {
             view.enter(DrainStage::Reading);
             vec![Intent::ReviewWork { queues: view.queues.clone(), proposal: view.plan.proposal.clone() }]
+        }
+        DrainStage::Reviewed => {
+            let view = view.clone();
+            work_choices::keep_plan(app, &view.queues, &view.plan);
+            Vec::new()
         }
         DrainStage::Changing(line) => {
             let (queue, next) = (view.tables[0].clone(), Some(Next::Worker(view.clone())));
@@ -55,16 +61,16 @@ fn go_on(app: &mut App) -> Vec<Intent> {
         view.enter(DrainStage::Saving);
         return vec![Intent::Table(TableIntent::Save { queue: view.tables[0].clone() })];
     }
-    app.world.left_out.clone_from(&view.plan.left_out);
+    let queues = view.queues.clone();
     let leave_out = Intent::LeaveOut(view.plan.left_out.clone());
     let start = if view.runs_all {
-        let queues = view.queues.clone();
         app.dialog = None;
-        Intent::StartWorker { queues }
+        Intent::StartWorker { queues: queues.clone() }
     } else {
         view.enter(DrainStage::Trying);
         Intent::TryOneJob { queues: view.tables.clone() }
     };
+    work_choices::keep_command(app, &queues);
     note_start(app, &start);
     vec![leave_out, start]
 }
@@ -95,7 +101,7 @@ pub(in crate::tui::state) fn on_drain(app: &mut App, event: DrainEvent, now: Now
                 Err(why) => return view.enter(DrainStage::Refused(why)),
             };
             view.plan.show(reviews);
-            let typed = CommandView::new(app.setup.typed_command.clone());
+            let typed = CommandView::new(view.plan.last_command.clone());
             let command = view.plan.command.take().unwrap_or(typed);
             view.plan.command = app.setup.asks_for_command.then_some(command);
             view.enter(DrainStage::Reviewed);
@@ -108,8 +114,9 @@ pub(in crate::tui::state) fn on_drain(app: &mut App, event: DrainEvent, now: Now
             view.enter(DrainStage::Failed { job, is_trial: true });
         }
         (DrainEvent::Failed(job), None) if app.playing.is_none() => {
-            let mut view = DrainView::new(app.world.worker_queues.clone(), vec![job.queue.clone()]);
-            view.plan.left_out.clone_from(&app.world.left_out);
+            let queues = app.world.worker_queues.clone();
+            let mut view =
+                DrainView::new(work_choices::plan(app, &queues), queues, vec![job.queue.clone()]);
             view.enter(DrainStage::Failed { job, is_trial: app.world.is_worker_on_trial });
             app.dialog = Some(Dialog::Drain(Box::new(view)));
         }

@@ -43,15 +43,8 @@ pub(in crate::tui) enum DrainStage {
 }
 
 impl DrainView {
-    pub(in crate::tui::state) fn new(queues: Vec<String>, tables: Vec<String>) -> Self {
-        Self {
-            queues,
-            tables,
-            stage: DrainStage::Unread,
-            plan: DrainPlan::default(),
-            top: 0,
-            runs_all: false,
-        }
+    pub(in crate::tui::state) fn new(plan: DrainPlan, queues: Vec<String>, tables: Vec<String>) -> Self {
+        Self { queues, tables, stage: DrainStage::Unread, plan, top: 0, runs_all: false }
     }
 
     pub(in crate::tui::state) fn enter(&mut self, stage: DrainStage) {
