@@ -255,6 +255,9 @@ impl EventLoop<'_> {
                     Request::Resume => self.resume(guard)?,
                 },
                 key = keys.next() => match key {
+                    Some(Ok(event)) if self.takes_command() && keys.drop_further_lines(&event).await => {
+                        self.update(Msg::TypedLines);
+                    }
                     Some(Ok(event)) => self.handle_input(event),
                     Some(Err(e)) if e.kind() == io::ErrorKind::Interrupted => {}
                     Some(Err(_)) | None => return Ok(()),
@@ -282,6 +285,10 @@ impl EventLoop<'_> {
         self.zones.report_to(self.app);
         self.pace.drawn(self.start.elapsed());
         Ok(())
+    }
+
+    fn takes_command(&self) -> bool {
+        self.app.dialog().is_some_and(|dialog| dialog.takes_command())
     }
 
     fn handle_input(&mut self, event: crossterm::event::Event) {

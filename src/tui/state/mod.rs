@@ -83,6 +83,8 @@ pub enum Msg {
     Key(Key),
     /// Pasted text. It never confirms an action.
     Paste(String),
+    /// A line break in a command's field, with more text behind it. That's a paste that the terminal didn't mark as one.
+    TypedLines,
     /// New size of the terminal: columns and rows.
     Resize(u16, u16),
     Event(Box<Event>),

@@ -96,6 +96,7 @@ fn handle(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
         Msg::Event(event) => return on_event(app, *event, now),
         Msg::Tick => return on_silence(app, now),
         Msg::Paste(text) => paste(app, &text, now),
+        Msg::TypedLines => app.dialog.iter_mut().for_each(Dialog::refuse_typed_lines),
         Msg::Scroll(rows) if app.dialog.is_none() && app.shows_lesson() => {
             story::move_cursor(app, isize::from(rows), now);
         }

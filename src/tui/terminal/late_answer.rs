@@ -38,6 +38,18 @@ impl Input {
         Self { stream: select_all([EventStream::new()]), sieve }
     }
 
+    /// Makes these events the next ones again.
+    pub(super) fn put_back(&mut self, events: Vec<Event>) {
+        for event in events.into_iter().rev() {
+            self.sieve.passed.push_front(event);
+        }
+    }
+
+    /// Whether keys have arrived that may still turn out to be the terminal's answer.
+    pub(super) fn holds_keys(&self) -> bool {
+        !self.sieve.held.is_empty()
+    }
+
     /// No event is lost if the future is dropped.
     pub(crate) async fn next(&mut self) -> Option<io::Result<Event>> {
         loop {

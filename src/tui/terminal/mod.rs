@@ -8,6 +8,7 @@ mod input;
 mod late_answer;
 mod suspend;
 mod tmux;
+mod typed_lines;
 
 pub(crate) use background::background;
 pub use capabilities::{Colours, colours, columns, is_utf8};

@@ -7,6 +7,8 @@ use crate::tui::state::editor::Cursor;
 
 /// A longer command belongs in a script.
 const MOST_TYPED: usize = 4096;
+/// Joined, `cd app` and the next line would succeed without running the job.
+const ONE_LINE: &str = "A command has one line, so that text wasn't taken. Join its lines with &&.";
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct CommandView {
@@ -22,7 +24,17 @@ impl CommandView {
     }
 
     pub(in crate::tui::state) fn paste(&mut self, text: &str) {
-        self.cursor.paste(&mut self.typed, text, MOST_TYPED);
+        self.trouble = None;
+        if text.trim().contains(['\r', '\n']) {
+            self.trouble = Some(ONE_LINE.to_owned());
+        } else {
+            self.cursor.paste(&mut self.typed, text, MOST_TYPED);
+        }
+    }
+
+    /// The first line of such a paste has arrived as keys, so it's in the field already.
+    pub(in crate::tui::state) fn refuse_typed_lines(&mut self) {
+        *self = Self { trouble: Some(ONE_LINE.to_owned()), ..Self::default() };
     }
 
     pub(super) fn key(&mut self, key: Key) -> Outcome {

@@ -131,12 +131,29 @@ impl Dialog {
         match self {
             Self::Palette(palette) => palette.paste(text),
             Self::Command(view) => view.paste(text),
-            Self::Drain(view) => return view.paste(text),
+            Self::Drain(view) => return view.edit_command(|command| command.paste(text)),
             Self::Operation(popup) => return popup.paste(text),
             Self::Table(view) => return view.paste(text),
             _ => return false,
         }
         true
+    }
+
+    /// Whether keys go into the field for a worker's command.
+    pub(crate) fn takes_command(&self) -> bool {
+        match self {
+            Self::Command(_) => true,
+            Self::Drain(view) => view.is_editing() && view.plan.command.is_some(),
+            _ => false,
+        }
+    }
+
+    pub(in crate::tui::state) fn refuse_typed_lines(&mut self) {
+        match self {
+            Self::Command(view) => view.refuse_typed_lines(),
+            Self::Drain(view) => drop(view.edit_command(CommandView::refuse_typed_lines)),
+            _ => {}
+        }
     }
 
     pub fn key(&mut self, key: Key, keys: &Keymap) -> Outcome {

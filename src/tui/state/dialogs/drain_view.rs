@@ -1,5 +1,6 @@
 //! The dialog that starts a worker on a hand-written table, in three steps: check and type the command, one job, all.
 
+use super::command_view::CommandView;
 use super::drain_plan::{DrainPlan, PlanLine};
 use super::outcome::{Outcome, close_on_any_leave};
 use crate::config::keys::Key;
@@ -62,11 +63,12 @@ impl DrainView {
         self.plan.command.is_none() && self.plan.proposal.is_none()
     }
 
-    /// Returns whether the dialog took the text.
-    pub(in crate::tui::state) fn paste(&mut self, text: &str) -> bool {
+    /// Returns whether the command's field is there.
+    pub(in crate::tui::state) fn edit_command(&mut self, edit: impl FnOnce(&mut CommandView)) -> bool {
         let is_editing = self.is_editing();
         let Some(command) = self.plan.command.as_mut().filter(|_| is_editing) else { return false };
-        command.paste(text);
+        edit(command);
+        self.plan.trouble = command.trouble.take();
         self.plan.line = PlanLine::Command;
         true
     }
