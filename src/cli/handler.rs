@@ -18,7 +18,8 @@ const MAX_ERROR_WIDTH: usize = 200;
 #[derive(Clone)]
 pub(super) struct JobHandler {
     work: Work,
-    types: Vec<String>,
+    /// What else the configuration says about its worker.
+    pub handling: Handling,
     /// Gets a line for every attempt that fails or postpones its job.
     pub log: Option<Writer>,
 }
@@ -31,7 +32,7 @@ enum Work {
 
 impl From<Practice> for JobHandler {
     fn from(practice: Practice) -> Self {
-        Self { work: Work::Practice(practice), types: Vec::new(), log: None }
+        Self { work: Work::Practice(practice), handling: Handling::default(), log: None }
     }
 }
 
@@ -57,7 +58,7 @@ impl JobHandler {
             Some(HandlerKind::Noop) => Work::Practice(Practice::Noop),
             Some(HandlerKind::Exec) => Work::Exec(exec_handler(command, job_timeout, file)?),
         };
-        Ok(Some(Self { work, types: file.types.clone(), log: None }))
+        Ok(Some(Self { work, handling: file.clone(), log: None }))
     }
 
     pub(super) fn name(&self) -> &'static str {
@@ -105,7 +106,7 @@ impl HandlerSource {
         let settings = settings::load(&self.0)?.settings;
         let exec = exec_handler(&words_of(line), None, &settings.handling)?;
         let runs = Some(exec.command_line());
-        let handler = JobHandler { work: Work::Exec(exec), types: settings.handling.types, log: None };
+        let handler = JobHandler { work: Work::Exec(exec), handling: settings.handling, log: None };
         let found = FoundHandler {
             name: handler.name().to_owned(),
             runs,
@@ -170,7 +171,7 @@ impl Handler for JobHandler {
     }
 
     fn types(&self) -> &[String] {
-        &self.types
+        &self.handling.types
     }
 
     fn is_practice(&self) -> bool {

@@ -18,7 +18,7 @@ use crate::postgres::Backoff;
 use crate::queue::QueueError;
 use crate::text::{count, counted, parse_time};
 use crate::tui::terminal;
-use crate::worker::{self, Stop, Summary, WorkerError};
+use crate::worker::{self, Concurrency, Stop, Summary, WorkerError};
 use crate::{config, export, sampler};
 
 #[derive(Debug, Args)]
@@ -145,10 +145,11 @@ pub(super) async fn run(connect: &Connect, args: WorkArgs) -> Outcome {
     let writer = Writer::start();
     handler.log = Some(writer.clone());
     let queues = configured_queues(connect, &found.handling);
+    let is_asked_for = args.concurrency.is_some() && settings.concurrency > 1;
     let worker = Worker {
         setup,
         queues,
-        is_parallel: args.concurrency.is_some() && settings.concurrency > 1,
+        concurrency: if is_asked_for { Concurrency::Everywhere } else { Concurrency::WithoutRowLocks },
         handler,
         sink: log_events(writer.clone()),
         writer: writer.clone(),
@@ -200,7 +201,7 @@ struct Worker {
     setup: worker::Setup,
     /// Empty: all queues of the setup.
     queues: Vec<String>,
-    is_parallel: bool,
+    concurrency: Concurrency,
     handler: JobHandler,
     sink: Arc<dyn Sink>,
     writer: Writer,
@@ -267,7 +268,7 @@ impl Worker {
     ) -> Result<Summary, WorkerError> {
         let scope = worker::Scope {
             names: &self.queues,
-            is_parallel: self.is_parallel,
+            concurrency: self.concurrency,
             ..worker::Scope::default()
         };
         let mut backoff = Backoff::default();

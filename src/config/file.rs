@@ -68,6 +68,7 @@ impl Settings {
              # Place: ~/.config/pgwake/config.toml, or $XDG_CONFIG_HOME/pgwake/config.toml, or --config FILE.\n\
              # Options win over environment variables, and those win over this file.\n",
         );
+        let usual = Self::default().worker;
         for (section, about) in SECTIONS {
             out.push('\n');
             if !section.is_empty() {
@@ -75,7 +76,13 @@ impl Settings {
             }
             for setting in SETTINGS.iter().filter(|s| s.section == *section) {
                 // Naming it has an effect, even with its default value.
-                let is_left_out = setting.key == "broken_for" && !self.thresholds.has_own_broken_for();
+                let is_left_out = match setting.key {
+                    "broken_for" => !self.thresholds.has_own_broken_for(),
+                    "concurrency" => {
+                        !self.handling.is_concurrency_set && self.worker.concurrency == usual.concurrency
+                    }
+                    _ => false,
+                };
                 let mark = if is_left_out { "# " } else { "" };
                 let _ =
                     write!(out, "# {}\n{mark}{} = {}\n", setting.help, setting.key, (setting.get)(self));

@@ -195,6 +195,8 @@ pub struct Handling {
     pub types: Vec<String>,
     /// Queues to work on. Empty: the one that the dashboard shows, or all for `pgwake work`.
     pub queues: Vec<String>,
+    /// Whether `concurrency` was set, even to its default value.
+    pub is_concurrency_set: bool,
 }
 
 impl Handling {

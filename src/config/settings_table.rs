@@ -159,7 +159,17 @@ pub(super) const SETTINGS: &[Setting] = &[
     row!("worker", "queues", "Work only on these queues, as in [\"jobs\", \"billing\"].\n# Empty: the queue that the dashboard shows, or all queues for `pgwake work`.", handling.queues, words, show),
     row!("worker", "types", "Run only jobs of these types, as in [\"mail\", \"pdf\"]. Empty: all types.", handling.types, words, show),
     row!("worker", "batch", "Jobs per claim.", worker.batch, jobs, show),
-    row!("worker", "concurrency", "Jobs that run at the same time.", worker.concurrency, jobs, show),
+    Setting {
+        section: "worker",
+        key: "concurrency",
+        help: "Jobs that run at the same time. Until it's set, the dashboard runs one at a time on your own table.",
+        set: |s, value| {
+            s.worker.concurrency = jobs(value)?;
+            s.handling.is_concurrency_set = true;
+            Ok(())
+        },
+        get: |s| show(&s.worker.concurrency),
+    },
     row!("worker", "sessions", "Database sessions for work. One is enough for all but the fastest queues.", worker.sessions, |v| whole(v, 1, 16).map(|n| usize::try_from(n).unwrap_or(1)), show),
     row!("worker", "lease", "Length of a lease, 1s to 24h. It's renewed after a third of that.", worker.lease, |v| time(v, "1s", "24h"), show_time),
     row!("worker", "fallback", "Look for jobs after this long without a wake-up, 1s to 1h.", worker.fallback, |v| time(v, "1s", "1h"), show_time),

@@ -8,6 +8,9 @@ pub struct WorkReview {
     pub queue: String,
     pub takes: String,
     pub order: String,
+    /// 0 in a recording whose `order` says that.
+    #[serde(default)]
+    pub jobs_at_once: usize,
     #[serde(default)]
     pub holds: String,
     pub writes: String,
@@ -17,6 +20,9 @@ pub struct WorkReview {
     pub refusal: Option<String>,
     /// Sentences about writes that may harm a job.
     pub warnings: Vec<String>,
+    /// How many of them, from the first on, rest on this table's rows and keys.
+    #[serde(default)]
+    pub grave_warnings: usize,
     /// A sentence about the writes that had no rows to be compared with.
     pub unchecked: Option<String>,
     pub notes: Vec<String>,
@@ -56,15 +62,24 @@ impl WorkReview {
         lease and result. A command gets the payload on \
          standard input.";
 
+    /// `by id, one at a time`.
+    pub(crate) fn order_with(&self, jobs_at_once: usize) -> String {
+        match jobs_at_once {
+            0 => self.order.clone(),
+            1 => format!("{}, one at a time", self.order),
+            jobs => format!("{}, {jobs} at a time, so the order isn't kept", self.order),
+        }
+    }
+
     /// Each with its label.
-    pub(crate) fn terms(&self) -> Vec<(&'static str, &str)> {
-        let mut terms: Vec<(&str, &str)> = vec![
-            ("takes", &self.takes),
-            ("order", &self.order),
-            ("holds", &self.holds),
-            ("writes", &self.writes),
-            ("passes on", &self.gives),
-            ("ignores", &self.ignores),
+    pub(crate) fn terms(&self) -> Vec<(&'static str, String)> {
+        let mut terms = vec![
+            ("takes", self.takes.clone()),
+            ("order", self.order_with(self.jobs_at_once)),
+            ("holds", self.holds.clone()),
+            ("writes", self.writes.clone()),
+            ("passes on", self.gives.clone()),
+            ("ignores", self.ignores.clone()),
         ];
         terms.retain(|(_, text)| !text.is_empty());
         terms

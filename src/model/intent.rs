@@ -31,6 +31,11 @@ pub enum Intent {
     },
     /// From its next start, the dashboard's own worker takes no jobs of these types.
     LeaveOut(Vec<super::LeftOut>),
+    /// How many jobs the embedded worker runs at a time on these queues, from its next start on.
+    JobsAtOnce {
+        queues: Vec<String>,
+        jobs: usize,
+    },
     /// Let the dashboard's own worker run one job of these queues.
     TryOneJob {
         queues: Vec<String>,

@@ -62,7 +62,7 @@ pub use exec::{Exec, ExecError};
 use handler::AnyHandler;
 pub use handler::{Handler, HandlerError, Practice};
 pub(crate) use inflight::time_asleep;
-pub(crate) use opening::Scope;
+pub(crate) use opening::{Concurrency, Scope};
 use opening::{Opened, announce, open};
 
 use crate::config;
@@ -244,11 +244,11 @@ pub async fn run(
 /// Says what a worker would do on the hand-written ones of these queues. Fails if it wouldn't start.
 pub(crate) async fn review(
     setup: &Setup,
-    names: &[String],
+    scope: Scope<'_>,
     handler: &impl Handler,
 ) -> Result<Vec<WorkReview>, WorkerError> {
     let session = connect(setup).await?;
-    let scope = Scope { names, ..Scope::default() };
+
     let mut opened = Box::pin(open(&session, setup, scope, handler, &|_: Event| {})).await?;
     for queue in &opened.queues {
         let Some(review) = opened.reviews.iter_mut().find(|review| review.queue == queue.name()) else {
@@ -323,7 +323,10 @@ async fn run_any(
         }
     };
     let pruner = prune::Pruner::start(&setup, if scope.is_trial { &[] } else { &queues }, &sink);
-    let setup = Setup { until_empty: setup.until_empty || scope.is_trial, ..setup };
+    let mut setup = Setup { until_empty: setup.until_empty || scope.is_trial, ..setup };
+    if scope.concurrency == Concurrency::Nowhere && !reviews.is_empty() {
+        setup.settings.concurrency = 1;
+    }
     let mut run = run::Run::prepare(setup, handler, session, queues, listener, sink, stop).await;
     run.trial = scope.is_trial.then(trial::Trial::default);
     run.changes = changes;

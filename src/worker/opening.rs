@@ -21,11 +21,20 @@ pub(crate) struct Scope<'a> {
     pub is_trial: bool,
     /// Where it reports if the database has no table for that.
     pub local: Option<&'a LocalReports>,
-    /// Whether a person has asked for several jobs at a time. Otherwise, jobs under row locks keep their order.
-    pub is_parallel: bool,
+    pub concurrency: Concurrency,
     /// Jobs that it leaves alone.
     pub skipped: &'a [UnrecordedFailure],
     pub left_out: &'a [LeftOut],
+}
+
+/// Where the setting `concurrency` counts on hand-written tables. Elsewhere, jobs run one at a time and keep their order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Concurrency {
+    Nowhere,
+    #[default]
+    WithoutRowLocks,
+    /// A person has asked for it just now.
+    Everywhere,
 }
 
 pub(super) struct Opened {
@@ -37,7 +46,7 @@ pub(super) struct Opened {
 pub(super) async fn open(
     session: &Session,
     setup: &Setup,
-    Scope { names, is_trial, is_parallel, .. }: Scope<'_>,
+    Scope { names, is_trial, concurrency, .. }: Scope<'_>,
     handler: &dyn AnyHandler,
     sink: &dyn Sink,
 ) -> Result<Opened, WorkerError> {
@@ -64,7 +73,7 @@ pub(super) async fn open(
     for queue in queues.iter_mut().filter(|queue| queue.profile().is_hand_written()) {
         let support = handler.runs_command().then(row_file::support);
         let has_rows = support.as_ref().is_some_and(|support| support.has_rows);
-        let keeps_order = queue.locks_rows() && !is_parallel;
+        let keeps_order = queue.locks_rows() && concurrency != Concurrency::Everywhere;
         let ids = queue.read_ids(session).await?;
         *queue = queue.with_claims(SentRows { claimed: has_rows, before: is_trial }, keeps_order, ids);
         let Some(mut review) = queue.review_work(session, setup.settings.keep.is_some()).await? else {
@@ -82,12 +91,13 @@ pub(super) async fn open(
         if !handler.types().is_empty() {
             review.takes += &clean(&format!("; only of type {}", handler.types().join(", ")));
         }
-        review.order += &match if keeps_order { 1 } else { setup.settings.concurrency } {
-            1 => ", one at a time".to_owned(),
-            jobs => format!(", {jobs} at a time"),
-        };
+        let is_serial = keeps_order || concurrency == Concurrency::Nowhere;
+        review.jobs_at_once = if is_serial { 1 } else { setup.settings.concurrency };
+        if queue.records_failures() {
+            review.notes.push("Later jobs may overtake one that has failed.".to_owned());
+        }
         if queue.locks_rows() {
-            row_lock::add_terms(&mut review, queue, handler);
+            row_lock::add_terms(&mut review, handler);
         }
         if setup.settings.keep.is_some() {
             review.writes += "; done jobs get deleted, because keep is set";

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::opening::{Scope, open};
+use super::opening::{Concurrency, Scope, open};
 use super::run::Run;
 use super::{WorkerError, connect};
 use crate::model::{Event, Trouble};
@@ -70,10 +70,11 @@ impl Run {
         let (setup, handler) = (self.setup.clone(), self.handler.clone());
         let names = [self.served[at].queue.name().to_owned()];
         let is_trial = self.trial.is_some();
-        let is_parallel = !self.served[at].queue.keeps_order();
+        let keeps_order = self.served[at].queue.keeps_order();
+        let concurrency = if keeps_order { Concurrency::Nowhere } else { Concurrency::Everywhere };
         async move {
             let session = connect(&setup).await?;
-            let scope = Scope { names: &names, is_trial, is_parallel, ..Scope::default() };
+            let scope = Scope { names: &names, is_trial, concurrency, ..Scope::default() };
             Ok(open(&session, &setup, scope, handler.as_ref(), &|_: Event| {}).await?.queues.pop())
         }
     }

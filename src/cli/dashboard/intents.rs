@@ -1,5 +1,6 @@
 //! Carries out the intents of the screen: actions on queues, the embedded worker and the demo's faults.
 
+use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -25,7 +26,7 @@ use crate::postgres::Listener;
 use crate::queue::profile::Profile;
 use crate::queue::{LocalReports, QueueError};
 use crate::sampler::Shown;
-use crate::worker::{self, Exec, Stop};
+use crate::worker::{self, Concurrency, Exec, Stop};
 
 /// How long running jobs may take when the worker stops. Short, because the user is waiting.
 const GRACE: Duration = Duration::from_secs(1);
@@ -62,6 +63,8 @@ pub(super) struct EmbeddedWorker {
     /// The jobs that a person has skipped since the last preview.
     skipped: parking_lot::Mutex<Vec<UnrecordedFailure>>,
     left_out: parking_lot::Mutex<Vec<LeftOut>>,
+    /// By queue, where a person has changed it.
+    jobs_at_once: parking_lot::Mutex<BTreeMap<String, usize>>,
 }
 
 /// What the dashboard needs to give its worker a handler, at the start or later.
@@ -229,8 +232,8 @@ pub(super) fn recount(queue: &str, jobs: u64) -> Intent {
 
 impl EmbeddedWorker {
     pub(super) fn new(parts: WorkerParts, listener: Arc<Listener>, sink: Arc<dyn Sink>) -> Self {
-        let (setup, is_typed, running, queues, skipped, left_out) = Default::default();
-        Self { parts, setup, is_typed, listener, sink, running, queues, skipped, left_out }
+        let (setup, is_typed, running, queues, skipped, left_out, jobs_at_once) = Default::default();
+        Self { parts, setup, is_typed, listener, sink, running, queues, skipped, left_out, jobs_at_once }
     }
 
     pub(super) fn set_watched(&self, is_watched: bool) {
@@ -349,7 +352,26 @@ impl EmbeddedWorker {
             }
             _ => self.parts.profiles.borrow().clone(),
         };
-        worker::review(&setup, queues, &handler).await.map_err(|error| error.to_string())
+        let concurrency = self.concurrency(queues, &handler, &mut setup.settings);
+        let scope = worker::Scope { names: queues, concurrency, ..worker::Scope::default() };
+        worker::review(&setup, scope, &handler).await.map_err(|error| error.to_string())
+    }
+
+    /// Puts a person's choice for these queues into the settings.
+    fn concurrency(
+        &self,
+        queues: &[String],
+        handler: &JobHandler,
+        settings: &mut WorkerSettings,
+    ) -> Concurrency {
+        match queues.first().and_then(|queue| self.jobs_at_once.lock().get(queue).copied()) {
+            None if handler.handling.is_concurrency_set => Concurrency::WithoutRowLocks,
+            None | Some(1) => Concurrency::Nowhere,
+            Some(jobs) => {
+                settings.concurrency = jobs;
+                Concurrency::Everywhere
+            }
+        }
     }
 
     async fn start(&self, queues: Vec<String>, is_trial: bool) {
@@ -381,6 +403,7 @@ impl EmbeddedWorker {
         let (listener, sink) = (Some(self.listener.clone()), self.sink.clone());
         let (status, reports) = (self.parts.status.clone(), self.parts.reports.clone());
         status.is_running.store(true, Ordering::Relaxed);
+        let concurrency = self.concurrency(&queues, &handler, &mut setup.settings);
         let skipped = self.skipped.lock().clone();
         let left_out = self.left_out.lock().clone();
         let task = tokio::spawn(async move {
@@ -390,7 +413,7 @@ impl EmbeddedWorker {
                 local: Some(&reports),
                 skipped: &skipped,
                 left_out: &left_out,
-                ..worker::Scope::default()
+                concurrency,
             };
             let ended = worker::run_on(setup, scope, handler, listener, sink.clone(), stopped).await;
             status.is_running.store(false, Ordering::Relaxed);
@@ -470,6 +493,9 @@ async fn carry_out(worker: &EmbeddedWorker, demo: Option<&Arc<Demo>>, intent: In
             worker.start(queues.clone(), true).await;
         }
         Intent::LeaveOut(types) => worker.left_out.lock().clone_from(types),
+        Intent::JobsAtOnce { queues, jobs } => {
+            worker.jobs_at_once.lock().extend(queues.iter().map(|queue| (queue.clone(), *jobs)));
+        }
         Intent::SkipJob { job, queues, is_trial } => {
             worker.skipped.lock().push(job.clone());
             worker.stop().await;

@@ -115,6 +115,7 @@ impl Queue {
             WorkReview { queue: self.name().to_owned(), ..describe_work(table.sql(), is_like_own) };
         let comparison =
             Box::pin(Comparison::read(session, table.sql(), &table.sql().worker_transitions())).await?;
+        let general = std::mem::take(&mut review.warnings);
         review.warnings.extend(self.zone_warning());
         if prunes || table.layout.deletes_done() {
             for key in &table.shape.cascades {
@@ -151,6 +152,8 @@ impl Queue {
                 }
             }
         }
+        review.grave_warnings = review.warnings.len();
+        review.warnings.extend(general);
         review.refusal = refusals.into_iter().next().or(unknown);
         if let Some(payload) =
             table.sql().column(Role::Payload).filter(|column| column.base_type == "bytea")

@@ -14,6 +14,7 @@ pub(super) struct WorkChoices(BTreeMap<String, Choices>);
 struct Choices {
     command: String,
     left_out: Vec<String>,
+    jobs_at_once: Option<usize>,
 }
 
 fn table_of(app: &App, queue: &str) -> Option<String> {
@@ -49,6 +50,7 @@ pub(super) fn plan(app: &App, queues: &[String]) -> DrainPlan {
     let mut plan = DrainPlan { last_command: command(app, queues), ..DrainPlan::default() };
     for queue in queues {
         let Some(chosen) = choices(app, queue) else { continue };
+        plan.jobs_at_once = plan.jobs_at_once.or(chosen.jobs_at_once);
         for job_type in &chosen.left_out {
             plan.left_out.push(LeftOut { queue: queue.clone(), job_type: job_type.clone() });
         }
@@ -60,6 +62,7 @@ pub(super) fn keep_plan(app: &mut App, queues: &[String], plan: &DrainPlan) {
     for queue in queues {
         let of_queue = plan.left_out.iter().filter(|left| left.queue == *queue);
         change(app, queue, |chosen| {
+            chosen.jobs_at_once = plan.jobs_at_once;
             chosen.left_out = of_queue.map(|left| left.job_type.clone()).collect();
         });
     }

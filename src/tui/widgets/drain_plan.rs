@@ -3,7 +3,7 @@
 use super::rows::{Rows, key_hints, push_wrapped, scroll};
 use super::text_field;
 use crate::model::{DueTypes, LeftOut, WorkReview};
-use crate::text::{clean, count, fit, width};
+use crate::text::{clean, count, counted, fit, width};
 use crate::tui::paint::{Piece, pieces_width, shorten, wrap};
 use crate::tui::state::{DrainPlan, DrainView, PlanLine, WorkerSetup};
 use crate::tui::{Role, Ui};
@@ -13,6 +13,8 @@ const LABEL: usize = 9;
 const MARGIN: usize = 2 + LABEL;
 /// More rows of types would push the warnings off a small screen.
 const TYPE_ROWS: usize = 3;
+/// Nobody on call reads more.
+const MOST_WARNINGS: usize = 2;
 
 struct Page<'a> {
     ui: Ui<'a>,
@@ -46,6 +48,7 @@ pub(super) fn rows(ui: Ui<'_>, view: &DrainView, cells: usize, room: usize) -> R
 fn keys(ui: Ui<'_>, view: &DrainView, is_cut: bool) -> Vec<Piece> {
     let plan = &view.plan;
     let mut keys = match plan.line {
+        PlanLine::Order => vec![("←→", "jobs at a time")],
         PlanLine::Types => vec![("Enter", "take or leave out"), ("←→", "type")],
         PlanLine::Command if plan.proposal.is_some() => vec![("Enter", "save, and run one job")],
         PlanLine::Command if view.may_skip_trial() => vec![("Enter", "run one job"), ("a", "all jobs")],
@@ -59,6 +62,23 @@ fn keys(ui: Ui<'_>, view: &DrainView, is_cut: bool) -> Vec<Piece> {
     });
     keys.extend([("Tab", if plan.shows_more { "less" } else { "more" }), ("Esc", "back")]);
     key_hints(ui, &keys)
+}
+
+/// The gravest first. What the tables' own rows and keys show is one warning, so that none of it gets hidden.
+fn warnings_of(plan: &DrainPlan) -> Vec<String> {
+    let (mut grave, mut all) = (Vec::new(), Vec::new());
+    for review in &plan.reviews {
+        for (at, warning) in review.warnings.iter().chain(&review.unchecked).enumerate() {
+            let list = if at < review.grave_warnings { &mut grave } else { &mut all };
+            if !list.contains(warning) {
+                list.push(warning.clone());
+            }
+        }
+    }
+    if !grave.is_empty() {
+        all.insert(0, grave.join(" "));
+    }
+    all
 }
 
 impl Page<'_> {
@@ -92,12 +112,10 @@ impl Page<'_> {
     }
 
     fn terms(&mut self, review: &WorkReview) {
-        self.line(
-            "Takes",
-            Some(PlanLine::Takes),
-            &format!("{}, {}", review.takes, review.order),
-            Role::Text,
-        );
+        self.line("Takes", Some(PlanLine::Takes), &review.takes, Role::Text);
+        let jobs = self.plan.jobs_at_once.unwrap_or(review.jobs_at_once);
+        let role = if jobs > 1 { Role::Warn } else { Role::Text };
+        self.line("Order", Some(PlanLine::Order), &review.order_with(jobs), role);
         if let Some(due) = &review.due {
             self.types(&review.queue, due);
         }
@@ -189,24 +207,29 @@ impl Page<'_> {
         }
     }
 
-    fn warnings(&mut self) {
-        let mut said = Vec::new();
-        for review in &self.plan.reviews {
-            for warning in review.warnings.iter().chain(&review.unchecked) {
-                if said.contains(&warning) {
-                    continue;
-                }
-                said.push(warning);
-                for (at, text) in wrap(warning, self.cells.saturating_sub(2)).into_iter().enumerate() {
-                    let mark = if at == 0 { "▲" } else { " " };
-                    self.rows.push(vec![self.ui.piece(format!("{mark} {text}"), Role::Warn)]);
-                }
-            }
+    fn warning(&mut self, warning: &str) {
+        for (at, text) in wrap(warning, self.cells.saturating_sub(2)).into_iter().enumerate() {
+            let mark = if at == 0 { "▲" } else { " " };
+            self.rows.push(vec![self.ui.piece(format!("{mark} {text}"), Role::Warn)]);
         }
-        self.text(WorkReview::UNKNOWN_RULES, Role::Dim);
+    }
+
+    fn warnings(&mut self) {
+        let all = warnings_of(self.plan);
+        for warning in all.iter().take(MOST_WARNINGS) {
+            self.warning(warning);
+        }
+        let mut last = WorkReview::UNKNOWN_RULES.to_owned();
+        if all.len() > MOST_WARNINGS {
+            last += &format!(" Tab shows {}.", counted((all.len() - MOST_WARNINGS) as u64, "more remark"));
+        }
+        self.text(&last, Role::Dim);
     }
 
     fn details(&mut self) {
+        for warning in warnings_of(self.plan).iter().skip(MOST_WARNINGS) {
+            self.warning(warning);
+        }
         for review in &self.plan.reviews {
             if self.plan.command.is_none() && !review.gives.is_empty() {
                 self.line("Passes", None, &review.gives, Role::Text);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::model::WorkReview;
-use crate::queue::Queue;
+
 use crate::text::time_text;
 use crate::worker::handler::AnyHandler;
 
@@ -15,18 +15,13 @@ pub(in crate::worker) fn default_time_limit(handler: &dyn AnyHandler) -> Option<
     handler.time_limit().is_none().then_some(TIME_LIMIT)
 }
 
-pub(in crate::worker) fn add_terms(review: &mut WorkReview, queue: &Queue, handler: &dyn AnyHandler) {
-    if !queue.keeps_order() {
-        review.order += ", and locked rows are skipped, so the order isn't kept";
-    } else if queue.records_failures() {
-        review.notes.push("Later jobs overtake one that has failed.".to_owned());
-    }
-    let warnings = [
+pub(in crate::worker) fn add_terms(review: &mut WorkReview, handler: &dyn AnyHandler) {
+    review.warnings.insert(
+        review.grave_warnings,
         "Stop all other workers first, unless they select their rows FOR UPDATE. With advisory locks or no lock, they \
-         run jobs twice.",
-        "A command that takes its own row with SKIP LOCKED finds none, and the job is lost.",
-    ];
-    review.warnings.splice(0..0, warnings.map(str::to_owned));
+         run jobs twice. A command that takes its own row with SKIP LOCKED finds none, and the job is lost."
+            .to_owned(),
+    );
     review.notes.push(format!(
         "A job's transaction holds back VACUUM and migrations, so its time limit is {} (job_timeout). \
          The command mustn't update its own row.",

@@ -14,6 +14,8 @@ pub(in crate::tui) struct DrainPlan {
     /// The selected one of [`DrainPlan::types`].
     pub type_at: usize,
     pub left_out: Vec<LeftOut>,
+    /// `None` until a person changes it.
+    pub jobs_at_once: Option<usize>,
     /// The text of the profile, while it isn't saved.
     pub proposal: Option<String>,
     pub assumptions: Vec<String>,
@@ -25,6 +27,7 @@ pub(in crate::tui) struct DrainPlan {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(in crate::tui) enum PlanLine {
     Takes,
+    Order,
     Types,
     Holds,
     Writes,
@@ -53,10 +56,16 @@ impl DrainPlan {
 
     /// The profile can be changed only if there's one table.
     pub(super) fn move_line(&mut self, by: isize) {
-        let mut lines =
-            vec![PlanLine::Takes, PlanLine::Types, PlanLine::Holds, PlanLine::Writes, PlanLine::Command];
+        let mut lines = vec![
+            PlanLine::Takes,
+            PlanLine::Order,
+            PlanLine::Types,
+            PlanLine::Holds,
+            PlanLine::Writes,
+            PlanLine::Command,
+        ];
         if self.reviews.len() != 1 {
-            lines = vec![PlanLine::Types, PlanLine::Command];
+            lines = vec![PlanLine::Order, PlanLine::Types, PlanLine::Command];
         }
         if self.types().is_empty() {
             lines.retain(|line| *line != PlanLine::Types);
@@ -67,6 +76,19 @@ impl DrainPlan {
 
     pub(super) fn move_type(&mut self, by: isize) {
         self.type_at = self.type_at.saturating_add_signed(by).min(self.types().len().saturating_sub(1));
+    }
+
+    /// To the next larger or smaller of some usual numbers. After the largest comes 1.
+    pub(super) fn change_jobs_at_once(&mut self, is_more: bool) {
+        const USUAL: [usize; 5] = [1, 2, 5, 10, 20];
+        let proposed = self.reviews.iter().map(|review| review.jobs_at_once).max();
+        let now = self.jobs_at_once.or(proposed).unwrap_or(1);
+        let next = if is_more {
+            USUAL.into_iter().find(|jobs| *jobs > now)
+        } else {
+            USUAL.into_iter().rfind(|jobs| *jobs < now)
+        };
+        self.jobs_at_once = Some(next.unwrap_or(1));
     }
 
     pub(super) fn toggle_type(&mut self) {

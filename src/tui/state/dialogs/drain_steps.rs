@@ -62,7 +62,8 @@ fn go_on(app: &mut App) -> Vec<Intent> {
         return vec![Intent::Table(TableIntent::Save { queue: view.tables[0].clone() })];
     }
     let queues = view.queues.clone();
-    let leave_out = Intent::LeaveOut(view.plan.left_out.clone());
+    let mut intents = vec![Intent::LeaveOut(view.plan.left_out.clone())];
+    intents.extend(view.plan.jobs_at_once.map(|jobs| Intent::JobsAtOnce { queues: queues.clone(), jobs }));
     let start = if view.runs_all {
         app.dialog = None;
         Intent::StartWorker { queues: queues.clone() }
@@ -72,7 +73,8 @@ fn go_on(app: &mut App) -> Vec<Intent> {
     };
     work_choices::keep_command(app, &queues);
     note_start(app, &start);
-    vec![leave_out, start]
+    intents.push(start);
+    intents
 }
 
 /// Closes the dialog about the table once it has nothing left to ask for a drain.

@@ -105,6 +105,9 @@ impl DrainView {
                 plan.move_line(if key == Key::Up { -1 } else { 1 });
                 self.top = 0;
             }
+            (Key::Left | Key::Right | Key::Enter, PlanLine::Order) => {
+                plan.change_jobs_at_once(key != Key::Left)
+            }
             (Key::Left, PlanLine::Types) => plan.move_type(-1),
             (Key::Right, PlanLine::Types) => plan.move_type(1),
             (Key::Enter | Key::Char(' '), PlanLine::Types) => plan.toggle_type(),
