@@ -26,7 +26,7 @@ impl Draft {
                     && self.reading.words.contains(word)
                     && self.shows_state(word, *state)
             }
-            (Topic::Word(_) | Topic::Wordless(_), _) => false,
+            (Topic::Word(_) | Topic::Wordless(_) | Topic::AttemptLimit, _) => false,
             (Topic::Marker, _) => layout.every_row_waits,
             (Topic::Deletion, _) => layout.deletes_done(),
             (Topic::Clock(name), _) => !self.decides_when_due(name) || self.is_clock_hinted(name),
@@ -38,9 +38,7 @@ impl Draft {
                     || created.is_some_and(|name| self.is_zoneless(name) && self.defaults_to_now(name))
             }
             (Topic::Column(name), _) => self.open_column().is_none_or(|open| open.name != *name),
-            (Topic::Columns | Topic::Hold | Topic::Dropouts | Topic::AttemptLimit | Topic::Channel, _) => {
-                true
-            }
+            (Topic::Columns | Topic::Hold | Topic::Dropouts | Topic::Channel, _) => true,
         };
         is_safe.then_some(likely)
     }
