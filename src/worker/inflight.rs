@@ -60,6 +60,7 @@ pub(super) struct ClaimedJob {
     pub token: String,
     /// Attempt number, for the back-off.
     pub attempt: i64,
+    pub is_last_attempt: bool,
     pub renew_at: Instant,
     /// When work on the job must stop, shortly before another worker can claim it.
     pub stop_at: Instant,
@@ -293,6 +294,7 @@ impl InFlight {
         let claimed = ClaimedJob {
             token: job.token.clone(),
             attempt: job.attempt.unwrap_or(1),
+            is_last_attempt: job.max_attempts.is_some_and(|most| most > 0 && job.attempt >= Some(most)),
             renew_at: sent + terms.renew_after(lease),
             stop_at: sent + terms.stop_after(lease),
             stage: Stage::Waiting,

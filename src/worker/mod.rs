@@ -14,6 +14,7 @@
 //!
 //! A Rust service embeds it with a [`Handler`] of its own; see `examples/embed.rs`.
 
+mod at_limit;
 #[cfg(test)]
 mod bookkeeping_test;
 mod budget;
@@ -108,7 +109,8 @@ pub struct Summary {
     /// has taken over don't count.
     pub left_running: u64,
     /// With [`Setup::until_empty`]: due jobs that are left, because PostgreSQL refuses their claim, the handler doesn't
-    /// know their type, or the worker was stopped. `None` if they could not be counted.
+    /// know their type, they have no attempt left, or the worker was stopped.
+    /// `None` if they could not be counted.
     pub left: Option<u64>,
 }
 

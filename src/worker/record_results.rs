@@ -189,13 +189,19 @@ impl Run {
     }
 
     fn delay_after(&self, error: &HandlerError, key: &Key, job: &ClaimedJob) -> Duration {
-        if error.is_unknown_type() {
+        // In order, all other jobs would wait for a retry that never comes.
+        if error.is_unknown_type() || !error.is_later() && self.is_skipped_after(key.0, job) {
             return Duration::ZERO;
         }
         // The table's attempt counter doesn't include deferrals.
         let attempt = if error.is_later() { i64::from(self.deferrals.count(key)) + 1 } else { job.attempt };
         let s = &self.setup.settings;
         retry_delay(s.backoff, s.backoff_max, attempt, fastrand::f64())
+    }
+
+    /// Whether the job is never claimed again if this attempt fails, although its row still waits.
+    fn is_skipped_after(&self, at: usize, job: &ClaimedJob) -> bool {
+        job.is_last_attempt && self.served[at].queue.skips_jobs_at_limit()
     }
 
     pub(super) fn results_recorded(&mut self, at: usize, results: &JobResults, finished: &Finished) {
@@ -220,6 +226,13 @@ impl Run {
             && let Some(doubt) = self.served[at].queue.failure_doubt()
         {
             self.stop_with_error(at, &format!("job {id} failed and waits again, and {doubt}"));
+        }
+        if results.kind == Kind::Failed {
+            let mut last = finished.recorded.clone();
+            last.retain(|id| {
+                self.inflight.get(&(at, id.clone())).is_some_and(|job| self.is_skipped_after(at, job))
+            });
+            self.name_jobs_at_limit(at, &last);
         }
         self.served[at].results_fail_since = None;
         // A retry may be due before the next fallback scan.

@@ -197,6 +197,7 @@ impl Run {
     /// Works until the worker is asked to stop or, with `until_empty`, until no job is due.
     async fn work(&mut self) {
         self.emit(WorkerEvent::Started { name: self.setup.name.clone() });
+        self.name_earlier_jobs_at_limit().await;
         while !self.is_stopping() && self.trouble.is_none() {
             self.stop_overdue();
             let (stop, end) = (self.stop.clone(), self.inflight.first_stop);
@@ -226,13 +227,17 @@ impl Run {
         if self.served.iter().any(|s| s.claims_refused) {
             return None;
         }
+        let mut at_limit = 0;
+        for at in 0..self.served.len() {
+            at_limit += self.jobs_at_limit(at).await?.len() as u64;
+        }
         if !self.is_stopping()
             && self.served.iter().all(|s| {
                 s.unknown_types.is_empty() && s.paused.is_empty() && s.queue.wait_for_first_job().is_none()
             })
         {
             let refused = self.served.iter().map(|s| s.queue.refused_jobs() as u64).sum::<u64>();
-            return Some(refused + unrecorded);
+            return Some(refused + unrecorded + at_limit);
         }
         if !self.handler.types().is_empty() {
             // Jobs can't be counted by type.
@@ -243,7 +248,7 @@ impl Run {
         for served in &self.served {
             left += super::count_due(&session, &served.queue).await.ok()?.0;
         }
-        Some(left)
+        Some(left.max(at_limit))
     }
 
     /// Does all work that is due. The caller cancels it if it outlasts a stop request's timeout or a lease.

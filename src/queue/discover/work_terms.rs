@@ -63,6 +63,9 @@ fn taken_jobs(table: LayoutSql<'_>, is_like_own: bool) -> String {
     {
         text += &format!(", and running ones whose {end} has passed");
     }
+    if let Some(limit) = layout.attempt_limit.filter(|_| table.at_stated_limit().is_some()) {
+        text += &format!(", until {}", counted(limit.into(), "attempt"));
+    }
     if layout.conditions != Default::default() {
         text += ", but none that [conditions] names";
     }
@@ -177,6 +180,9 @@ fn about_failures(table: LayoutSql<'_>) -> Option<String> {
     }
     if let Some(doubt) = layout.failure_doubt() {
         return Some(format!("If a job fails, the worker puts it back and stops, because {doubt}."));
+    }
+    if table.at_stated_limit().is_some() {
+        return Some("The table has no state for failed jobs, so one without an attempt left is skipped, and still counts as waiting.".to_owned());
     }
     if !table.marks_failed() {
         let is_endless = table.used_up().is_none() && layout.conditions.failed.is_none();

@@ -30,6 +30,8 @@ pub(in crate::queue) struct WorkSql {
     /// The same, but no partial index matches it. See [`Profile::is_running_by_key`].
     pub is_running_by_key: String,
     pub is_failed: String,
+    /// Whether a job waits, but is skipped because it has had its attempts. `None` if no job ever is.
+    pub is_at_limit: Option<String>,
     /// Whether an open transaction holds each job, whose row stays ready meanwhile.
     pub locks_rows: bool,
     pub deletes_done: bool,
@@ -96,6 +98,9 @@ impl LayoutSql<'_> {
             is_running,
             is_running_by_key,
             is_failed: self.is_in(JobState::Failed),
+            is_at_limit: self
+                .at_stated_limit()
+                .map(|limit| format!("{} and {limit}", self.is_in(JobState::Ready))),
             locks_rows: self.layout.locks_rows(),
             deletes_done: self.layout.deletes_done(),
             records_failures: self.records_failures(),
@@ -116,11 +121,15 @@ impl LayoutSql<'_> {
         })
     }
 
-    /// The rows with a word for ready that count as ready, or as scheduled.
+    /// The rows with a word for ready that count as ready, or as scheduled, and that have an attempt left.
     fn waits_as(self, state: JobState) -> String {
         let waiting = self.rules().into_iter().filter(|rule| rule.state == JobState::Ready);
         let by_time = waiting.flat_map(|rule| self.split_by_time(&rule));
-        any(by_time.filter(|rule| rule.state == state).map(|rule| rule.condition))
+        let waits = any(by_time.filter(|rule| rule.state == state).map(|rule| rule.condition));
+        match self.at_stated_limit() {
+            Some(limit) => format!("{waits} and ({limit}) is not true"),
+            None => waits,
+        }
     }
 
     /// By a bare column where possible, so that the application's index fits.

@@ -93,9 +93,21 @@ impl<'a> LayoutSql<'a> {
         is_last_attempt(made, most, self.has_counted_attempt(), self.layout.default_limit())
     }
 
+    /// Whether a job has had the profile's `attempt_limit`, in a table that can't mark it as failed. Only pgwake's worker goes
+    /// by this. For everything else, such a row still waits.
+    pub(in crate::queue) fn at_stated_limit(self) -> Option<String> {
+        let limit = self.layout.attempt_limit.filter(|_| !self.marks_failed())?;
+        let is_reached = format!("{} >= {limit}", self.number(Role::Attempts)?.sql());
+        Some(match self.number(Role::MaxAttempts) {
+            Some(own) => format!("{} is null and {is_reached}", own.sql()),
+            None => is_reached,
+        })
+    }
+
     fn is_exhausted(self) -> String {
         if !self.marks_failed() {
-            let signs = self.used_up().into_iter().chain(self.layout.conditions.failed.clone());
+            let by_attempts = [self.used_up(), self.at_stated_limit()].into_iter().flatten();
+            let signs = by_attempts.chain(self.layout.conditions.failed.clone());
             return any(signs.map(|sign| format!("(({sign}) is true)")));
         }
         if self.counts_claims() && self.number(Role::Attempts).is_some() {

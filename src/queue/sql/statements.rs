@@ -95,7 +95,7 @@ statements! {
     }
     internal {
         claim_waiting claim_waiting_types claim_due_at claim_due_at_types claim_one pick pick_types
-        claim_listed claim_listed_types due_types
+        claim_listed claim_listed_types due_types at_limit at_limit_types
         earliest_waiting earliest_waiting_types counts_from_marks mark_scratch tally first_of_type job_lockers ahead
         match_given_up job_log whole_row row_excerpt
     }

@@ -6,6 +6,7 @@
 //! A claim writes a token, where the table has a column for it. Otherwise the token is made of holder, attempts and lock time, or else it's
 //! the row's `xmin`, which each renewal changes.
 
+mod at_limit;
 mod batch;
 mod claim;
 mod claim_values;

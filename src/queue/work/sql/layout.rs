@@ -23,6 +23,8 @@ impl Builder<'_> {
         let shared = Statements {
             payload: self.payload(),
             due_types: self.due_types(&is_claimable(work)),
+            at_limit: self.at_limit(work, Listed::AllBut),
+            at_limit_types: self.at_limit(work, Listed::Only),
             pick: self.layout_pick(work, Listed::AllBut),
             pick_types: self.layout_pick(work, Listed::Only),
             claim_listed: self.layout_claim_listed(work, Listed::AllBut),
@@ -159,6 +161,17 @@ impl Builder<'_> {
             order = work.due_order,
             lease_end = work.lease_end.as_ref().map_or("null", |end| &end.time),
             is_leased = work.lease_end.as_ref().map_or("false", |end| &end.is_leased),
+        ))
+    }
+
+    fn at_limit(&self, work: &WorkSql, types: Listed) -> Statement {
+        let Some(is_at_limit) = &work.is_at_limit else { return Statement::default() };
+        Statement::new(&fill!(
+            "claim/at_limit.sql",
+            id = work.id,
+            table = self.p.relation(),
+            is_at_limit = is_at_limit,
+            filter = self.rows("", PICK).filter(types),
         ))
     }
 
