@@ -446,12 +446,15 @@ impl Draft {
                 self.amend(|layout| add_rows(&mut layout.conditions.failed, has_failed));
             }
             (Topic::Wordless(state), Meaning::Name(word)) => {
-                self.forget_guessed_words(*state);
+                self.forget_assumed_word(*state);
                 self.set_word(&word, Some(*state));
             }
             (Topic::Wordless(state), none @ (Meaning::Nothing | Meaning::Delete)) => {
-                self.forget_guessed_words(*state);
-                self.amend(|layout| layout.every_row_waits |= none == Meaning::Delete);
+                self.forget_assumed_word(*state);
+                self.amend(|layout| {
+                    layout.usual_words.retain(|open| open != state);
+                    layout.every_row_waits |= none == Meaning::Delete;
+                });
             }
             (Topic::Hold, Meaning::Name(word)) => {
                 if let Some(state) =
@@ -459,13 +462,14 @@ impl Draft {
                 {
                     return Err(format!("that's the word for {} jobs", state.word()));
                 }
-                self.forget_guessed_words(JobState::Running);
+                self.forget_assumed_word(JobState::Running);
                 self.set_word(&word, Some(JobState::Running));
                 self.set_hold(Hold::Word);
             }
             (Topic::Hold, Meaning::Hold(hold)) => {
-                if self.running_word().is_none() {
-                    self.forget_guessed_words(JobState::Running);
+                if self.layout().assumed_word(JobState::Running).is_some() {
+                    self.forget_assumed_word(JobState::Running);
+                    self.read_usual_words(JobState::Running);
                 }
                 self.set_hold(hold);
             }
@@ -519,7 +523,8 @@ impl Draft {
         Ok(())
     }
 
-    fn forget_guessed_words(&mut self, state: JobState) {
+    /// The usual words still count, so the table is read as before.
+    fn forget_assumed_word(&mut self, state: JobState) {
         let layout = &mut self.reading.layout;
         let assumed =
             layout.assumed_word(state).cloned().or_else(|| layout.unlisted_words(state).into_iter().next());
@@ -528,7 +533,13 @@ impl Draft {
             self.reading.words.retain(|known| *known != word);
             layout.confirm_words(&[word]);
         }
-        layout.usual_words.retain(|open| *open != state);
+    }
+
+    fn read_usual_words(&mut self, state: JobState) {
+        let usual = &mut self.reading.layout.usual_words;
+        if !usual.contains(&state) {
+            usual.push(state);
+        }
     }
 
     fn set_channel(&mut self, channel: Option<String>) {
