@@ -336,7 +336,17 @@ impl<'a> LayoutSql<'a> {
         if column.is_number_flag() && !self.clocks.contains_key(&column.name) {
             return Some("1".to_owned());
         }
-        self.now_in(column)
+        self.time_to_write(column, "now()")
+    }
+
+    /// A time as pgwake writes it into this column. An application's table gets whole milliseconds: a worker in JavaScript
+    /// can't hold more, and would never find the row by the time that it has read.
+    pub(super) fn time_to_write(self, column: &Column, time: &str) -> Option<String> {
+        let now = self.now_in(column)?;
+        if self.shape.schema == "pgwake" || matches!(self.clock(column), Clock::Epoch(_)) {
+            return Some(now.replacen("now()", time, 1));
+        }
+        Some(now.replacen("now()", &format!("date_trunc('milliseconds', {time})"), 1))
     }
 
     /// A column's time in [`LayoutSql::zone`].

@@ -158,7 +158,7 @@ impl<'a> Update<'a> {
 
     pub(super) fn make_due(&mut self) {
         for column in self.table.due_columns() {
-            if let Some(now) = self.table.now_in(column) {
+            if let Some(now) = self.table.time_to_write(column, "now()") {
                 self.set(column, now);
             }
         }
@@ -179,11 +179,7 @@ impl<'a> Update<'a> {
 impl<'a> LayoutSql<'a> {
     /// The time in some seconds, as this column would store it.
     pub(super) fn time_ahead(self, column: &Column, seconds: &str) -> Option<String> {
-        Some(self.now_in(column)?.replacen(
-            "now()",
-            &format!("(now() + make_interval(secs => {seconds}))"),
-            1,
-        ))
+        self.time_to_write(column, &format!("(now() + make_interval(secs => {seconds}))"))
     }
 
     /// The columns into which `[writes.claim]` puts the end of the lease.
