@@ -15,6 +15,7 @@ use super::partner::PartnerFinder;
 use super::pause_table::find_pauses;
 use super::recognize::{ChannelFinder, Draft, Memory};
 use super::skipped::Obstacle;
+use super::writes::read_error_form;
 use crate::postgres::{Error, Fields, Param, Purpose, Session, Used};
 use crate::queue::observe::{Records, look_up, place_states};
 use crate::queue::plans::{MissingFigures, find_missing};
@@ -341,6 +342,11 @@ impl Queue {
             if workers.only_if.is_some() {
                 library.workers = None;
             }
+        }
+        let may_write =
+            !matches!(session.purpose(), Purpose::Stats | Purpose::Fleet) && profile.is_hand_written();
+        if let Some(layout) = profile.layout.as_deref_mut().filter(|_| may_write) {
+            layout.error_form = Box::pin(read_error_form(session, &table.shape, layout)).await?;
         }
         let has_zoneless_times =
             table.shape.columns.iter().any(|c| c.type_name == "timestamp without time zone");

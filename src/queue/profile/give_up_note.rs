@@ -1,6 +1,7 @@
 //! The note in a job's error that says who gave it up, and why. In a table without a state for cancelled jobs, it's what
 //! tells such a job from one that failed by itself.
 
+use super::error_form::ErrorForm;
 use super::shape::Column;
 
 const START: &str = "given up by ";
@@ -25,10 +26,12 @@ pub(super) struct GiveUpNote {
 
 impl GiveUpNote {
     /// `None` if the column can't hold a note, such as one for an error code.
-    pub(super) fn of(column: &Column) -> Option<Self> {
+    pub(super) fn of(column: &Column, form: ErrorForm) -> Option<Self> {
         match column.base_type.as_str() {
-            "json" | "jsonb" => Some(Self::in_json(column)),
+            "json" | "jsonb" => Some(Self::in_json(column, form)),
             "_text" => Some(Self::in_array(column)),
+            // A note before a list in a text would break it.
+            _ if form.is_list => None,
             _ if column.takes_any_word() && column.max_length().is_none_or(|n| n >= SHORTEST) => {
                 Some(Self::in_text(column))
             }
@@ -55,25 +58,30 @@ impl GiveUpNote {
     }
 
     /// A list of errors stays a list, because the application may add to it.
-    fn in_json(column: &Column) -> Self {
+    fn in_json(column: &Column, form: ErrorForm) -> Self {
         let (sql, cast) = (column.sql(), &column.base_type);
         let error = format!("{sql}::jsonb");
         let is_list = format!("jsonb_typeof({error}) = 'array'");
+        let note = format!("coalesce({error} -> -1, {error})");
         let before = match column.not_null {
-            true => format!("{error} -> 'before'"),
-            false => format!("nullif({error} -> 'before', 'null')"),
+            true => format!("{note} -> 'before'"),
+            false => format!("nullif({note} -> 'before', 'null')"),
         };
+        let mut instead = format!("jsonb_build_object('message', {TEXT}, 'before', {error})");
+        if form.is_list {
+            instead = format!("jsonb_build_array({instead})");
+        }
         Self {
             added: format!(
-                "(case when {is_list} then {error} || jsonb_build_object('message', {TEXT}) \
-                 else jsonb_build_object('message', {TEXT}, 'before', {error}) end)::{cast}"
+                "(case when {is_list} then {error} || jsonb_build_object('message', {TEXT}) else {instead} end)::{cast}"
             ),
             // Some values of type json aren't valid as jsonb, so only likely ones are converted.
             is_there: format!(
-                "case when {sql}::text like '%{START}%' \
-                 then coalesce({error} -> -1, {error}) ->> 'message' like '{START}%' end"
+                "case when {sql}::text like '%{START}%' then {note} ->> 'message' like '{START}%' end"
             ),
-            removed: format!("(case when {is_list} then {error} - -1 else {before} end)::{cast}"),
+            removed: format!(
+                "(case when {is_list} and {note} -> 'before' is null then {error} - -1 else {before} end)::{cast}"
+            ),
         }
     }
 

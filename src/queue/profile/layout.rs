@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
+use super::error_form::ErrorForm;
 use serde::{Deserialize, Deserializer};
 
 use super::Profile;
@@ -132,6 +133,9 @@ pub struct Layout {
     /// The columns that have times as text, each with its form. See [`super::TextForm`].
     #[serde(default)]
     pub(in crate::queue) forms: BTreeMap<String, String>,
+    /// What the rows showed when the queue was opened for writing.
+    #[serde(skip)]
+    pub(in crate::queue) error_form: ErrorForm,
     #[serde(default)]
     pub(in crate::queue) conditions: Conditions,
     /// States that the table doesn't record, each with the reason.

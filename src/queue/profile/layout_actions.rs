@@ -361,7 +361,7 @@ impl<'a> LayoutSql<'a> {
     }
 
     fn note(self) -> Option<GiveUpNote> {
-        GiveUpNote::of(self.column(Role::LastError)?)
+        GiveUpNote::of(self.column(Role::LastError)?, self.layout.error_form)
     }
 
     pub(in crate::queue) fn number(self, role: Role) -> Option<&'a Column> {

@@ -14,6 +14,7 @@ mod assumed;
 mod builtin;
 mod claim;
 mod creation;
+mod error_form;
 mod expr;
 mod give_up_note;
 mod hold;
@@ -54,6 +55,7 @@ pub(crate) use builtin::builtin_where;
 #[doc(hidden)]
 pub use builtin::{BUILTIN, all_builtin};
 pub(crate) use claim::{ClaimForm, ClaimPatterns};
+pub(in crate::queue) use error_form::ErrorForm;
 #[doc(hidden)]
 pub use expr::MAX_EXPIRIES;
 pub(in crate::queue) use hold::{Finish, Hold};
@@ -300,6 +302,7 @@ impl Profile {
             layout.writes.clone_from(&stated.writes);
             layout.attempt_limit = stated.attempt_limit;
             layout.strict = stated.strict;
+            layout.error_form = stated.error_form;
             layout.assumed.clone_from(&stated.assumed);
         }
         for (key, name) in toml::Table::try_from(&self.columns).unwrap_or_default() {

@@ -321,23 +321,12 @@ impl Update<'_> {
         }
     }
 
-    /// A list of errors stays a list. A column for an error code isn't written.
     fn write_error(&mut self, text: &str) {
-        let Some(column) = self.table.column(Role::LastError) else { return };
-        let old = column.sql();
-        let value = match (column.base_type.as_str(), column.max_length()) {
-            (json @ ("json" | "jsonb"), _) => {
-                let new = format!("jsonb_build_object('message', {text})");
-                format!(
-                    "(case {json}_typeof({old}) when 'array' then {old}::jsonb || {new} else {new} end)::{json}"
-                )
-            }
-            ("_text", _) => format!("array_append({old}, {text})"),
-            _ if !column.takes_any_word() => return,
-            (_, Some(length)) => format!("left({text}, {length})"),
-            (_, None) => text.to_owned(),
-        };
-        self.set(column, value);
+        if let Some(column) = self.table.column(Role::LastError)
+            && let Some(value) = self.table.layout.error_form.added(column, text)
+        {
+            self.set(column, value);
+        }
     }
 }
 
