@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::difference::{Difference, Fix, Harm, adjective};
-use super::rows::{Rows, all_have, filled};
+use super::rows::{Row, Rows, all_have, filled};
 use crate::model::JobState;
 use crate::queue::discover::recognize::{fits, is_cancel_mark, is_step_of_work, may_name_worker};
 use crate::queue::profile::{Column, Kind, LayoutSql, Role, Transition, Written};
@@ -62,8 +62,11 @@ pub(super) fn compare(table: LayoutSql<'_>, rows: &Rows, at: Transition) -> Vec<
         } else if at.leads_to() == JobState::Ready {
             found.extend(this.keeps_job_from_waiting(column));
         } else {
-            found.extend(this.left_empty(column));
-            found.extend(this.left_set(column));
+            found.extend(
+                this.left_empty(column)
+                    .or_else(|| this.left_set(column))
+                    .or_else(|| this.left_zero(column)),
+            );
         }
     }
     found
@@ -192,8 +195,13 @@ impl Columns<'_> {
             fix = self.table.mark_of(column).map(|_| self.write(column, Written::Now));
         } else if self.is_step(column) && is_past && self.table.mark_of(column).is_some() {
             fix = Some(self.write(column, Written::Now));
-        } else if self.table.is_due_time(column) || theirs.len() < SEVERAL && !self.is_holder(column) {
+        } else if self.table.is_due_time(column)
+            || theirs.len() < SEVERAL && !self.is_holder(column) && !self.is_flag_of_success(column)
+        {
             return None;
+        }
+        if self.is_flag_of_success(column) {
+            harm = Harm::Likely;
         }
         let theirs = format!("{} jobs have it", adjective(state));
         Some(self.differs(harm, format!("leaves {} empty", column.name), theirs, fix))
@@ -218,7 +226,30 @@ impl Columns<'_> {
         let is_ours = self.is_step(column) || self.table.is_due_time(column);
         let fix = is_ours.then(|| self.write(column, Written::Clear));
         let theirs = format!("{} jobs don't have it", adjective(state));
-        Some(self.differs(Harm::Slight, format!("leaves {} set", column.name), theirs, fix))
+        let harm = if self.is_flag_of_success(column) { Harm::Likely } else { Harm::Slight };
+        Some(self.differs(harm, format!("leaves {} set", column.name), theirs, fix))
+    }
+
+    /// A number whose name doesn't say that it's a flag.
+    fn left_zero(self, column: &Column) -> Option<Difference> {
+        let are_all = |rows: &[Row], value| rows.iter().all(|row| row.get(column) == Some(value));
+        let (theirs, ours) = (self.rows.theirs(JobState::Done), self.rows.ours(self.at));
+        let is_flag =
+            self.at == Transition::Done && column.kind == Kind::Integer && theirs.len() >= SEVERAL;
+        if !is_flag || ours.is_empty() || !are_all(theirs, 1.0) || !are_all(ours, 0.0) {
+            return None;
+        }
+        Some(self.differs(
+            Harm::Likely,
+            format!("leaves {} at 0", column.name),
+            "done jobs have 1".to_owned(),
+            None,
+        ))
+    }
+
+    /// The application may go by such a flag, and not by the state.
+    fn is_flag_of_success(self, column: &Column) -> bool {
+        self.at == Transition::Done && (column.kind == Kind::Bool || column.is_number_flag())
     }
 
     /// Whether it records something that a worker did, and that no waiting job has.
