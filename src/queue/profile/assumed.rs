@@ -11,6 +11,30 @@ pub(in crate::queue) enum Unknown {
     Word(JobState),
     Zone,
     AttemptLimit,
+    /// How the column with this role has its times as text.
+    Form(Role),
+}
+
+/// The times that such a write may set.
+fn written_times(need: WriteNeed) -> &'static [Role] {
+    match need {
+        WriteNeed::Work | WriteNeed::Failures => &[
+            Role::RunAt,
+            Role::LockedAt,
+            Role::LockedUntil,
+            Role::StartedAt,
+            Role::HeartbeatAt,
+            Role::FinishedAt,
+            Role::DoneAt,
+            Role::FailedAt,
+            Role::DeletedAt,
+            Role::UpdatedAt,
+        ],
+        WriteNeed::Action(JobAction::GiveUp) => {
+            &[Role::FinishedAt, Role::FailedAt, Role::CancelledAt, Role::UpdatedAt]
+        }
+        WriteNeed::Action(_) => &[Role::RunAt, Role::UpdatedAt],
+    }
 }
 
 impl Layout {
@@ -24,6 +48,11 @@ impl Layout {
 
     pub(in crate::queue) fn is_limit_assumed(&self) -> bool {
         self.assumed.attempt_limit && self.attempt_limit.is_none() && !self.has(Role::MaxAttempts)
+    }
+
+    /// The column with this role, if its form is only assumed.
+    pub(in crate::queue) fn assumed_form(&self, role: Role) -> Option<&String> {
+        self.all(role).iter().find(|name| self.assumed.forms.0.contains(name))
     }
 
     /// Takes words that the table has as known.
@@ -42,6 +71,9 @@ impl Layout {
             }
         }
         all.extend(self.is_zone_assumed().then_some(Unknown::Zone));
+        for role in written_times(need) {
+            all.extend(self.assumed_form(*role).map(|_| Unknown::Form(*role)));
+        }
         all.extend(
             (need == WriteNeed::Failures && self.is_limit_assumed()).then_some(Unknown::AttemptLimit),
         );
@@ -109,6 +141,11 @@ impl Layout {
             Unknown::Zone => "no row shows in which time zone your application writes its times; \
                               in the profile, set zone to a name such as \"UTC\" or \"America/New_York\""
                 .to_owned(),
+            Unknown::Form(role) => clean(&format!(
+                "no row shows in which form your application writes {}; in the profile, set that under [forms], \
+                 and don't list the column under [assumed]",
+                self.assumed_form(role).map_or("", String::as_str)
+            )),
             Unknown::AttemptLimit => {
                 "no row shows how often your application tries a job; in the profile, set attempt_limit"
                     .to_owned()

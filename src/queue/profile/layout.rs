@@ -194,6 +194,8 @@ pub(in crate::queue) struct Assumed {
     pub zone: bool,
     /// How often a job is tried. The key `attempt_limit` overrides this.
     pub attempt_limit: bool,
+    /// Empty columns whose entry under `[forms]` is that of another column, although the table has several forms.
+    pub forms: Values,
 }
 
 /// SQL for what words and marker columns can't say.
@@ -404,6 +406,7 @@ impl Layout {
         let flag = |key: &str, is_set: bool| (key.to_owned(), is_set.then(|| "true".to_owned()));
         let assumed = vec![
             ("words".to_owned(), toml_list(&self.assumed.words.0)),
+            ("forms".to_owned(), toml_list(&self.assumed.forms.0)),
             flag("zone", self.assumed.zone && self.zone.is_none()),
             flag("attempt_limit", self.assumed.attempt_limit && self.attempt_limit.is_none()),
         ];

@@ -12,7 +12,7 @@ use super::topic::{ANSWERED, Topic};
 use crate::model::{JobState, Question};
 use crate::queue::discover::zone::offsets;
 use crate::queue::profile::{
-    Clock, Column, Finish, Hold, Kind, Role, STATES, UNITS, literals, spell_like, usual_state,
+    Clock, Column, Finish, Hold, Kind, Role, STATES, TextForm, UNITS, literals, spell_like, usual_state,
 };
 use crate::text::{channel_problem, clean, did_you_mean, quote_literal};
 
@@ -79,6 +79,7 @@ impl Draft {
             }
             Topic::Clock(name) => (format!("In which time zone does the application write {name}?"), true),
             Topic::Zone => ("In which time zone does the application write its times?".to_owned(), true),
+            Topic::Form(name) => (format!("In which form does the application write {name}?"), true),
             Topic::AttemptLimit => ("How often does the application try a job, at most?".to_owned(), true),
             Topic::Hold if self.running_word().is_none() && self.may_have_other_word() => {
                 (format!("{HOLD} If it writes another status, type that word."), true)
@@ -185,6 +186,9 @@ impl Draft {
                 all.push(choice("the table doesn't show it", Meaning::Unknown));
             }
             Topic::Clock(name) if self.is_number(name) => all.extend(UNITS.map(|(unit, _)| named(unit))),
+            Topic::Form(_) => all.extend(
+                BTreeSet::from_iter(self.layout().forms.values()).into_iter().map(|form| named(form)),
+            ),
             Topic::AttemptLimit => {
                 all.extend([1].iter().chain(&USUAL_LIMITS).map(|n| named(&n.to_string())))
             }
@@ -267,7 +271,7 @@ impl Draft {
             Topic::Columns => self.correctable_columns().next().map(|column| column.name.clone()),
             Topic::Column(name) => return self.role_of(name).map_or(Meaning::Nothing, Meaning::Role),
             Topic::Deletion if layout.deletes_done() => return Meaning::Delete,
-            Topic::Deletion => None,
+            Topic::Deletion | Topic::Form(_) => None,
             Topic::Marker if layout.every_row_waits => None,
             Topic::Marker => self.possible_markers().next().map(|column| column.name.clone()),
             Topic::Clock(name) => Some(self.likely_clock(name).to_owned()),
@@ -496,6 +500,13 @@ impl Draft {
             }
             (Topic::Clock(name), Meaning::Name(clock)) => self.set_clock(name, &clock),
             (Topic::Zone, Meaning::Name(zone)) => self.amend(|layout| layout.set_zone(&zone)),
+            (Topic::Form(name), Meaning::Name(form)) => {
+                TextForm::parse(&form).ok_or(format!("give a form such as {}", TextForm::EXAMPLE))?;
+                self.amend(|layout| {
+                    layout.forms.insert(name.clone(), form);
+                    layout.assumed.forms.0.retain(|assumed| assumed != name);
+                });
+            }
             (Topic::AttemptLimit, Meaning::Name(number)) => {
                 let limit =
                     number.parse().ok().filter(|limit| *limit > 0).ok_or("give a number from 1 up")?;

@@ -26,7 +26,7 @@ impl Draft {
                     && self.reading.words.contains(word)
                     && self.shows_state(word, *state)
             }
-            (Topic::Word(_) | Topic::Wordless(_) | Topic::AttemptLimit, _) => false,
+            (Topic::Word(_) | Topic::Wordless(_) | Topic::Form(_) | Topic::AttemptLimit, _) => false,
             (Topic::Marker, _) => layout.every_row_waits,
             (Topic::Deletion, _) => layout.deletes_done(),
             (Topic::Clock(name), _) => !self.decides_when_due(name) || self.is_clock_hinted(name),

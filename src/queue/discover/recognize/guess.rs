@@ -61,6 +61,7 @@ pub(super) fn read(shape: &Shape, sample: &Sample, stored: &Layout) -> Reading {
 fn read_as(shape: &Shape, sample: &Sample, stored: &Layout, with_status: bool) -> Reading {
     let layout = Layout {
         forms: stored.forms.clone(),
+        assumed: stored.assumed.clone(),
         attempts_from: stored.attempts_from,
         // The number of the next attempt rises only with a failure.
         attempts_count: stored.attempts_from.map(|_| AttemptsCount::Failures),

@@ -27,11 +27,13 @@ impl Memory {
         }
         let mut due_columns = layout.all(Role::RunAt).to_vec();
         due_columns.retain(|name| layout.column(Role::CreatedAt) != Some(name.as_str()));
+        let mut forms = layout.forms.clone();
+        forms.retain(|name, _| !layout.assumed.forms.0.contains(name));
         Self {
             words,
             due_columns,
             lease_end: layout.column(Role::LockedUntil).map(str::to_owned),
-            forms: layout.forms.clone(),
+            forms,
             attempts_from: layout.attempts_from,
             do_unlocked_rows_wait: false,
         }

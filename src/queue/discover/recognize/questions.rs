@@ -134,6 +134,7 @@ impl Draft {
                     topics.extend(self.may_have_other_word().then_some(Topic::Wordless(state)))
                 }
                 Unknown::Zone => topics.push(Topic::Zone),
+                Unknown::Form(role) => topics.extend(layout.assumed_form(role).cloned().map(Topic::Form)),
                 Unknown::AttemptLimit => topics.push(Topic::AttemptLimit),
             }
         }
@@ -177,6 +178,14 @@ impl Draft {
         }
         if layout.is_zone_assumed() {
             lines.push(line("assumed", "the zone of the times without one", WHY, Some(Topic::Zone)));
+        }
+        for name in layout.assumed.forms.0.iter().filter(|name| layout.uses(name)) {
+            lines.push(line(
+                "assumed",
+                &format!("the form of the times in {name}"),
+                WHY,
+                Some(Topic::Form(name.clone())),
+            ));
         }
         if layout.is_limit_assumed() {
             lines.push(line("attempts", "no column has their limit", "", Some(Topic::AttemptLimit)));

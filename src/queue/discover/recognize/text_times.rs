@@ -24,7 +24,9 @@ pub(in crate::queue) async fn find_forms(
     let mut texts: Vec<&Column> = Vec::new();
     for column in shape.columns.iter().filter(|column| column.kind == Kind::Text) {
         let may_be_time = has_time_role(column) || layout.is_guessed && is_named_like_a_time(column);
-        if may_be_time && !layout.forms.contains_key(&column.name) && texts.len() < MOST_COLUMNS {
+        let is_known =
+            layout.forms.contains_key(&column.name) && !layout.assumed.forms.0.contains(&column.name);
+        if may_be_time && !is_known && texts.len() < MOST_COLUMNS {
             texts.push(column);
         }
     }
@@ -37,16 +39,21 @@ pub(in crate::queue) async fn find_forms(
         }
         forms => forms?,
     };
-    // One program writes them all.
-    let of_others =
-        forms.values().flatten().next().map(TextForm::pattern).or(layout.forms.values().next().cloned());
+    let mut empty = Vec::new();
     for column in texts {
-        let form = match forms.get(&column.name) {
-            Some(own) => own.as_ref().map(TextForm::pattern),
-            None => of_others.clone(),
-        };
-        layout.forms.extend(form.map(|form| (column.name.clone(), form)));
+        layout.assumed.forms.0.retain(|name| *name != column.name);
+        layout.forms.remove(&column.name);
+        match forms.get(&column.name) {
+            Some(own) => layout.forms.extend(own.as_ref().map(|own| (column.name.clone(), own.pattern()))),
+            None => empty.push(column.name.clone()),
+        }
     }
+    // Where all other columns agree, one program writes them all.
+    let Some(of_others) = layout.forms.values().next().cloned() else { return Ok(()) };
+    if layout.forms.values().any(|form| *form != of_others) {
+        layout.assumed.forms.0.extend(empty.clone());
+    }
+    layout.forms.extend(empty.into_iter().map(|name| (name, of_others.clone())));
     Ok(())
 }
 

@@ -18,6 +18,8 @@ pub(super) enum Topic {
     Clock(String),
     /// The zone of all times without one.
     Zone,
+    /// The form of the times in an empty text column.
+    Form(String),
     AttemptLimit,
     /// How the application holds a job while it runs.
     Hold,
