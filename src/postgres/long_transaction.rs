@@ -42,7 +42,7 @@ impl Session {
     pub(crate) fn abandon_transaction(&self) {
         if self.prepared.open.lock().take().is_some() {
             // The first poll sends it.
-            let _ = self.client.batch_execute("rollback").now_or_never();
+            let _ = self.client.batch_execute(&self.with_comment("rollback")).now_or_never();
         }
     }
 }

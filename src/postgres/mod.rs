@@ -22,6 +22,7 @@ mod privacy;
 mod probe;
 mod query;
 mod resting;
+mod served_tables;
 mod session;
 mod session_settings;
 mod slots;
@@ -59,8 +60,9 @@ pub(crate) use privacy::{Privacy, on_plain_text};
 #[doc(hidden)]
 pub use probe::{WakeUpTest, test_wake_up};
 pub(crate) use resting::read_waiting_wake_ups;
-pub(crate) use session::{DEADLINE, Param};
 #[doc(hidden)]
+pub(crate) use served_tables::word_for_table;
+pub(crate) use session::{DEADLINE, Param};
 pub use session::{Purpose, Session};
 pub(crate) use slots::Slots;
 pub(crate) use tick::end_on_tick;

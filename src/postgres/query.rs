@@ -162,7 +162,9 @@ impl Session {
         plan: Option<&Statement>,
         params: &[Param<'_>],
     ) -> Result<Vec<Row>, tokio_postgres::Error> {
-        let Some(plan) = plan else { return self.client.query_typed(sql, params).await };
+        let Some(plan) = plan else {
+            return self.client.query_typed(&self.with_comment(sql), params).await;
+        };
         let values: Vec<&(dyn ToSql + Sync)> = params.iter().map(|(value, _)| *value).collect();
         self.client.query(plan, &values).await
     }

@@ -64,6 +64,8 @@ pub struct Session {
     pub(super) plans: Option<Mutex<BTreeMap<String, Statement>>>,
     pub(super) doubts: Box<Doubts>,
     pub(super) index_paths: Box<IndexPaths>,
+    /// Stands before its statements. Empty except for a worker.
+    pub(super) comment: Mutex<String>,
 }
 
 impl Session {
@@ -101,6 +103,7 @@ impl Session {
             plans: None,
             doubts: Box::default(),
             index_paths: Box::default(),
+            comment: Mutex::default(),
         }
     }
 
@@ -272,7 +275,7 @@ impl Session {
     }
 
     pub async fn batch(&self, sql: &str, deadline: Duration) -> Result<(), Error> {
-        let done = timeout(deadline, self.client.batch_execute(sql)).await;
+        let done = timeout(deadline, self.client.batch_execute(&self.with_comment(sql))).await;
         done.map_err(|_| Error::Deadline(deadline))?.map_err(|e| self.reason(e))
     }
 

@@ -131,12 +131,13 @@ impl Session {
                 None => Ok(()),
             }
         };
+        let commit = self.with_comment("commit");
         let (begun, checked, rows, ended) = tokio::join!(
             biased;
             self.client.batch_execute(&begin),
             check,
             self.send(sql, plan, params),
-            self.client.batch_execute("commit")
+            self.client.batch_execute(&commit)
         );
         begun?;
         checked?;

@@ -261,7 +261,7 @@ async fn undo(setup: &Setup, queue: &Queue, lost: &LostClaim) -> u64 {
     let mut pause = FIRST_PAUSE;
     while lost.sent.elapsed() < lost.request.lease {
         if session.is_none() {
-            session = super::connect(setup).await.ok();
+            session = super::connect(setup, &[]).await.ok();
         }
         if let Some(live) = &session {
             match queue.undo_claim(live, lost).await {

@@ -68,7 +68,7 @@ use opening::{Opened, announce, open};
 
 use crate::config;
 use crate::model::{Event, Listen, Note, Sink, WorkReview};
-use crate::postgres::{Conninfo, Error, ListenConfig, Listener, Purpose, Session};
+use crate::postgres::{Conninfo, Error, ListenConfig, Listener, Purpose, Session, word_for_table};
 use crate::queue::profile::{MAX_EXPIRIES, Profile};
 use crate::queue::{self, Queue, QueueError};
 use crate::text::{clean, count};
@@ -185,8 +185,15 @@ impl Stop {
     }
 }
 
-async fn connect(setup: &Setup) -> Result<Session, Error> {
+/// The words for the comment that names a worker's tables.
+fn table_words(queues: &[Queue]) -> Vec<String> {
+    queues.iter().map(|queue| word_for_table(&queue.profile().schema, &queue.profile().table)).collect()
+}
+
+/// `tables` are [`table_words`].
+async fn connect(setup: &Setup, tables: &[String]) -> Result<Session, Error> {
     let session = Session::connect(&setup.conninfo, Purpose::Work).await?;
+    session.name_served_tables(tables);
     let max_expiries = setup.settings.max_expiries.to_string();
     let settings = [(MAX_EXPIRIES, max_expiries.as_str())];
     try_join!(session.add_application_name(&setup.name), session.set(&settings))?;
@@ -249,7 +256,7 @@ pub(crate) async fn review(
     scope: Scope<'_>,
     handler: &impl Handler,
 ) -> Result<Vec<WorkReview>, WorkerError> {
-    let session = connect(setup).await?;
+    let session = connect(setup, &[]).await?;
 
     let mut opened = Box::pin(open(&session, setup, scope, handler, &|_: Event| {})).await?;
     for queue in &opened.queues {
@@ -294,7 +301,7 @@ async fn run_any(
 ) -> Result<Summary, WorkerError> {
     let mut stopped = stop.clone();
     let session = tokio::select! {
-        session = connect(&setup) => session?,
+        session = connect(&setup, &[]) => session?,
         _ = stopped.wait_for(|stop| *stop) => {
             sink.emit(Event::Worker(crate::model::WorkerEvent::Stopped { given_back: 0, trouble: None }));
             return Ok(Summary::default());
@@ -303,6 +310,7 @@ async fn run_any(
     let changes = catalog_check::CatalogCheck::before_opening(&session).await;
     let Opened { queues, reviews } =
         Box::pin(open(&session, &setup, scope, handler.as_ref(), sink.as_ref())).await?;
+    session.name_served_tables(&table_words(&queues));
     let text = describe_work(&setup, &session, &queues, handler.types()).await;
     sink.emit(Event::Note(Note { warn: false, text }));
     // A dashboard shares its listener, and has shown these in its dialog.

@@ -121,7 +121,7 @@ async fn fetch_once(
 }
 
 async fn connect(setup: &Setup) -> Result<Session, Error> {
-    let session = super::connect(setup).await?;
+    let session = super::connect(setup, &[]).await?;
     session.set(TIMEOUT).await?;
     Ok(session)
 }

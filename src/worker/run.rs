@@ -111,7 +111,7 @@ impl Run {
             served
         };
         Self {
-            sessions: Sessions::new(&setup, session),
+            sessions: Sessions::new(&setup, session, super::table_words(&queues)),
             setup,
             handler,
             sink,

@@ -32,6 +32,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(super) struct Sessions {
     pub slots: Vec<SessionSlot>,
+    tables: Vec<String>,
     pub answers: Answers,
     pub backoff: Backoff,
     /// Times in which a slot had no session.
@@ -43,7 +44,7 @@ pub(super) struct Sessions {
 
 impl Sessions {
     /// Creates the slots, and puts `first` into one of them.
-    pub(super) fn new(setup: &Setup, first: Session) -> Self {
+    pub(super) fn new(setup: &Setup, first: Session, tables: Vec<String>) -> Self {
         let slot = |slot| SessionSlot { id: SessionId { slot, serial: 0 }, ..SessionSlot::default() };
         let mut sessions = Self {
             slots: (0..setup.settings.sessions.max(1)).map(slot).collect(),
@@ -51,7 +52,8 @@ impl Sessions {
             backoff: Backoff::default(),
             outages: Outages::default(),
             for_payloads: None,
-            for_row_locks: Connections::new(setup),
+            for_row_locks: Connections::new(setup, tables.clone()),
+            tables,
         };
         sessions.connected(0, first);
         sessions
@@ -102,7 +104,8 @@ impl Sessions {
             }
             slot.connecting = true;
             let (setup, id) = (setup.clone(), slot.id);
-            self.answers.add(id, async move { Outcome::Connected(super::connect(&setup).await) });
+            let tables = self.tables.clone();
+            self.answers.add(id, async move { Outcome::Connected(super::connect(&setup, &tables).await) });
         }
     }
 

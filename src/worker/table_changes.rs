@@ -73,7 +73,7 @@ impl Run {
         let keeps_order = self.served[at].queue.keeps_order();
         let concurrency = if keeps_order { Concurrency::Nowhere } else { Concurrency::Everywhere };
         async move {
-            let session = connect(&setup).await?;
+            let session = connect(&setup, &[]).await?;
             let scope = Scope { names: &names, is_trial, concurrency, ..Scope::default() };
             Ok(open(&session, &setup, scope, handler.as_ref(), &|_: Event| {}).await?.queues.pop())
         }

@@ -4,7 +4,7 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use crate::model::{LibraryWorker, WorkerSessions};
-use crate::postgres::{Error, Param, Session, clean_column, column, raw_text};
+use crate::postgres::{Error, Param, Session, clean_column, column, raw_text, word_for_table};
 use crate::queue::Queue;
 use crate::queue::statement::fill;
 use crate::queue::statement::parameters::LIMIT;
@@ -60,12 +60,14 @@ impl Queue {
         }
         let channels: Vec<&str> = self.channels().collect();
         let claims = Vec::from_iter(&self.claim_patterns().rough_likes);
-        let params: [Param<'_>; 5] = [
+        let word = word_for_table(&profile.schema, &profile.table);
+        let params: [Param<'_>; 6] = [
             (&pattern, Type::TEXT),
             (&names, Type::TEXT_ARRAY),
             (&channels, Type::TEXT_ARRAY),
             (&MAX_PIDS, Type::INT4),
             (&claims, Type::TEXT_ARRAY),
+            (&word, Type::TEXT),
         ];
         let sql = fill!("sql/worker_sessions.sql", query = raw_text("query", 2048));
         let row = session.query_one(&sql, &params).await?;

@@ -14,6 +14,7 @@ use crate::worker::{Setup, connect};
 
 pub(in crate::worker) struct Connections {
     setup: Setup,
+    tables: Vec<String>,
     idle: Mutex<Vec<Arc<Session>>>,
     in_use: AtomicUsize,
 }
@@ -42,9 +43,9 @@ impl From<Claim> for Taken {
 }
 
 impl Connections {
-    pub(in crate::worker) fn new(setup: &Setup) -> Arc<Self> {
+    pub(in crate::worker) fn new(setup: &Setup, tables: Vec<String>) -> Arc<Self> {
         let setup = Setup { profiles: Vec::new(), ..setup.clone() };
-        Arc::new(Self { setup, idle: Mutex::default(), in_use: AtomicUsize::new(0) })
+        Arc::new(Self { setup, tables, idle: Mutex::default(), in_use: AtomicUsize::new(0) })
     }
 
     /// Locks one job. It starts at once, because only a running job's transaction is kept alive.
@@ -88,7 +89,7 @@ impl Connections {
         let session = match self.take_idle() {
             Some(session) => session,
             None => {
-                let session = Box::pin(connect(&self.setup)).await?;
+                let session = Box::pin(connect(&self.setup, &self.tables)).await?;
                 session.allow_long_transactions(self.setup.settings.lease).await?;
                 Arc::new(session)
             }

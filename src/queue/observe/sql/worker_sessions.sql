@@ -1,5 +1,5 @@
 -- $1 the profile's pattern for a worker's statement, or null. $2 names of the table and its schema, $3 channels, $4 limit of pids,
--- $5 LIKE patterns of claims.
+-- $5 LIKE patterns of claims, $6 the table's word in the comment of pgwake's workers. Older ones have no comment.
 -- A statement is compared as escaped bytes, because its encoding may be another one.
 with sessions as (
   select pid, query_start, backend_start, wait_event_type, wait_event, usesysid, application_name, names_queue,
@@ -19,6 +19,7 @@ with sessions as (
        lateral (select query ~ '^(\s|--[^\n]*\n|/\*[^*]*\*/)*(select|with)\s' and query ~ '\m(count|min|max|avg|sum)\s*\('
                        and query !~ '\m(update|delete|insert)\M|advisory') c(only_counts),
        lateral (select exists (select from unnest($2::text[]) n where strpos(query, lower(n)) > 0)) q(names_queue)
+  where query !~ '^/\* pgwake works on: ' or strpos(split_part(query, '*/', 1), ' ' || $6::text || ' ') > 0
 )
 select count(*) filter (where works or listens) as workers,
        count(*) filter (where listens) as listeners,
