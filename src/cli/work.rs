@@ -60,7 +60,8 @@ pub struct WorkArgs {
     /// How long a lease lasts, 1s to 24h. It's renewed after a third of that [default: 2m].
     #[arg(long, value_name = "TIME")]
     pub lease: Option<String>,
-    /// Scan for due jobs after this long without a wake-up, 1s to 1h [default: 30s].
+    /// Scan for due jobs after this long without a wake-up, 1s to 1h [default: 30s; on your own table 1s, until
+    /// one is heard].
     #[arg(long, value_name = "TIME")]
     pub fallback: Option<String>,
     /// Wait this long after a wake-up, so that one scan serves several of them, 100ms to 300ms [default: 200ms].
@@ -269,6 +270,7 @@ impl Worker {
         let scope = worker::Scope {
             names: &self.queues,
             concurrency: self.concurrency,
+            polls: !self.handler.handling.is_fallback_set,
             ..worker::Scope::default()
         };
         let mut backoff = Backoff::default();

@@ -81,6 +81,7 @@ impl Settings {
                     "concurrency" => {
                         !self.handling.is_concurrency_set && self.worker.concurrency == usual.concurrency
                     }
+                    "fallback" => !self.handling.is_fallback_set && self.worker.fallback == usual.fallback,
                     _ => false,
                 };
                 let mark = if is_left_out { "# " } else { "" };

@@ -197,6 +197,8 @@ pub struct Handling {
     pub queues: Vec<String>,
     /// Whether `concurrency` was set, even to its default value.
     pub is_concurrency_set: bool,
+    /// The same for `fallback`.
+    pub is_fallback_set: bool,
 }
 
 impl Handling {

@@ -172,7 +172,18 @@ pub(super) const SETTINGS: &[Setting] = &[
     },
     row!("worker", "sessions", "Database sessions for work. One is enough for all but the fastest queues.", worker.sessions, |v| whole(v, 1, 16).map(|n| usize::try_from(n).unwrap_or(1)), show),
     row!("worker", "lease", "Length of a lease, 1s to 24h. It's renewed after a third of that.", worker.lease, |v| time(v, "1s", "24h"), show_time),
-    row!("worker", "fallback", "Look for jobs after this long without a wake-up, 1s to 1h.", worker.fallback, |v| time(v, "1s", "1h"), show_time),
+    Setting {
+        section: "worker",
+        key: "fallback",
+        help: "Look for jobs after this long without a wake-up, 1s to 1h.\n\
+               # Until it's set, your own table is looked at every second, as long as no wake-up was heard.",
+        set: |s, value| {
+            s.worker.fallback = time(value, "1s", "1h")?;
+            s.handling.is_fallback_set = true;
+            Ok(())
+        },
+        get: |s| show_time(&s.worker.fallback),
+    },
     row!("worker", "debounce", "Wait this long after a wake-up, so that several are answered at once: 100ms to 300ms.", worker.debounce, |v| time(v, "100ms", "300ms"), show_time),
     row!("worker", "eager", "When the queue was idle, start at once after a wake-up.", worker.eager, switch, show),
     row!("worker", "budget", "Check the load of the database after this many jobs, or \"off\".", worker.budget, budget, show_budget),

@@ -11,7 +11,7 @@ use super::served_queue::ServedQueue;
 use super::sessions::{NextDueCheck, Outcome, SentClaim, SessionId};
 use crate::model::{ClaimOutcome, Recovery, ScanReason, Step, Trouble, WorkerEvent};
 use crate::postgres::{Backoff, Error, Session};
-use crate::queue::{self, Claim, ClaimRequest, ClaimedRow, JobFilter, Mark, NextDue};
+use crate::queue::{self, Claim, ClaimRequest, ClaimedRow, Job, JobFilter, Mark, NextDue};
 
 /// A job is claimed ahead only if a handler will probably start it within `AHEAD` and within 1/`AHEAD_OF_LEASE` of its
 /// lease. Otherwise another worker could start it sooner.
@@ -191,6 +191,11 @@ impl Run {
                 return;
             }
         };
+        match &mut served.poll {
+            Some(poll) if claim.jobs.is_empty() => poll.found_nothing(took),
+            Some(poll) => poll.found_jobs(),
+            None => {}
+        }
         let (took, taken) = (claim.took, claim.jobs.len() + claim.gave_up as usize + claim.suspects.len());
         self.suspects.add(sent.queue, std::mem::take(&mut claim.suspects), Instant::now());
         self.sessions.backoff = Backoff::default();
@@ -254,7 +259,8 @@ impl Run {
         }
         *served.stats.counters.found_mut(reason) += n;
         if reason == ScanReason::Fallback {
-            let timed = claim.jobs.iter().filter(|j| j.was_scheduled || j.was_expired).count();
+            let is_timed = |job: &&Job| job.was_scheduled || job.was_expired || !served.expects_wake_ups();
+            let timed = claim.jobs.iter().filter(is_timed).count();
             served.stats.counters.found_timed += timed as i64;
         }
         if let Some(first) = claim.jobs.first() {
@@ -359,7 +365,7 @@ impl Run {
         self.sessions.slots[id.slot].claiming += 1;
         let (from, only_waiting) = served.plan_next_due_check(sent, Instant::now());
         let (queue, which) = (served.queue.clone(), sent.request.which.clone());
-        let check = NextDueCheck { queue: at, got_jobs, only_waiting, claim_took };
+        let check = NextDueCheck { queue: at, got_jobs, only_waiting, claim_took, sent_at: Instant::now() };
         self.sessions.answers.add(id, async move {
             let earliest = queue.next_due(&session, from, &which, only_waiting).await;
             Outcome::NextDueChecked(check, earliest)
@@ -377,6 +383,9 @@ impl Run {
         let now = Instant::now();
         let served = &mut self.served[check.queue];
         served.checking_next_due = false;
+        if let Some(poll) = &mut served.poll {
+            poll.found_nothing(now - check.sent_at);
+        }
         let (outcome, ended) = match earliest {
             Ok(_) if served.must_claim_again(now) => (ClaimOutcome::Empty, None),
             // More jobs have become due since the claim. The next scan takes them together.

@@ -33,6 +33,7 @@ mod listening;
 mod lookbacks;
 mod opening;
 mod payload;
+mod poll;
 mod process_group;
 mod prune;
 mod reconnects;
@@ -341,6 +342,7 @@ async fn run_any(
     run.trial = scope.is_trial.then(trial::Trial::default);
     run.changes = changes;
     for served in &mut run.served {
+        served.poll = (scope.polls && served.queue.profile().is_hand_written()).then(poll::Poll::default);
         let skipped = scope.skipped.iter().filter(|job| job.queue == served.queue.name());
         served.skipped = skipped.map(|job| job.id.clone()).collect();
         let left_out = scope.left_out.iter().filter(|left| left.queue == served.queue.name());

@@ -22,6 +22,8 @@ pub(crate) struct Scope<'a> {
     /// Where it reports if the database has no table for that.
     pub local: Option<&'a LocalReports>,
     pub concurrency: Concurrency,
+    /// Whether it looks at a hand-written table every second, until it has heard a wake-up.
+    pub polls: bool,
     /// Jobs that it leaves alone.
     pub skipped: &'a [UnrecordedFailure],
     pub left_out: &'a [LeftOut],

@@ -341,6 +341,7 @@ impl Run {
         sooner(self.listening.first_scan_by());
         for served in &self.served {
             sooner(served.debounce.due());
+            sooner(served.next_poll());
             sooner(served.next_scan().map(|(at, _)| at));
         }
         if self.budget.is_waiting() && self.served.iter().any(|s| s.scan.is_some()) {

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use super::debounce::Debounce;
 use super::lookbacks::Lookbacks;
+use super::poll::Poll;
 use super::sessions::SentClaim;
 use super::stats::Stats;
 use super::steps::Moments;
@@ -49,6 +50,8 @@ pub(super) struct ServedQueue {
     pub moments: Moments,
     pub scan: Option<Scan>,
     pub debounce: Debounce,
+    /// Takes the place of the fallback scan until a wake-up is heard.
+    pub poll: Option<Poll>,
     /// When the next scan begins without a wake-up, and why.
     timed_scan: Option<(Instant, ScanReason)>,
     /// The last scan stopped while jobs may have been due.
@@ -102,6 +105,7 @@ impl ServedQueue {
             moments: Moments::default(),
             scan: None,
             debounce,
+            poll: None,
             timed_scan: None,
             unfinished: false,
             claims: Vec::new(),
@@ -149,6 +153,9 @@ impl ServedQueue {
         }
         self.timed_scan = None;
         self.unfinished = false;
+        if let Some(poll) = &mut self.poll {
+            poll.next_at = None;
+        }
         // Look for late commits only if some due times are unknown, or if looking is cheap.
         let is_worth_it = std::mem::take(&mut self.is_due_unknown) || !self.lookbacks.is_head_slow();
         self.lookbacks.request(now, is_worth_it);
@@ -302,10 +309,20 @@ impl ServedQueue {
             }
             _ => self.is_due_unknown = true,
         }
+        self.poll = None;
         self.debounce.wake_up(now, fastrand::f64());
         if let Some(scan) = &mut self.scan {
             scan.reason = stronger(scan.reason, ScanReason::Notify);
         }
+    }
+
+    pub(super) fn next_poll(&self) -> Option<Instant> {
+        self.poll?.next_at
+    }
+
+    /// Whether a wake-up should announce each new job.
+    pub(super) fn expects_wake_ups(&self) -> bool {
+        self.poll.is_none() && self.queue.channel().is_some()
     }
 
     /// When to scan if no wake-up arrives, and why. Jobs that become due in quick succession share one scan.
@@ -317,6 +334,9 @@ impl ServedQueue {
     pub(super) fn end_scan(&mut self, pause: Option<Duration>) -> Option<Scan> {
         let timed = pause.map(|pause| (Instant::now() + pause, ScanReason::Fallback));
         let ended = self.scan.take();
+        if let Some(poll) = &mut self.poll {
+            poll.pause(Instant::now());
+        }
         let lookback = self.lookbacks.next_at().zip(ended.map(|scan| scan.reason));
         // Another scan may have been requested since this one began.
         let requested = self.timed_scan.take();

@@ -254,6 +254,7 @@ pub(super) struct NextDueCheck {
     /// The query ignores lease expiries.
     pub only_waiting: bool,
     pub claim_took: Duration,
+    pub sent_at: Instant,
 }
 
 #[cfg(test)]

@@ -72,6 +72,9 @@ impl Run {
         self.history.check_soon();
         self.listening.fallback_at = now + fallback_pause(self.setup.settings.fallback, fastrand::f64());
         for served in &mut self.served {
+            if reason == ScanReason::Fallback && served.next_poll().is_some() {
+                continue;
+            }
             served.note_scan_start(reason, now);
             served.begin_thorough_scan(reason, now);
         }
@@ -118,6 +121,10 @@ impl Run {
             }
         }
         for served in &mut self.served {
+            if served.next_poll().is_some_and(|at| at <= now) {
+                served.note_scan_start(ScanReason::Fallback, now);
+                served.begin_thorough_scan(ScanReason::Fallback, now);
+            }
             if let Some((_, reason)) = served.next_scan().filter(|(at, _)| *at <= now) {
                 // A timed scan with any other reason only follows up on an earlier scan.
                 if reason == ScanReason::Fallback {

@@ -413,6 +413,7 @@ impl EmbeddedWorker {
                 local: Some(&reports),
                 skipped: &skipped,
                 left_out: &left_out,
+                polls: !handler.handling.is_fallback_set,
                 concurrency,
             };
             let ended = worker::run_on(setup, scope, handler, listener, sink.clone(), stopped).await;

@@ -295,7 +295,9 @@ fn reports_idle_listener(facts: Facts<'_>, is_silent: bool) -> bool {
     let are_idle = facts.is_idle()
         && facts.oldest() >= PICK_UP_S
         && facts.sample.live_reports().any(|w| sleeps(facts, w));
-    let listens = facts.sample.live_reports().any(|worker| !worker.uses_sql());
+    // On a hand-written table, a worker polls until it has heard a wake-up.
+    let polls = |worker: &WorkerRow| facts.sample.ways.is_hand_written && worker.counters.wakeups == 0;
+    let listens = facts.sample.live_reports().any(|worker| !worker.uses_sql() && !polls(worker));
     listens && may_claim(facts) && (is_unannounced || are_idle)
 }
 

@@ -58,6 +58,8 @@ struct Fold {
 
 #[derive(Clone, Debug, Default)]
 pub struct Log {
+    /// Until then, a worker that finds jobs by its timer does what it should.
+    has_heard_wake_up: bool,
     lines: VecDeque<Line>,
     next: u64,
     /// When an action of this dashboard last made progress (monotonic).
@@ -196,8 +198,10 @@ impl Log {
     pub fn record(&mut self, event: &Event, now: Now) {
         match event {
             Event::Action(action) => return self.record_action(action, now),
+            Event::Wake(_) => self.has_heard_wake_up = true,
             Event::Worker(WorkerEvent::Drained { queue, reason, jobs }) if *jobs > 0 => {
-                let tone = if *reason == ScanReason::Fallback { Tone::Warn } else { Tone::Good };
+                let has_missed = *reason == ScanReason::Fallback && self.has_heard_wake_up;
+                let tone = if has_missed { Tone::Warn } else { Tone::Good };
                 let key = format!("drained {queue} {}", reason.word());
                 return self
                     .fold(now, tone, key, *jobs, |scans, sum| found_text(queue, *reason, sum, scans));
