@@ -36,17 +36,7 @@ pub(super) fn choose(options: &Options) -> Result<Vec<Profile>, Failure> {
     set_rescue_times(&mut found, limits)?;
     set_zones(&mut found, limits)?;
     if let Some(queue) = &connect.queue {
-        for profile in &mut found {
-            if profile.library.as_ref().is_some_and(|l| l.job.queue.is_some()) {
-                profile.only_queue = Some(queue.clone());
-            } else if !profile.optional && profile.name != *queue && profile.usual_name() != queue {
-                return Err(Failure::usage(format!(
-                    "--queue: the table of profile {} doesn't hold several queues",
-                    profile.name
-                )));
-            }
-        }
-        found.retain(|p| p.only_queue.is_some() || p.name == *queue || p.usual_name() == queue);
+        keep_queue(&mut found, queue)?;
     }
     for (i, profile) in found.iter().enumerate() {
         if found[..i].iter().any(|p| p.name == profile.name) {
@@ -54,6 +44,23 @@ pub(super) fn choose(options: &Options) -> Result<Vec<Profile>, Failure> {
         }
     }
     Ok(found)
+}
+
+/// Applies `--queue`. A profile that has that name only as its table's stays for [`Profile::is_chosen_by_table`].
+fn keep_queue(profiles: &mut Vec<Profile>, queue: &str) -> Outcome {
+    let is_named = |profile: &Profile| profile.name == queue || profile.usual_name() == queue;
+    for profile in profiles.iter_mut() {
+        if profile.has_named_queues() || !is_named(profile) && profile.table == queue {
+            profile.only_queue = Some(queue.to_owned());
+        } else if !profile.optional && !is_named(profile) {
+            return Err(Failure::usage(format!(
+                "--queue: the table of profile {} doesn't hold several queues",
+                profile.name
+            )));
+        }
+    }
+    profiles.retain(|profile| profile.only_queue.is_some() || is_named(profile));
+    Ok(())
 }
 
 /// Reads a profile from a file that nobody else can write: its SQL runs with the rights of the connected role.

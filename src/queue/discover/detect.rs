@@ -27,6 +27,7 @@ struct Opened {
     queues: Vec<Queue>,
     skipped: Vec<Skipped>,
     first_error: Option<QueueError>,
+    unlisted: u64,
 }
 
 impl Opened {
@@ -103,10 +104,9 @@ pub(crate) async fn find_within(
     reach: Reach,
 ) -> Result<Found, QueueError> {
     let profiles = &with_found_channels(or_builtin(profiles), before);
-    let listing = Listing::read(session, profiles, &[]).await?;
-    let mut opened = open_listed(session, profiles, &listing, before, &[], reach).await?;
+    let mut opened = open_chosen(session, profiles, before, &[], reach).await?;
     opened.keep(before, opened.queues.is_empty() || chosen_queue(profiles).is_some());
-    let Opened { queues, mut skipped, first_error } = opened;
+    let Opened { queues, mut skipped, first_error, unlisted } = opened;
     if let Some(error) = first_error
         && queues.is_empty()
     {
@@ -116,7 +116,7 @@ pub(crate) async fn find_within(
     let is_provisional =
         skipped.iter().any(is_locked) || queues.iter().any(|queue| queue.missing_figures().is_unchecked());
     skipped.retain(|queue| !is_locked(queue) || !queues.iter().any(|open| queue.is(open)));
-    Ok(Found { queues, skipped, unlisted: listing.unlisted, is_provisional })
+    Ok(Found { queues, skipped, unlisted, is_provisional })
 }
 
 /// Opens only the queues with these names. They're found even beyond the limit of the list.
@@ -126,9 +126,9 @@ pub(crate) async fn open_named(
     names: &[String],
 ) -> Result<Vec<Queue>, QueueError> {
     let profiles = &or_builtin(profiles);
-    let listing = Listing::read(session, profiles, names).await?;
+
     let Opened { queues, first_error, .. } =
-        open_listed(session, profiles, &listing, &[], names, Reach::Read).await?;
+        open_chosen(session, profiles, &[], names, Reach::Read).await?;
     match first_error {
         Some(error) if queues.is_empty() => Err(error),
         _ => Ok(queues),
@@ -177,6 +177,36 @@ fn with_found_channels<'a>(mut profiles: Cow<'a, [Profile]>, before: &[Queue]) -
         }
     }
     profiles
+}
+
+/// Lists and opens the queues. If `--queue` names none, it may name the table of exactly one.
+async fn open_chosen(
+    session: &Session,
+    profiles: &[Profile],
+    before: &[Queue],
+    only: &[String],
+    reach: Reach,
+) -> Result<Opened, QueueError> {
+    let open = async |profiles: &[Profile]| -> Result<Opened, QueueError> {
+        let listing = Listing::read(session, profiles, only).await?;
+        let opened = Box::pin(open_listed(session, profiles, &listing, before, only, reach)).await?;
+        Ok(Opened { unlisted: listing.unlisted, ..opened })
+    };
+    let Some(table) = profiles.iter().find(|it| it.is_chosen_by_table()).map(|it| &it.table) else {
+        return open(profiles).await;
+    };
+    let (mut by_table, by_name): (Vec<_>, Vec<_>) =
+        profiles.iter().cloned().partition(Profile::is_chosen_by_table);
+    let named = if by_name.is_empty() { Opened::default() } else { open(&by_name).await? };
+    if !named.queues.is_empty() || named.first_error.is_some() {
+        return Ok(named);
+    }
+    for profile in &mut by_table {
+        profile.only_queue = None;
+    }
+    let mut found = open(&by_table).await?;
+    found.queues.retain(|queue| queue.profile().table == *table);
+    Ok(if found.queues.len() + found.skipped.len() == 1 { found } else { named })
 }
 
 /// Opens the listed queues, or `only` those with these names.

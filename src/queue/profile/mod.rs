@@ -189,6 +189,16 @@ impl Profile {
             .all(|state| !layout.words(*state).is_empty() || layout.usual_words.contains(state))
     }
 
+    /// Whether its rows say which of several queues they belong to.
+    pub(crate) fn has_named_queues(&self) -> bool {
+        self.library.as_ref().is_some_and(|library| library.job.queue.is_some())
+    }
+
+    /// Whether `--queue` names its table. It's opened only if no queue has that name, and no other queue has such a table.
+    pub(crate) fn is_chosen_by_table(&self) -> bool {
+        self.only_queue.as_ref() == Some(&self.table) && !self.has_named_queues()
+    }
+
     /// Whether it describes a table that any application may have, such as `jobs`.
     pub(crate) fn is_generic(&self) -> bool {
         self.layout.as_ref().is_some_and(|layout| layout.channel_is_default)
