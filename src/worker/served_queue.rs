@@ -138,6 +138,9 @@ impl ServedQueue {
     /// A fallback scan counts as a notify scan if a wake-up is pending, because that wake-up announced the jobs.
     /// If it resumes a postponed scan, it has that scan's reason.
     pub(super) fn begin_scan(&mut self, reason: ScanReason, now: Instant) {
+        if let Some(poll) = &mut self.poll {
+            poll.next_at = None;
+        }
         let woken = self.debounce.scanned(now);
         let postponed = self.timed_scan.filter(|_| self.unfinished).map(|(_, reason)| reason);
         let reason = match (reason, woken) {
@@ -153,9 +156,6 @@ impl ServedQueue {
         }
         self.timed_scan = None;
         self.unfinished = false;
-        if let Some(poll) = &mut self.poll {
-            poll.next_at = None;
-        }
         // Look for late commits only if some due times are unknown, or if looking is cheap.
         let is_worth_it = std::mem::take(&mut self.is_due_unknown) || !self.lookbacks.is_head_slow();
         self.lookbacks.request(now, is_worth_it);
