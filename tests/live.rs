@@ -19,6 +19,7 @@ mod holds;
 mod keys;
 mod levels;
 mod queue;
+mod shifts;
 mod suite;
 mod tables;
 mod worker;

@@ -51,6 +51,7 @@ mod profiles;
 mod promises;
 mod sampler;
 mod schema;
+mod shifts;
 mod sizes;
 mod suite;
 mod traps;

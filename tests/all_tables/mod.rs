@@ -1,6 +1,7 @@
 //! The suite on the tables that `cargo test` leaves out, and the claims of every library.
 
 mod claims;
+mod shifts;
 
 use pgwake::queue::profile::BUILTIN;
 

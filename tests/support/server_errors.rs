@@ -17,7 +17,12 @@ pub struct NoServerErrors {
 
 impl NoServerErrors {
     pub fn of(db: &Db) -> Self {
-        Self { log: super::server().folder().join("log"), database: db.name.clone() }
+        Self::on(super::server(), db)
+    }
+
+    /// For a server of the test's own, with the [`PREFIX`].
+    pub fn on(server: &pgwake::demo::Server, db: &Db) -> Self {
+        Self { log: server.folder().join("log"), database: db.name.clone() }
     }
 
     /// The errors so far.
