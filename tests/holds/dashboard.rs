@@ -144,3 +144,58 @@ async fn no_numbered_state_means_ready_by_default() {
     screen.wait_for("Enter does nothing here");
     assert!(!scene.file("profiles").exists());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_paste_of_two_lines_is_refused_with_or_without_brackets() {
+    let scene = Scene::with_rows(4).await;
+    let mut screen = press_w(&scene, &["--table", "outbox"]);
+    screen.wait_for("run one job");
+    for paste in ["\x1b[200~cd /\nexit 1\x1b[201~", "cd /\rexit 1\r", "cd /\nexit 1\n"] {
+        screen.press(paste);
+        let refused = screen.wait_for("with &&");
+        assert!(!refused.contains("cd /") && !refused.contains("exit 1"), "{refused}");
+        answer(&mut screen, &[("Command", "\r"), ("Type the command", "")]);
+    }
+    assert_eq!(scene.unsent().await, "1 2 3 4");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn choices_stay_with_their_queue() {
+    let scene = Scene::with_rows(4).await;
+    scene
+        .sql(
+            "alter table outbox add event_type text default 'promo'; update outbox set event_type = 'order' where id = 4;
+             create table outbox_b (like outbox including all); insert into outbox_b select * from outbox",
+        )
+        .await;
+    let mut screen = press_w(&scene, &["--table", "outbox", "--table", "outbox_b"]);
+    answer(
+        &mut screen,
+        &[
+            ("one at a time", &format!("{UP}{UP}{UP} {UP}{RIGHT}true first")),
+            ("2 at a time, so the order isn't kept", "\r"),
+            ("Job 4 of public.outbox is done", "\r"),
+            ("stop draining", "w"),
+            ("worker stopped", "w"),
+        ],
+    );
+    let again = screen.wait_for("true first");
+    assert!(again.contains("[ ] promo 3") && again.contains("2 at a time"), "{again}");
+    screen.close_dialog("true first");
+
+    answer(&mut screen, &[("Reconnects", "p"), ("4 ready", "w")]);
+    let other = screen.wait_for("[x] promo 3");
+    assert!(other.contains("one at a time") && !other.contains("true first"), "{other}");
+    assert!(other.matches("│ ▲ ").count() <= 2, "{other}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn enter_gives_no_limit_of_attempts() {
+    let scene = Scene::with_rows(4).await;
+    scene.sql("alter table outbox add attempts int not null default 0, add failed_at timestamptz").await;
+    let mut screen = press_w(&scene, &["--table", "outbox", "--command", "false"]);
+    answer(&mut screen, &[("run one job", "\r"), ("has failed", "")]);
+    screen.close_dialog("has failed");
+    answer(&mut screen, &[("worker failed", "w"), ("How often does the application try", "\r")]);
+    screen.wait_for("Enter does nothing here");
+}

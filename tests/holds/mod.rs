@@ -3,6 +3,7 @@
 mod backlog;
 mod beside_a_relay;
 mod dashboard;
+mod guest;
 mod holders;
 mod new_profiles;
 mod refusals;

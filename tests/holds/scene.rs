@@ -102,17 +102,7 @@ impl Scene {
             "id=$PGWAKE_JOB_ID; sql() {{ \"$0\" -Xq \"$DB\" -c \"$1\"; }}; echo $id >>ran; {script}"
         );
         let child = Command::new(env!("CARGO_BIN_EXE_pgwake"))
-            .args([
-                "work",
-                "-d",
-                &self.conninfo,
-                "--profile",
-                "profile.toml",
-                "--budget",
-                "off",
-                "--fallback",
-                "1s",
-            ])
+            .args(["work", "-d", &self.conninfo, "--profile", "profile.toml", "--budget", "off"])
             .args(options)
             .args(["--", "sh", "-c", &script, self.psql.to_str().unwrap()])
             .current_dir(&self.folder)

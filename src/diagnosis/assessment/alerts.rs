@@ -473,4 +473,18 @@ mod tests {
         list.extend(vec![(GOOD, 1.0); 17]);
         assert_eq!(run(&list, 3.0, 15.0).len(), 2);
     }
+
+    #[test]
+    fn an_alert_ends_when_its_finding_no_longer_applies_although_a_job_is_scheduled() {
+        let mut missed = calm("jobs");
+        missed.vitals.fallback_share = Reading::exact(Some(1.0), missed.taken_at);
+        missed.counts.scheduled = Reading::exact(1, missed.taken_at);
+        let mut later = missed.clone();
+        later.workers = Reading::unknown(Trouble::TimedOut);
+        later.vitals.fallback_share = Reading::unknown(Trouble::TimedOut);
+        assert!(outlasts("wake-ups-missing", &missed, &later));
+        later.workers = Reading::unknown(Trouble::NotApplicable("none reports".to_owned()));
+        later.ways.always_wakes = false;
+        assert!(!outlasts("wake-ups-missing", &missed, &later));
+    }
 }

@@ -190,4 +190,18 @@ mod tests {
             assert_eq!(level_of(&job_runs_long::FINDING), Level::Ok, "a long job doesn't stop claims");
         }
     }
+
+    #[test]
+    fn the_leader_stays_unless_a_worse_level_or_its_own_cause_appears() {
+        use crate::diagnosis::findings::{old_snapshot, reconnect_slow, table_locked};
+        let first_beside = |leader: &Finding, other: &Finding| {
+            let has_led = Judged { has_led: true, ..Judged::bad("1") };
+            let verdicts = Verdicts::only(&[(leader, has_led), (other, Judged::bad("1"))]);
+            rank(&verdicts, &QueueAlerts::default(), |_| true)[0].0.name
+        };
+        assert_eq!(first_beside(&claim_slow::FINDING, &reconnect_slow::FINDING), "claim-slow");
+        assert_eq!(first_beside(&reconnect_slow::FINDING, &claim_slow::FINDING), "reconnect-slow");
+        assert_eq!(first_beside(&claim_slow::FINDING, &old_snapshot::FINDING), "old-snapshot");
+        assert_eq!(first_beside(&reconnect_slow::FINDING, &table_locked::FINDING), "table-locked");
+    }
 }

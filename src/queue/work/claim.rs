@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, SubsecRound, Utc};
 
 use super::claim_values::ClaimValues;
 use super::whole_rows::{ClaimedRow, RowExcerpt};
@@ -390,9 +390,13 @@ impl Queue {
         claim.took =
             Duration::try_from_secs_f64(of_claim.number_in("took").unwrap_or(0.0)).unwrap_or_default();
         // `None` for infinity and dates outside chrono's range
-        let expires = of_claim
+        let mut expires = of_claim
             .number_in("until")
             .and_then(|s: f64| DateTime::from_timestamp_micros((s * 1e6) as i64));
+        if self.profile().is_hand_written() {
+            // As it was written.
+            expires = expires.map(|end| end.trunc_subsecs(3));
+        }
         let at = JobColumns::of(of_claim);
         for line in lines {
             let (Some(id), Some(token)) = (line.cell(at.id), line.cell(at.token)) else { continue };

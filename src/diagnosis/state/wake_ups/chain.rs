@@ -328,3 +328,38 @@ impl ChainWatch {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A second in which a job arrives with its wake-up.
+    fn second(wait: Wait, listeners: u64) -> Step {
+        let has_moved = wait == Wait::Nobody;
+        Step {
+            seconds: 1.0,
+            has_wake_up: true,
+            has_new_job: Some(true),
+            has_moved,
+            wait,
+            claimed_after_s: None,
+            listeners: Some(listeners),
+        }
+    }
+
+    #[test]
+    fn polling_is_over_within_seconds_once_the_listener_is_back() {
+        let mut watch = ChainWatch::default();
+        for _ in 0..3 {
+            for waited_s in 1..60 {
+                watch.add(second(Wait::Idle(f64::from(waited_s)), 0));
+            }
+            watch.add(second(Wait::Nobody, 0));
+        }
+        assert_eq!(watch.chain().polling.map(|polling| polling.missing), Some(Break::Unanswered));
+        for _ in 0..10 {
+            watch.add(second(Wait::Nobody, 1));
+        }
+        assert!(watch.chain().polling.is_none() && watch.chain().lately_missing.is_none());
+    }
+}

@@ -62,11 +62,8 @@ pub(super) fn compare(table: LayoutSql<'_>, rows: &Rows, at: Transition) -> Vec<
         } else if at.leads_to() == JobState::Ready {
             found.extend(this.keeps_job_from_waiting(column));
         } else {
-            found.extend(
-                this.left_empty(column)
-                    .or_else(|| this.left_set(column))
-                    .or_else(|| this.left_zero(column)),
-            );
+            found.extend(this.left_empty(column));
+            found.extend(this.left_set(column));
         }
     }
     found
@@ -230,26 +227,12 @@ impl Columns<'_> {
         Some(self.differs(harm, format!("leaves {} set", column.name), theirs, fix))
     }
 
-    /// A number whose name doesn't say that it's a flag.
-    fn left_zero(self, column: &Column) -> Option<Difference> {
-        let are_all = |rows: &[Row], value| rows.iter().all(|row| row.get(column) == Some(value));
-        let (theirs, ours) = (self.rows.theirs(JobState::Done), self.rows.ours(self.at));
-        let is_flag =
-            self.at == Transition::Done && column.kind == Kind::Integer && theirs.len() >= SEVERAL;
-        if !is_flag || ours.is_empty() || !are_all(theirs, 1.0) || !are_all(ours, 0.0) {
-            return None;
-        }
-        Some(self.differs(
-            Harm::Likely,
-            format!("leaves {} at 0", column.name),
-            "done jobs have 1".to_owned(),
-            None,
-        ))
-    }
-
     /// The application may go by such a flag, and not by the state.
     fn is_flag_of_success(self, column: &Column) -> bool {
-        self.at == Transition::Done && (column.kind == Kind::Bool || column.is_number_flag())
+        let is_one = |row: &Row| row.get(column) == Some(1.0);
+        let is_number_flag = column.is_number_flag()
+            || column.kind == Kind::Integer && self.rows.theirs(JobState::Done).iter().all(is_one);
+        self.at == Transition::Done && (column.kind == Kind::Bool || is_number_flag)
     }
 
     /// Whether it records something that a worker did, and that no waiting job has.
