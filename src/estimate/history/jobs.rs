@@ -131,11 +131,11 @@ impl History {
             return Some(f64::INFINITY);
         }
         let own_s = oldest_success(of).map(|at| self.ago_s(at));
+        let oldest = self.ends.types.iter().filter_map(oldest_success).min_by(f64::total_cmp);
         if self.ends.is_dense != Some(true) {
-            return own_s;
+            return if record.is_hand_written { oldest.map(|at| self.ago_s(at)) } else { own_s };
         }
         // Few ids are missing. A few old failures may still have outlived all successes of their time.
-        let oldest = self.ends.types.iter().filter_map(oldest_success).min_by(f64::total_cmp);
         Some(oldest.map_or(f64::INFINITY, |at| self.ago_s(at).max(FAILURES_ARE_OLD_S)))
     }
 

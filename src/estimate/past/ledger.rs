@@ -107,6 +107,7 @@ impl Ledger {
                 count(&mut known.successes, EndSums { deaths: Times::default(), ..of.sums });
                 if needs_deaths {
                     count(&mut known.deaths, EndSums { deaths: of.sums.deaths, ..EndSums::default() });
+                    known.deaths.undated += of.by_creation;
                 }
             }
         }
@@ -189,7 +190,14 @@ impl Ledger {
                         add_to(&mut known.deaths.settled, &sums_of(end, at, false), read.now)
                     }
                     Some(_) => {}
-                    None => known.deaths.undated += 1,
+                    None => {
+                        known.deaths.undated += 1;
+                        if let Some(at) =
+                            end.due.filter(|at| read.record.is_hand_written && *at <= read.now)
+                        {
+                            add_to(&mut known.deaths.settled, &sums_of(end, at, false), read.now);
+                        }
+                    }
                 }
             }
         }

@@ -56,6 +56,8 @@ pub(crate) struct TypeSums {
     pub job_type: String,
     pub named_queue: Option<String>,
     /// Of the minute or the hour. `None` for the jobs without a time.
+    /// The deaths without a time of their own, which count from their creation.
+    pub by_creation: u64,
     pub start: Option<i64>,
     pub sums: EndSums,
 }
@@ -199,6 +201,7 @@ fn type_sums(row: &Row) -> Result<TypeSums, Error> {
     };
     let (successes, deaths) = (jobs("successes")?, jobs("deaths")?);
     Ok(TypeSums {
+        by_creation: jobs("by_creation")?,
         key: column::<Option<String>>(row, "key")?.unwrap_or_default(),
         job_type: clean(&text_column(row, "kind")?.unwrap_or_default()),
         named_queue: text_column(row, "queue")?.as_deref().map(clean),

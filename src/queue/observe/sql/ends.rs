@@ -35,6 +35,9 @@ pub(crate) struct Record {
     pub has_failed_jobs: bool,
     /// Whether it has only the last runs of recurring jobs. They show that a type fails, and say nothing about the queue.
     pub only_last_runs: bool,
+    /// Whether it's an application's own table. That deletes the successes of all types alike, and a failure without a time
+    /// counts from its job's creation.
+    pub is_hand_written: bool,
 }
 
 /// One way to read the ends.
@@ -56,6 +59,7 @@ impl LibraryBuilder<'_> {
         let of_lists = Record {
             may_delete: true,
             has_failed_jobs: self.lists_failed_jobs(missing),
+            is_hand_written: self.p.is_hand_written(),
             ..Record::default()
         };
         let mut all = Vec::new();

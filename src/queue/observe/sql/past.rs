@@ -20,11 +20,7 @@ impl LibraryBuilder<'_> {
     pub(in crate::queue) fn ends_in_table(&self, condition: &str) -> String {
         let done = self.is_in_state(JobState::Done);
         let died = format!("{} and not {}", self.is_in_state(JobState::Failed), self.is_given_up());
-        let end = format!(
-            "case when {done} then {} else {} end",
-            self.success_time(),
-            self.ended(JobState::Failed)
-        );
+        let end = format!("case when {done} then {} else {} end", self.success_time(), self.death_time());
         let is_own = match (self.only_queue(), &self.l.job.queue) {
             (Some(queue), Some(of)) => format!(" and ({of})::text = {queue}"),
             _ => String::new(),
@@ -46,7 +42,7 @@ impl LibraryBuilder<'_> {
             let order = self.order_by(source, JobState::Failed, missing);
             let rows = format!("{}{order} limit {LIMIT}", self.rows(source));
             let outcome = format!("case when not {} then false end", self.is_given_up());
-            selects.push(self.select_ends(&outcome, &self.ended(JobState::Failed), &rows));
+            selects.push(self.select_ends(&outcome, &self.death_time(), &rows));
         }
         selects
     }
@@ -69,6 +65,15 @@ impl LibraryBuilder<'_> {
             rows = rows_to_read(MOST_SUMS),
         );
         Statement::numbered(&[LIMIT], &sql)
+    }
+
+    /// In an application's table, a failure without a time counts from its job's creation.
+    fn death_time(&self) -> String {
+        let ended = self.ended(JobState::Failed);
+        match self.l.job.created_at.as_ref().filter(|_| self.p.is_hand_written()) {
+            Some(created) => format!("coalesce({ended}, {})", self.finite(Some(created))),
+            None => ended,
+        }
     }
 
     /// Without its end, a success counts from its start, or else from its due time.
@@ -103,6 +108,10 @@ impl LibraryBuilder<'_> {
             (None, Some(started)) => format!("({started}) is null"),
             (None, None) => "true".to_owned(),
         };
+        let is_due_time = format!(
+            "case when {outcome} then {is_due_time} else ({}) is null end",
+            self.ended(JobState::Failed)
+        );
         fill!(
             "activity/ends_in_table.sql",
             queue = queue,
