@@ -138,6 +138,9 @@ pub struct Cause {
     /// When the last of those failed.
     #[serde(default)]
     pub last_retry: Option<DateTime<Utc>>,
+    /// Unfinished rows in no state. The profile doesn't say whether they're tried again.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub left_behind: u64,
     /// Number of job types.
     pub types: u64,
     /// The job type. If there are several, one example.
@@ -165,7 +168,7 @@ impl Cause {
     }
 
     pub(crate) fn all_jobs(&self) -> u64 {
-        self.jobs + self.retrying
+        self.jobs + self.retrying + self.left_behind
     }
 
     /// When any job last had this error.
@@ -191,6 +194,10 @@ pub struct Causes {
 }
 
 impl Causes {
+    pub(crate) fn left_behind(&self) -> u64 {
+        self.causes.iter().map(|cause| cause.left_behind).sum()
+    }
+
     /// How exact the count of one of these causes is.
     pub(crate) fn quality_of(&self, cause: &Cause) -> Quality {
         Quality::of_group(cause.is_estimate, self.more)

@@ -159,6 +159,7 @@ pub fn some_backlog(second: u64) -> Backlog {
         given_up: Some(false),
         retrying: 0,
         last_retry: None,
+        left_behind: 0,
         cause: clean(text),
         example: Some(format!("{}\n  at render (invoice.rs:41)", text.replace('*', "4711"))),
         example_id: Some("4711".into()),

@@ -212,6 +212,9 @@ fn as_text(backlog: &Backlog, lack: Option<&str>, options: &str) -> String {
     let are_types_cut = backlog.failed.current().is_some_and(|failed| failed.is_cut);
     let retrying: u64 = found.causes.iter().map(|cause| cause.retrying).sum();
     let of = match (found.seen, retrying) {
+        (0, 0) if found.left_behind() > 0 => {
+            format!("{} left behind with an error", counted(found.left_behind(), "row"))
+        }
         (0, 1..) if !found.more => {
             format!("{} to be retried", Quality::of_list(found.is_cut).counted(retrying, "job"))
         }

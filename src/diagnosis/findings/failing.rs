@@ -8,6 +8,7 @@ use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::jobs::failures::Failures;
 use crate::model::constants::STOPPED_AFTER_S;
+
 use crate::text::counted;
 
 finding! {
@@ -48,7 +49,15 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let work = facts.work();
     let do_all_fail = work.queue.last_failure_s.is_some_and(|seconds| seconds < STOPPED_AFTER_S);
-    super::as_cause_if(work.has(Harm::Stopped) && do_all_fail, judged)
+    super::as_cause_if(work.has(Harm::Stopped) && do_all_fail || are_late_jobs_failing(facts), judged)
+}
+
+fn are_late_jobs_failing(facts: Facts<'_>) -> bool {
+    let mut late = facts
+        .ready_types()
+        .filter(|of| facts.wait_of(of) > facts.wait_limit(Some(&of.job_type)))
+        .peekable();
+    late.peek().is_some() && late.all(|of| facts.keeps_failing_in_line(of))
 }
 
 pub(super) fn blame(facts: Facts<'_>, of: &Failures<'_>) -> Judged {

@@ -39,6 +39,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     if !facts.leftover_jobs().is_empty() {
         types.retain(|of| oldest(of) <= facts.oldest() + SAME_AGE_S);
     }
+    // Workers do take these jobs.
+    types.retain(|of| !facts.keeps_failing_in_line(of));
     let Some((first, reason)) = types.iter().find_map(|of| Some((of, why_it_waits(facts, of)?))) else {
         return judge_standstill(facts, &types).pending_until_late(facts);
     };

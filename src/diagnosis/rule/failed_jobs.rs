@@ -9,6 +9,7 @@ use super::since::Since;
 use super::summary::{Spell, Summary};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::{Cause, JobMatch, JobState, Moment, Quality, TypeCount};
+use crate::text::count;
 
 /// Failures that pgwake didn't see count as a past problem from this many jobs with one cause.
 const BURST_JOBS: u64 = 50;
@@ -89,6 +90,13 @@ pub(in crate::diagnosis) fn with_damage(
     if failed.jobs > 0 {
         parts.push(format!("{} failed for good", failed.quality.count(failed.jobs)));
     }
+    let own = causes(facts)
+        .iter()
+        .filter(|cause| row.subject.is_empty() || cause.types == 1 && cause.job_type == row.subject);
+    let left_behind: u64 = own.map(|cause| cause.left_behind).sum();
+    if left_behind > 0 {
+        parts.push(format!("{} left behind", count(left_behind)));
+    }
     if retrying.jobs > 0 {
         parts.push(format!("{} retrying", retrying.quality.count(retrying.jobs)));
     }
@@ -98,7 +106,7 @@ pub(in crate::diagnosis) fn with_damage(
     }
     Summary {
         damage: parts.join(", "),
-        jobs: failed.jobs + retrying.jobs,
+        jobs: failed.jobs + retrying.jobs + left_behind,
         failed_jobs: failed.jobs,
         set: Some(failed.set),
         ..row

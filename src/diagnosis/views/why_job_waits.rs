@@ -357,7 +357,11 @@ pub fn describe_cause(
         0 => String::new(),
         jobs => format!(", {} to be retried", count(jobs)),
     };
-    format!("{types}{since}{last}{retrying}")
+    let left_behind = match cause.left_behind {
+        0 => String::new(),
+        jobs => format!(", {} left behind", count(jobs)),
+    };
+    format!("{types}{since}{last}{retrying}{left_behind}")
 }
 
 /// The history of a job, as names and values. `clock` formats a time.

@@ -1,7 +1,8 @@
 //! Completes the profile of an application's table from the table itself, when its queue is opened.
 
 use super::recognize::{
-    ChannelFinder, ServerTime, Waiting, clocks_of, find_forms, name_state_column, read_words, settle_clocks,
+    ChannelFinder, ServerTime, Waiting, clocks_of, find_forms, name_state_column, out_marks, read_words,
+    settle_clocks,
 };
 use super::work_plan::WorkPlan;
 use super::zone::{AssumedZone, Choice, WatchedColumn, ZoneWatch, zone_setting};
@@ -115,6 +116,7 @@ async fn complete_layout(
     let watches = matches!(session.purpose(), Purpose::Stats | Purpose::Fleet | Purpose::Operator);
     let mut completed = Completed::default();
     name_state_column(&mut layout, shape);
+    layout.out_marks = out_marks(shape, &layout);
     if !layout.states.is_empty() && !layout.has(Role::Status) {
         let why = format!("{} has no column status or state; name it as columns.status", shape.relation());
         return Err(Error::NotApplicable(clean(&why)));

@@ -5,13 +5,14 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 use tokio_postgres::Row;
 
-use super::question::{Detail, Question};
+use super::question::{Detail, Question, Rows};
 use super::read::lease;
 use super::sql::{GroupsOf, GroupsSql};
 use super::subcounts::{EXPIRED, Subcounts};
 use crate::model::{Holder, JobState, Lease, TimeSpan};
 use crate::postgres::{Error, Session, column, text_column};
 use crate::queue::plans::AS_MONITOR;
+use crate::queue::sql::LibraryBuilder;
 use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{
     FIRST_LEASES, LEASE_MARK, LIMIT, MARK, NAMED_TYPES, OPEN_RANGE, RANGE_PAGES, RANGE_STARTS, ROW_LIMITS,
@@ -138,7 +139,35 @@ impl Queue {
             // A fleet keeps its queues open while their sessions come and go.
             session.set_index_schema(&self.profile().relation(), Some(schema));
         }
-        let GroupsSql { statement, branches } = &*self.groups_sql(question);
+        self.groups_by(session, &self.groups_sql(question), question).await
+    }
+
+    /// The errors of the first rows that were left behind. They come as if they were blocked jobs, because only failed and
+    /// retried ones would be offered to an action.
+    pub(crate) async fn left_behind(&self, session: &Session, most: u64) -> Result<Vec<Group>, Error> {
+        let Some(rows) = self.inner.library.left_behind.clone() else { return Ok(Vec::new()) };
+        let mut library = self.inner.library.clone();
+        library.states.insert(JobState::Failed, vec![rows]);
+        let question = Question::about(JobState::Failed, Rows::UpTo(most), Detail::Errors);
+        let sql = LibraryBuilder { l: &library, ..self.builder() }.groups(&question, self.groups_of());
+        let mut groups = self.groups_by(session, &sql, &question).await?.groups;
+        for group in &mut groups {
+            group.class.state = JobState::Blocked;
+        }
+        Ok(groups)
+    }
+
+    pub(crate) fn may_leave_rows_behind(&self) -> bool {
+        self.inner.library.left_behind.is_some() && !self.inner.missing.lacks_state(JobState::Ready)
+    }
+
+    async fn groups_by(
+        &self,
+        session: &Session,
+        sql: &GroupsSql,
+        question: &Question,
+    ) -> Result<Groups, Error> {
+        let GroupsSql { statement, branches } = sql;
         if branches.is_empty() {
             return Ok(Groups::default());
         }

@@ -144,7 +144,7 @@ impl Queue {
                 if let Some(outside) = slicer.outside()
                     && !self.inner.missing.lacks_state(JobState::Failed)
                 {
-                    let is_failed = builder.is_in_state(JobState::Failed);
+                    let is_failed = builder.has_died();
                     let select = builder.ends_in_table(&format!("{outside} and {is_failed}"));
                     selects.push(format!("(select * from {select} o limit {LIMIT})"));
                 }

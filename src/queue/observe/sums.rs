@@ -65,7 +65,9 @@ pub(crate) fn sum_by_cause(shares: &[Share<'_>]) -> Causes {
         }
     }
     let mut causes: Vec<Cause> = by_cause.values().filter_map(|shares| sum_up(shares)).collect();
-    causes.sort_by_key(|cause| (cause.is_given_up(), Reverse((cause.jobs, cause.retrying))));
+    causes.sort_by_key(|cause| {
+        (cause.is_given_up(), Reverse((cause.jobs + cause.left_behind, cause.retrying)))
+    });
     let mut is_cut = false;
     let causes = Limited::new(causes, MAX_CAUSES).into_items(&mut is_cut);
     Causes { causes, is_cut, ..Causes::default() }
@@ -80,6 +82,9 @@ fn sum_up(shares: &[&Share<'_>]) -> Option<Cause> {
         if share.groups.first()?.class.state == JobState::Failed {
             cause.jobs += share.jobs;
             failed.extend(&share.groups);
+        } else if share.groups.first()?.class.state == JobState::Blocked {
+            cause.left_behind += share.jobs;
+            retrying.extend(&share.groups);
         } else {
             cause.retrying += share.jobs;
             retrying.extend(&share.groups);

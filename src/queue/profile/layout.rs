@@ -133,6 +133,9 @@ pub struct Layout {
     /// The columns that have times as text, each with its form. See [`super::TextForm`].
     #[serde(default)]
     pub(in crate::queue) forms: BTreeMap<String, String>,
+    /// Columns that may take a row out of the queue, such as `archived_at`. They're found when the queue is opened.
+    #[serde(skip)]
+    pub(in crate::queue) out_marks: Vec<String>,
     /// What the rows showed when the queue was opened for writing.
     #[serde(skip)]
     pub(in crate::queue) error_form: ErrorForm,

@@ -79,6 +79,8 @@ impl<'a> LayoutSql<'a> {
         library.late_result.clone_from(&self.layout.late_result);
         library.wake = Some("''".to_owned());
         (library.job, library.lease, library.index) = (self.job(), self.lease(), self.indexes());
+        library.job.has_failed = self.has_failed_without_count(&rules);
+        library.left_behind = self.left_behind();
         library.unknown_times = UnknownTimes { due: self.due().err(), lease_end: self.lease_end().err() };
         library
     }
@@ -109,6 +111,21 @@ impl<'a> LayoutSql<'a> {
         let basis = Basis::Column(Role::DeletedAt);
         rules.extend(deleted.map(|c| Rule { state: JobState::Done, condition: c.marks(true), basis }));
         rules
+    }
+
+    /// The rows that would wait, but are in no state by `conditions.unclear`.
+    pub(super) fn unclear_rows(self) -> Option<String> {
+        self.layout.conditions.unclear.as_ref()?;
+        let mut conditions = vec![any(self
+            .word_rules()
+            .into_iter()
+            .filter(|rule| rule.state == JobState::Ready)
+            .map(|rule| all([&rule.condition].into_iter())))];
+        conditions.extend(self.column(Role::DeletedAt).map(|column| column.marks(false)));
+        for marker in self.markers() {
+            conditions.push(if marker.state.is_none() { marker.is_set } else { marker.is_unset });
+        }
+        Some(all(conditions.iter()))
     }
 
     /// A watcher needs no `hold` to take row locks for the leases.

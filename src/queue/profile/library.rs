@@ -77,6 +77,9 @@ pub struct Library {
     /// Whether nothing is known to mark a running job, so that row locks are the leases.
     #[serde(skip)]
     pub(in crate::queue) holds_by_lock: bool,
+    /// The unfinished rows that have an error, and are in no state because nobody knows whether they're tried again. They count
+    /// as failures, and as no job.
+    pub(in crate::queue) left_behind: Option<RowSource>,
     /// Whether running and failed jobs that nothing marks are counted among the ready ones.
     #[serde(skip)]
     pub(in crate::queue) counts_unmarked: bool,

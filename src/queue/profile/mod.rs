@@ -20,6 +20,7 @@ mod give_up_note;
 mod hold;
 mod layout;
 mod layout_actions;
+mod layout_failures;
 mod layout_sql;
 mod layout_work;
 mod library;

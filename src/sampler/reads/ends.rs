@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use crate::estimate::History;
 use crate::model::constants::{FAILURES_ARE_OLD_S, FEW_FAILED, LAST_JOBS, STOPPED_AFTER_S};
-use crate::model::{JobState, Limits, MissedRead, Sample, Subject};
+use crate::model::{Causes, JobState, Limits, MissedRead, Sample, Subject};
 use crate::postgres::{Error, Session};
 use crate::queue::{ActivityPlan, End, Ends, LISTED_JOBS, Queue, Span};
 use crate::sampler::pacer::{Periodic, SmallRead};
@@ -101,7 +101,9 @@ impl EndsReader {
         let began = Instant::now();
         let counts = &sample.counts;
         let given_up = counts.given_up.as_ref().and_then(|jobs| jobs.exact_value()).unwrap_or(&0);
+        let left_behind = sample.groups.causes.value().map_or(0, Causes::left_behind);
         let failed = counts.failed.exact_value().map(|jobs| jobs.saturating_sub(*given_up));
+        let failed = failed.or((left_behind > 0).then_some(left_behind));
         let newer_than_s = self.newest.take().and_then(|last| self.newer_than_s(last, failed));
         let named_types = Limits::named_types(limits, queue.name());
         let span = Span { rows: DEPTHS[0], newer_than_s, waiting: waiting_jobs_to_read(sample) };

@@ -272,7 +272,7 @@ pub(in crate::sampler) async fn run_pass(
     let mut samples = Vec::with_capacity(queues.len());
     for (at, (mut figures, mut others, is_rewound)) in completed.into_iter().enumerate() {
         let (queue, history) = (&queues[at], &mut *histories[at]);
-        history.readings.add_groups(contexts[at].reads_errors, &mut figures);
+        history.readings.add_groups(contexts[at].reads_errors, &mut figures, clock.now);
         rewinds.clients.local.add_to(queue.name(), &mut others.workers);
         cost.pass_ms += figures.later_took.as_secs_f64() * 1e3;
         let mut sample = build_sample(queue, history, figures, others, &server, at);

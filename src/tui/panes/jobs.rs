@@ -195,6 +195,10 @@ pub(super) fn cause(page: &mut Page<'_>, cause: &Cause) -> String {
     let quality = all.map_or(Quality::Exact, |all| all.quality_of(cause));
     let retrying =
         (cause.retrying > 0).then(|| format!("{} will run again", quality.counted(cause.retrying, "job")));
+    let left_behind = (cause.left_behind > 0)
+        .then(|| format!("{} left behind, in no state", quality.counted(cause.left_behind, "row")));
+    let retrying =
+        retrying.into_iter().chain(left_behind).reduce(|first, second| format!("{first}; {second}"));
     let or_earlier = if cause.began_earlier { ", or earlier" } else { "" };
     page.fields([
         (if cause.is_given_up() { "given up" } else { "failed" }, quality.counted(cause.jobs, "job")),

@@ -26,7 +26,7 @@ impl App {
             }
             List::Causes => self.selected_cause().is_some_and(|cause| match action {
                 JobAction::Retry => true,
-                JobAction::GiveUp | JobAction::RunNow => cause.all_jobs() > cause.jobs,
+                JobAction::GiveUp | JobAction::RunNow => cause.retrying > 0,
                 JobAction::Release => false,
             }),
             List::Types => self.selected_type().is_some_and(|line| {

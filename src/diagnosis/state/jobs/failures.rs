@@ -7,7 +7,9 @@ use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{
     DEATHS_IN_A_ROW, FAILING_SHARE, FEW_FAILED, PROBABLE_SHARE, STOPPED_AFTER_S,
 };
-use crate::model::{Attempts, Deaths, FailedJobs, JobShare, LastJobs, Outcomes, Quality, Surge, Trouble};
+use crate::model::{
+    Attempts, Deaths, FailedJobs, JobShare, LastJobs, Outcomes, Quality, Surge, Trouble, TypeCount,
+};
 use crate::text::{age, ago, count};
 
 #[derive(Clone, Debug)]
@@ -53,6 +55,14 @@ impl<'a> Facts<'a> {
 
     pub(in crate::diagnosis) fn failures_of(&self, job_type: Option<&str>) -> Option<Failures<'a>> {
         self.describe_failures(self.work().records().find(|work| work.job_type.as_deref() == job_type)?)
+    }
+
+    /// Whether most ready jobs of a type have failed, and that warns. In a table without a due time, they keep their age.
+    pub(in crate::diagnosis) fn keeps_failing_in_line(&self, of: &TypeCount) -> bool {
+        let warns = |job_type| self.failures_of(job_type).is_some_and(|it| it.weight >= Weight::Failing);
+        self.sample.ways.is_hand_written
+            && of.retrying * 2 > of.jobs
+            && (warns(Some(&of.job_type)) || warns(None))
     }
 
     pub(in crate::diagnosis::state) fn failed_jobs(

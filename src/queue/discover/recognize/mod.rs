@@ -49,6 +49,7 @@ pub(super) use fencing::choose_fencing;
 pub(super) use guess::limit_in_index;
 pub(super) use memory::Memory;
 pub(crate) use mistakes::find_mistakes;
+pub(super) use names::out_marks;
 pub(super) use names::{fits, is_cancel_mark, is_lease_end, is_step_of_work, may_name_worker};
 pub(super) use order::{find_order, is_default_order};
 pub(crate) use revision::{Revision, Seen};

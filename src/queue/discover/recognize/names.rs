@@ -236,6 +236,15 @@ pub(super) fn is_unexplained_event(column: &Column) -> bool {
         && !may_take_rows_out(column)
 }
 
+/// The columns without a role that may say that a row is over.
+pub(in crate::queue) fn out_marks(shape: &Shape, layout: &Layout) -> Vec<String> {
+    let is_event = |column: &Column| {
+        may_hold_times(column) && is_unexplained_event(column) && !fits(&column.name, FAILED)
+    };
+    let marks = shape.columns.iter().filter(|column| may_take_rows_out(column) || is_event(column));
+    marks.filter(|column| !layout.uses(&column.name)).map(|column| column.name.clone()).collect()
+}
+
 /// Gives roles to the columns. Without `with_status`, only marker columns say what state a row is in.
 pub(super) fn assign(shape: &Shape, with_status: bool) -> Layout {
     let (schema, table) = (Some(shape.schema.clone()), shape.table.clone());

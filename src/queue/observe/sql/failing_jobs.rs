@@ -3,6 +3,7 @@
 use crate::model::JobState;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::AttemptsCount;
+use crate::queue::profile::RowSource;
 use crate::queue::sql::LibraryBuilder;
 use crate::queue::statement::fill;
 use crate::queue::statement::parameters::MOST_WAITING;
@@ -11,8 +12,23 @@ use crate::queue::statement::parameters::MOST_WAITING;
 pub(crate) const LISTED_JOBS: usize = 1_000;
 
 impl LibraryBuilder<'_> {
+    /// The failed jobs, and the rows that were left behind. Those are found by the index of the waiting ones.
+    pub(super) fn failed_sources(&self, missing: &MissingFigures) -> Vec<&RowSource> {
+        let failed =
+            self.l.sources(JobState::Failed).iter().filter(|_| !missing.lacks_state(JobState::Failed));
+        failed.chain(self.l.left_behind.iter().filter(|_| !missing.lacks_state(JobState::Ready))).collect()
+    }
+
     pub(super) fn lists_failed_jobs(&self, missing: &MissingFigures) -> bool {
-        !self.l.sources(JobState::Failed).is_empty() && !missing.lacks_state(JobState::Failed)
+        !self.failed_sources(missing).is_empty()
+    }
+
+    /// The condition for the rows of the job table that have failed for good, or were left behind.
+    pub(in crate::queue) fn has_died(&self) -> String {
+        match &self.l.left_behind {
+            Some(rows) => format!("({} or ({}))", self.is_in_state(JobState::Failed), rows.condition),
+            None => self.is_in_state(JobState::Failed),
+        }
     }
 
     /// Rows for the statement on ends. In place of a due time, they have the job's creation.
@@ -134,12 +150,9 @@ impl LibraryBuilder<'_> {
     }
 
     fn failed_jobs(&self, missing: &MissingFigures) -> Vec<String> {
-        if !self.lists_failed_jobs(missing) {
-            return Vec::new();
-        }
         let job = &self.l.job;
         let mut selects = Vec::new();
-        for source in self.l.sources(JobState::Failed) {
+        for source in self.failed_sources(missing) {
             selects.push(fill!(
                 "activity/failed_jobs.sql",
                 id = self.id(),

@@ -19,7 +19,7 @@ impl LibraryBuilder<'_> {
     /// The finished jobs among those rows of the job table that meet `condition`.
     pub(in crate::queue) fn ends_in_table(&self, condition: &str) -> String {
         let done = self.is_in_state(JobState::Done);
-        let died = format!("{} and not {}", self.is_in_state(JobState::Failed), self.is_given_up());
+        let died = format!("{} and not {}", self.has_died(), self.is_given_up());
         let end = format!("case when {done} then {} else {} end", self.success_time(), self.death_time());
         let is_own = match (self.only_queue(), &self.l.job.queue) {
             (Some(queue), Some(of)) => format!(" and ({of})::text = {queue}"),
@@ -34,10 +34,8 @@ impl LibraryBuilder<'_> {
     /// The finished jobs that no slice has: those in other tables, and all failed ones unless `has_slices`.
     pub(in crate::queue) fn ends_beside(&self, has_slices: bool, missing: &MissingFigures) -> Vec<String> {
         let mut selects = Vec::new();
-        if missing.lacks_state(JobState::Failed) {
-            return selects;
-        }
-        for source in self.l.sources(JobState::Failed).iter().filter(|it| it.from.is_some() || !has_slices)
+
+        for source in self.failed_sources(missing).into_iter().filter(|it| it.from.is_some() || !has_slices)
         {
             let order = self.order_by(source, JobState::Failed, missing);
             let rows = format!("{}{order} limit {LIMIT}", self.rows(source));

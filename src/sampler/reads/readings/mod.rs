@@ -13,6 +13,7 @@ mod count;
 mod counting;
 mod details;
 mod job_figures;
+mod left_behind;
 mod low_mark;
 mod method;
 mod of_queue;

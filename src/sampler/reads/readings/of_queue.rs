@@ -12,6 +12,7 @@ use super::count::Count;
 use super::counting::{Attempt, Counting, Terms};
 use super::details::Subject;
 use super::job_figures::JobFigures;
+use super::left_behind::LeftBehind;
 use super::low_mark::{Found, LowMark, unexplained_time};
 use super::method::Method;
 use super::survey::{Survey, SurveyPass, Surveys, Whereabouts, places_among};
@@ -73,6 +74,7 @@ pub(in crate::sampler) struct Readings {
     survey: Survey,
     /// Of the states that are estimated.
     whereabouts: BTreeMap<JobState, Whereabouts>,
+    left_behind: LeftBehind,
     places: Places,
     pauses: Reading<Vec<Pause>>,
     groups: JobGroups,
@@ -240,7 +242,7 @@ impl Readings {
         let answers = Box::pin(self.ask(context, &queue)).await;
         let mut figures = Box::pin(self.complete(context, answers, now)).await;
         Box::pin(self.read_details(context, now)).await;
-        self.add_groups(context.reads_errors, &mut figures);
+        self.add_groups(context.reads_errors, &mut figures, now);
         figures
     }
 
@@ -512,10 +514,18 @@ impl Readings {
             reads.push(Box::pin(known.reader.follow(subject)));
         }
         join_all(reads).await;
+        if context.reads_errors {
+            self.left_behind.follow(session, queue, budget).await;
+        }
     }
 
     /// Adds the groups that the totals are the sums of.
-    pub(in crate::sampler) fn add_groups(&mut self, reads_errors: bool, figures: &mut JobFigures) {
+    pub(in crate::sampler) fn add_groups(
+        &mut self,
+        reads_errors: bool,
+        figures: &mut JobFigures,
+        now: DateTime<Utc>,
+    ) {
         let mut groups = JobGroups::default();
         for state in JobState::OPEN_OR_FAILED {
             let Some(total) = figures.counts.of_mut(state) else { continue };
@@ -533,7 +543,8 @@ impl Readings {
             figures.counts.given_up = Some(given_up.unwrap_or_else(|| figures.counts.failed.clone()));
         }
         if reads_errors {
-            groups.causes = causes(&self.states, &figures.counts.failed).or_last(&self.groups.causes);
+            groups.causes = causes(&self.states, &figures.counts.failed, &self.left_behind, now)
+                .or_last(&self.groups.causes);
         }
         self.groups = groups.clone();
         figures.groups = groups;

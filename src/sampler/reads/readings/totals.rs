@@ -2,8 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use chrono::{DateTime, Utc};
+
 use super::count::Count;
 use super::details::{DetailReader, Details, lacking};
+use super::left_behind::LeftBehind;
 use super::shares::{Division, divide};
 use crate::model::{ByType, Causes, JobState, Quality, Reading, Trouble};
 use crate::queue::{Detail, Group, Share, sum_by_cause, sum_by_type};
@@ -91,13 +94,20 @@ impl State {
 }
 
 /// The causes of the failed jobs, and of those that wait for a retry. `failed` is the total of the failed ones.
-pub(super) fn causes(states: &BTreeMap<JobState, State>, failed: &Reading<u64>) -> Reading<Causes> {
-    let (Some(&total), Some(mut at)) = (failed.current(), failed.at()) else {
-        return Reading::unknown(failed.trouble().cloned().unwrap_or(Trouble::NotYet));
-    };
+pub(super) fn causes(
+    states: &BTreeMap<JobState, State>,
+    failed: &Reading<u64>,
+    left_behind: &LeftBehind,
+    now: DateTime<Utc>,
+) -> Reading<Causes> {
+    let unknown = || Reading::unknown(failed.trouble().cloned().unwrap_or(Trouble::NotYet));
+    // Without a state for failed jobs, the others still have their errors.
+    let lacks_state = matches!(failed.trouble(), Some(Trouble::NotApplicable(_)));
+    let Some(total) = failed.current().copied().or(lacks_state.then_some(0)) else { return unknown() };
+    let mut at = failed.at().filter(|_| !lacks_state).unwrap_or(now);
     let cause = |group: &Group| group.errors.as_ref().map(|errors| errors.cause.clone());
     let mut shares = Vec::new();
-    let (mut more, mut read) = (failed.quality() != Quality::Exact, 0);
+    let (mut more, mut read) = (!lacks_state && failed.quality() != Quality::Exact, 0);
     for (state, known) in states.iter().filter(|(state, _)| JobState::WITH_FAILURES.contains(state)) {
         let Some(count) = &known.count else { continue };
         if *state == JobState::Failed && count.detail == Detail::Types && total > 0 {
@@ -128,6 +138,10 @@ pub(super) fn causes(states: &BTreeMap<JobState, State>, failed: &Reading<u64>) 
         for share in shares.iter_mut().filter(|share| share.quality == Quality::Exact) {
             share.quality = Quality::Estimate;
         }
+    }
+    shares.extend(left_behind.shares());
+    if lacks_state && shares.is_empty() {
+        return unknown();
     }
     let mut sums = sum_by_cause(&shares);
     for cause in &mut sums.causes {

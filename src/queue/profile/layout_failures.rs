@@ -1,0 +1,58 @@
+//! Which rows of an application's table show a failure, although no state says so.
+//!
+//! Example: a relay takes only rows with fewer than five attempts. Nothing but its code knows that, so a row with five
+//! attempts is in no state. It has an error and no end, so it has failed, whether it's tried again or not.
+
+use super::layout::Role;
+use super::layout_sql::{LayoutSql, Rule, any};
+use super::library::RowSource;
+use super::vocabulary::usual_words;
+use crate::model::JobState;
+use crate::text::quote_literal;
+
+/// Up to this many rows, a state may be read without an index.
+const FEW_ROWS: f64 = 300_000.0;
+
+impl LayoutSql<'_> {
+    fn has_error(self) -> Option<String> {
+        Some(format!("({})::text not in ('', 'null', '[]', '{{}}')", self.column(Role::LastError)?.sql()))
+    }
+
+    /// Without a count of attempts, the error alone says that a waiting job has failed. With a state for failed jobs, it
+    /// may as well be left from before a person's retry.
+    pub(super) fn has_failed_without_count(self, rules: &[Rule]) -> Option<String> {
+        let may_be_retried =
+            rules.iter().any(|rule| matches!(rule.state, JobState::Failed | JobState::Cancelled));
+        self.has_error().filter(|_| !self.layout.has(Role::Attempts) && !may_be_retried)
+    }
+
+    /// See `Library::left_behind`.
+    pub(super) fn left_behind(self) -> Option<RowSource> {
+        let unclear: Vec<String> =
+            self.unclear_rows().into_iter().chain(self.unclear_failed_words()).collect();
+        if unclear.is_empty() {
+            return None;
+        }
+        let mut conditions = vec![any(unclear.into_iter()), self.has_error()?];
+        for name in &self.layout.out_marks {
+            conditions.extend(self.shape.column(name).map(|column| column.marks(false)));
+        }
+        Some(RowSource { condition: conditions.join(" and "), ..RowSource::default() })
+    }
+
+    /// A guess leaves such a word unclear if its rows may be retried.
+    fn unclear_failed_words(self) -> Option<String> {
+        let layout = self.layout;
+        let status =
+            self.column(Role::Status).filter(|_| layout.has_unclear.contains(&JobState::Failed))?;
+        if !status.traits.leads_index && self.shape.rows > FEW_ROWS {
+            return None;
+        }
+        let mut words = usual_words(JobState::Failed, layout.words(JobState::Ready).first()?);
+        words.retain(|word| {
+            layout.state_of(word).is_none() && (status.takes_any_word() || status.labels.contains(word))
+        });
+        let listed: Vec<String> = words.iter().map(|word| quote_literal(word)).collect();
+        (!listed.is_empty()).then(|| format!("{} in ({})", status.sql(), listed.join(", ")))
+    }
+}
