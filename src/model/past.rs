@@ -71,6 +71,9 @@ pub struct Deaths {
     pub since: DateTime<Utc>,
     /// Whether the table doesn't show that it was better before.
     pub or_earlier: bool,
+    /// Whether a large share has died in minute after minute. The counts are then those since it began.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_heavy: bool,
 }
 
 /// The jobs that ended in a span of time. `None`: the table doesn't say.

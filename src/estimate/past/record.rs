@@ -26,6 +26,9 @@ const MOST_GAPS: f64 = 0.75;
 const SHORTEST_GAP_S: f64 = 9.5;
 /// A share of deaths is known once successes show for this long.
 const SHORTEST_SHARE_S: f64 = 600.0;
+/// This share needs no hour to be compared with, if it was lost in so many minutes.
+const HEAVY_SHARE: f64 = 0.35;
+const BAD_MINUTES: u32 = 5;
 
 /// What holds for all types. Times are seconds since 1970.
 pub(super) struct Knowledge {
@@ -131,6 +134,7 @@ impl TypeEnds {
             successes: 0,
             since: from_epoch_s(first.deaths.first.max(from))?,
             or_earlier: last_success.is_none(),
+            is_heavy: false,
         })
     }
 
@@ -143,7 +147,7 @@ impl TypeEnds {
         };
         let count = |of: fn(&EndSums) -> Times| self.after(from, of).saturating_sub(self.after(until, of));
         let jobs = count(|sums| sums.deaths);
-        if jobs == 0 || until.min(known.now) - from < SHORTEST_SHARE_S {
+        if jobs == 0 {
             return None;
         }
         // Going back, the loss began where the deaths are furthest ahead of half the share that warns.
@@ -160,13 +164,31 @@ impl TypeEnds {
                 since = Some(sums.deaths.first);
             }
         }
-        Some(Deaths {
+        let hour = Deaths {
             jobs,
             successes: count(|sums| sums.successes),
             since: from_epoch_s(since?)?,
             // A few successes before it may be chance.
             or_earlier: best - lead < FEW_FAILED as f64 * LOSS_SHARE / 2.0,
-        })
+            is_heavy: false,
+        };
+        if let Some(heavy) = self.heavy_loss(since?.max(from), hour).filter(|_| until.is_infinite()) {
+            return Some(heavy);
+        }
+        (until.min(known.now) - from >= SHORTEST_SHARE_S).then_some(hour)
+    }
+
+    /// The ends since `from`, if the loss is too large and too even for chance or for one bad batch.
+    fn heavy_loss(&self, from: f64, hour: Deaths) -> Option<Deaths> {
+        let mut loss = Deaths { jobs: 0, successes: 0, is_heavy: true, ..hour };
+        let mut bad_minutes = 0;
+        for sums in self.sums.values().filter(|sums| sums.deaths.last.max(sums.successes.last) >= from) {
+            loss.jobs += sums.deaths.jobs;
+            loss.successes += sums.successes.jobs;
+            let ends = sums.deaths.jobs + sums.successes.jobs;
+            bad_minutes += u32::from(sums.deaths.jobs as f64 >= ends as f64 * LOSS_SHARE);
+        }
+        (bad_minutes >= BAD_MINUTES && loss.share() >= HEAVY_SHARE).then_some(loss)
     }
 
     fn present_run_s(&self) -> Option<f64> {

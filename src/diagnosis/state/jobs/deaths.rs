@@ -38,7 +38,8 @@ impl<'a> Facts<'a> {
     }
 
     fn is_steady(&self, deaths: Deaths, last_death: DateTime<Utc>, job_type: Option<&str>) -> bool {
-        let is_spread = (last_death - deaths.since).as_seconds_f64() >= STOPPED_AFTER_S * 2.0;
+        let is_spread =
+            deaths.is_heavy || (last_death - deaths.since).as_seconds_f64() >= STOPPED_AFTER_S * 2.0;
         let successes_since = self.outcomes(job_type).map_or(0, |of| of.successes_in_a_row);
         // At the lowest share that warns, so many successes in a row are hardly chance.
         is_spread && successes_since < LAST_JOBS * 2
