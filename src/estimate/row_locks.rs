@@ -7,13 +7,14 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 
 use super::leases::group_by_holder;
 use super::times::seconds_between;
 use crate::model::constants::STOPPED_AFTER_S;
 use crate::model::{
-    JobState, Lease, LockedRows, Reading, RowLocker, RowLocks, Sample, Trouble, worker_of_session,
+    JobState, Lease, LockedRows, Reading, RetakenJob, RowLocker, RowLocks, Sample, Trouble,
+    worker_of_session,
 };
 
 /// Tolerance for two measurements of one job's age, in seconds.
@@ -29,9 +30,9 @@ pub(super) struct RowLockWatch {
 }
 
 struct Taken {
-    /// The start of the first transaction that was seen to hold it.
-    since: DateTime<Utc>,
-    seen_at: DateTime<Utc>,
+    job: RetakenJob,
+    /// The start of the last transaction that was seen to hold it.
+    last_since: DateTime<Utc>,
 }
 
 /// The ready jobs of one type.
@@ -68,25 +69,32 @@ impl RowLockWatch {
             backends.extend(locker.pid.map(|pid| (holder_name(locker), pid)));
         }
         let workers = sample.workers.current().map_or(&[][..], Vec::as_slice);
+        let is_taken_again = self.follow_taken_jobs(sample);
+        let again = self.taken.values().map(|taken| &taken.job).filter(|job| job.times > 1);
         Some(RowLocks {
             held: leases.map(|all| all.len() as u64),
             holders: leases.map(|all| group_by_holder(all, None, workers, &backends, sample.taken_at)),
             leases,
             last_left,
-            is_taken_again: self.follow_taken_jobs(sample),
+            is_taken_again,
+            retaken: again.max_by_key(|job| (job.seen_at, job.times)).cloned(),
         })
     }
 
     /// Returns whether a job is held by another transaction than before.
     fn follow_taken_jobs(&mut self, sample: &Sample) -> bool {
         let now = sample.taken_at;
-        self.taken.retain(|_, taken| seconds_between(taken.seen_at, now) < STOPPED_AFTER_S);
+        self.taken.retain(|_, taken| seconds_between(taken.job.seen_at, now) < STOPPED_AFTER_S);
         let mut is_taken_again = false;
         for held in sample.row_lockers().filter_map(|locker| locker.held.as_ref()) {
             let Some((job, since)) = held.jobs.first().zip(held.since) else { continue };
-            let taken = self.taken.entry(job.id.clone()).or_insert(Taken { since, seen_at: now });
-            taken.seen_at = now;
-            is_taken_again |= taken.since != since;
+            let due = held.waited_s.map(|seconds| now - TimeDelta::milliseconds((seconds * 1e3) as i64));
+            let (id, job_type) = (job.id.clone(), job.job_type.clone());
+            let first = RetakenJob { id, job_type, times: 1, since, seen_at: now, due };
+            let taken = self.taken.entry(job.id.clone()).or_insert(Taken { job: first, last_since: since });
+            taken.job.times += u64::from(taken.last_since != since);
+            (taken.job.seen_at, taken.job.due, taken.last_since) = (now, due, since);
+            is_taken_again |= taken.job.times > 1;
         }
         is_taken_again
     }

@@ -107,7 +107,7 @@ pub(crate) use proof::Proof;
 #[doc(hidden)]
 pub use reading::*;
 #[doc(hidden)]
-pub(crate) use row_locks::RowLocks;
+pub(crate) use row_locks::{RetakenJob, RowLocks};
 pub use sample::*;
 #[doc(hidden)]
 pub use server::*;

@@ -21,6 +21,22 @@ pub struct RowLocks {
     /// Whether a held job was seen in an earlier transaction, which then didn't get it done.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_taken_again: bool,
+    /// The job that was last seen in several transactions. It may be done by now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub retaken: Option<RetakenJob>,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct RetakenJob {
+    pub id: String,
+    pub job_type: String,
+    /// The transactions that were seen to hold it. Most are too short for that.
+    pub times: u64,
+    /// The start of the first of them.
+    pub since: DateTime<Utc>,
+    pub seen_at: DateTime<Utc>,
+    /// When it became due, if the table says.
+    pub due: Option<DateTime<Utc>>,
 }
 
 impl RowLocks {

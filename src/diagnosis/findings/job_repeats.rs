@@ -12,7 +12,7 @@ finding! {
     name: "job-repeats",
     title: "a job keeps coming back",
     fires_when: "a job has had 10 attempts, two of its runs ended without a result, or it was handed out \
-        again while an earlier run may still go on. A job that backs off while its type succeeds doesn't count",
+        again while an earlier run may still go on, or a worker locks its row again and again. A job that backs off while its type succeeds doesn't count",
     gauge: Gauge::None,
     policy: Policy::Warning,
     lasts: Lasts::ConfirmedFact,
@@ -44,11 +44,27 @@ fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
-    let by_attempts = judge_attempts(facts);
-    if by_attempts.verdict == Verdict::Bad {
-        return by_attempts;
+    let mut judged = judge_attempts(facts);
+    if judged.verdict != Verdict::Bad {
+        judged = judge_second_runs(facts).or_else(|| judge_row_locks(facts)).unwrap_or(judged);
     }
-    judge_second_runs(facts).unwrap_or(by_attempts)
+    // Its worker is there, and gets to no other job.
+    super::as_cause_if(facts.retaken_job().is_some(), judged)
+}
+
+/// For a worker that counts no attempts.
+fn judge_row_locks(facts: Facts<'_>) -> Option<Judged> {
+    let job = facts.retaken_job()?;
+    let kind = if job.job_type.is_empty() { String::new() } else { format!(" ({})", job.job_type) };
+    let judged = Judged::bad(counted(1, "job"))
+        .pending_until(facts.is_any_late())
+        .blaming([Culprit::Type(job.job_type.clone())])
+        .about(JobMatch::with_ids(vec![job.id.clone()]));
+    Some(judged.because(format!(
+        "job {}{kind} is locked again and again, and never gets done · {}",
+        job.id,
+        facts.waiting()
+    )))
 }
 
 fn judge_second_runs(facts: Facts<'_>) -> Option<Judged> {

@@ -128,7 +128,8 @@ fn may_be_claim(facts: Facts<'_>, locker: &RowLocker) -> bool {
 fn is_at_work(facts: Facts<'_>, locker: &RowLocker) -> bool {
     let others_end = facts.quiet_s().is_some_and(|quiet| quiet <= facts.shortest_patience(None));
     let is_none_late = facts.rows_at_work() > 0 && !facts.is_any_late();
-    locker.is_own_job() || facts.is_in_time(locker) && (others_end || is_none_late)
+    locker.is_own_job()
+        || facts.is_in_time(locker) && (others_end || is_none_late || facts.retaken_job().is_some())
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

@@ -1,8 +1,8 @@
 //! Tells the row locks of workers from those that are in the way.
 
 use crate::diagnosis::state::facts::Facts;
-use crate::model::constants::STOPPED_AFTER_S;
-use crate::model::{RowLocker, Session, Trouble};
+use crate::model::constants::{JUST_NOW_S, SAME_AGE_S, STOPPED_AFTER_S};
+use crate::model::{RetakenJob, RowLocker, Session, Trouble};
 
 /// A session that others wait for, and that waits for nobody.
 #[derive(Clone, Copy)]
@@ -66,6 +66,19 @@ impl<'a> Facts<'a> {
             .filter(|locker| !self.is_late_without_work(locker))
             .map(|locker| locker.rows)
             .sum()
+    }
+
+    /// The job that a worker locks again and again without getting it done. A few quick retries don't count.
+    pub(in crate::diagnosis) fn retaken_job(&self) -> Option<&'a RetakenJob> {
+        let job = self.sample.row_locks.as_ref()?.retaken.as_ref()?;
+        let unseen_s = self.ago_s(job.seen_at);
+        let oldest_s = self.sample.vitals.oldest_ready.current().copied().flatten()?;
+        let still_waits = job.due.is_none_or(|due| self.ago_s(due) <= oldest_s + SAME_AGE_S);
+        // A worker may pause between two tries.
+        let usual_gap_s = (job.seen_at - job.since).as_seconds_f64() / job.times as f64;
+        let goes_on = unseen_s <= (JUST_NOW_S * 2.0).max(usual_gap_s * 4.0);
+        let is_lasting = job.times >= 3 && self.ago_s(job.since) >= JUST_NOW_S;
+        (is_lasting && still_waits && goes_on).then_some(job)
     }
 
     /// The longest wait of a job that isn't among the [`Facts::rows_at_work`]. `None` if none is, or that wait is unknown.

@@ -74,7 +74,11 @@ impl<'a> Facts<'a> {
 
     /// The evidence that there's probably no worker: work stands still, no heartbeat came since, and no session is a worker's.
     pub(in crate::diagnosis) fn why_probably_no_worker(&self) -> Option<String> {
-        if self.sample.ways.may_disconnect || self.has_leader() || !self.reports_no_workers() {
+        if self.sample.ways.may_disconnect
+            || self.has_leader()
+            || self.retaken_job().is_some()
+            || !self.reports_no_workers()
+        {
             return None;
         }
         let still = self.standstill_of(self.oldest())?;

@@ -97,6 +97,7 @@ impl<'a> Facts<'a> {
         let are_all_dead =
             self.sample.library_workers.is_current() && self.sample.live_workers().count() == 0;
         if !still.is_proven
+            || self.retaken_job().is_some()
             || is_served
             || are_all_dead
             || self.about_refused_claims(still).is_some()
