@@ -23,6 +23,8 @@ pub enum SessionMark {
     HoldsLocks,
     /// It holds jobs by row locks, in a table that doesn't mark running jobs.
     HoldsRows,
+    /// It's idle and has an advisory lock, while no job starts. A relay may wait for that lock.
+    IdleWithLock,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -93,6 +93,8 @@ pub(in crate::sampler) struct ServerQuestions<'a> {
     pub long_transaction: Duration,
     pub probe_timeout: Duration,
     pub needs_blockers: bool,
+    /// Whether jobs waited in the last pass, and none had started lately.
+    pub is_work_still: bool,
     /// Whether workers or leases must be matched with sessions.
     pub needs_backends: bool,
     /// Sessions that had locked due jobs in the last pass.
@@ -109,7 +111,12 @@ pub(in crate::sampler) async fn ask_server(
     let ServerQuestions { long_transaction, lockers, shared, .. } = questions;
     let relations: Vec<String> = queues.iter().map(|queue| queue.profile().relation()).collect();
     let with_advisory_locks = queues.iter().any(Queue::has_advisory_locks);
-    let wanted = Wanted { long: long_transaction, lockers, with_advisory_locks };
+    let wanted = Wanted {
+        long: long_transaction,
+        lockers,
+        with_advisory_locks,
+        is_work_still: questions.is_work_still,
+    };
     let known = shared.filter(|_| lockers.is_empty()).and_then(|(shared, _)| shared.fresh());
     let figures = async {
         join!(

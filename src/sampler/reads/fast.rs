@@ -23,6 +23,7 @@ use super::vacuum_blockers::CATALOGS_ONLY;
 use crate::config::{Sampling, Thresholds};
 use crate::diagnosis::Facts;
 use crate::estimate::{Counted, Estimator};
+use crate::model::constants::JUST_NOW_S;
 use crate::model::{
     Cost, Evidence, Limits, LockedRows, MissedRead, Reading, Sample, Subject, Trouble, VacuumBlocker,
     VacuumBlockerKind, Vitals, WorkerRow,
@@ -205,6 +206,7 @@ pub(in crate::sampler) async fn run_pass(
         last.filter_map(|sample| sample.evidence.locked_rows.value().cloned()).collect();
     let lockers: Vec<i32> = locked.iter().flat_map(|rows| &rows.by).filter_map(|by| by.pid).collect();
     let needs_blockers = histories.values().any(|history| history.readings.low_mark.needs_blockers());
+    let is_work_still = histories.values().filter_map(|history| history.last.as_ref()).any(stands_still);
     let mut sharers = Sharers::default();
     for history in histories.values() {
         history.readings.add_to(&mut sharers);
@@ -221,6 +223,7 @@ pub(in crate::sampler) async fn run_pass(
         long_transaction: Duration::from_secs_f64(pass.thresholds.long_transaction_s),
         probe_timeout,
         needs_blockers,
+        is_work_still,
         needs_backends: pass.first_leases.is_none()
             || histories.iter().any(|history| history.has_workers()),
         lockers: &lockers,
@@ -456,6 +459,14 @@ fn build_sample(
         standby::clear_unknown_in_sample(&mut sample);
     }
     sample
+}
+
+/// Whether a job has waited for some seconds, and none has started meanwhile.
+fn stands_still(sample: &Sample) -> bool {
+    let waited_s = sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
+    let last_progress = sample.activity.pace.as_ref().and_then(|pace| pace.last_progress);
+    waited_s >= JUST_NOW_S
+        && last_progress.is_none_or(|at| (sample.taken_at - at).as_seconds_f64() >= JUST_NOW_S)
 }
 
 #[cfg(test)]

@@ -161,6 +161,8 @@ pub(super) struct Wanted<'a> {
     /// Sessions that have locked due jobs.
     pub lockers: &'a [i32],
     pub with_advisory_locks: bool,
+    /// Whether a queue's jobs don't start, which makes suspects of the idle holders of advisory locks.
+    pub is_work_still: bool,
 }
 
 /// Lists sessions that have a long or idle transaction, have locked jobs, are probably listeners, or
@@ -173,7 +175,7 @@ pub(super) async fn list_sessions(
     wanted: Wanted<'_>,
     with_waits: bool,
 ) -> Result<Vec<Listed>, Error> {
-    let Wanted { long, lockers, with_advisory_locks } = wanted;
+    let Wanted { long, lockers, .. } = wanted;
     let (long, idle) = (long.as_secs_f64(), IDLE.as_secs_f64());
     let params: [(&(dyn ToSql + Sync), Type); 6] = [
         (&long, Type::FLOAT8),
@@ -183,19 +185,18 @@ pub(super) async fn list_sessions(
         (&HIDDEN, Type::TEXT),
         (&lockers, Type::INT4_ARRAY),
     ];
-    session
-        .query(&sessions_sql(with_waits, with_advisory_locks), &params)
-        .await?
-        .iter()
-        .map(parse_session)
-        .collect()
+    session.query(&sessions_sql(with_waits, wanted), &params).await?.iter().map(parse_session).collect()
 }
 
 const HOLDS_LOCKS: &str = "a.pid in (select pid from pg_locks \
      where locktype = 'advisory' and granted and database = (select oid from here))";
 
-fn sessions_sql(with_waits: bool, with_advisory_locks: bool) -> String {
-    let holds_locks = if with_advisory_locks { HOLDS_LOCKS } else { "false" };
+fn sessions_sql(with_waits: bool, wanted: Wanted<'_>) -> String {
+    let holds_locks = if wanted.with_advisory_locks { HOLDS_LOCKS } else { "false" };
+    let mut is_suspect = "false".to_owned();
+    if wanted.is_work_still && !wanted.with_advisory_locks {
+        is_suspect = format!("state like 'idle%' and {HOLDS_LOCKS}");
+    }
     let tables = if with_waits { wait_tables() } else { String::new() };
     let (blocks, columns, joins, more) = if with_waits {
         (
@@ -223,7 +224,7 @@ fn sessions_sql(with_waits: bool, with_advisory_locks: bool) -> String {
                   coalesce(state like 'idle in transaction%' and state_change < now() - make_interval(secs => $4), false) as idle,
                   coalesce(state <> 'idle' and xact_start < now() - make_interval(secs => $1), false) as long,
                   datid = (select oid from here) as is_here, a.pid = any ($6) {blocks} as blocks,
-                  coalesce({holds_locks}, false) as holds_locks
+                  coalesce({holds_locks}, false) as holds_locks, coalesce({is_suspect}, false) as is_suspect
            from pg_stat_activity a where a.pid <> pg_backend_pid()
          )
          select s.pid, {user}, coalesce(nullif(s.application_name, ''), s.backend_type, ''), s.state,
@@ -231,10 +232,10 @@ fn sessions_sql(with_waits: bool, with_advisory_locks: bool) -> String {
                 case when s.state is distinct from 'idle' then extract(epoch from now() - s.xact_start)::float8 end,
                 {query},
                 case when not s.is_here then {database} end, coalesce(s.query = $5, false),
-                s.long, s.listens, s.deaf, s.idle, s.blocks, {columns}, s.holds_locks
+                s.long, s.listens, s.deaf, s.idle, s.blocks, {columns}, s.holds_locks, s.is_suspect
          from s {joins}
          where (s.is_here and s.backend_type = 'client backend' and (s.long or s.listens or s.deaf or s.idle))
-            or (s.listens and s.long) or s.deaf or s.blocks or s.holds_locks {more}
+            or (s.listens and s.long) or s.deaf or s.blocks or s.holds_locks or s.is_suspect {more}
          order by s.xact_start nulls last, s.pid
          limit $2",
         // as bytes, because lower() fails for a statement in another encoding
@@ -258,6 +259,7 @@ fn parse_session(row: &Row) -> Result<Listed, Error> {
         (row.field(13)?, SessionMark::Blocking),
         (waits, SessionMark::Blocked),
         (column(row, "holds_locks")?, SessionMark::HoldsLocks),
+        (column(row, "is_suspect")?, SessionMark::IdleWithLock),
     ];
     let lock = LockWait {
         what: row.clean_text(17)?.unwrap_or_default(),

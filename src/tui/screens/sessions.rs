@@ -161,6 +161,8 @@ fn worst_reason(line: &SessionLine) -> (String, Option<Level>) {
         ("NOTIFY lock", None)
     } else if has(SessionMark::HoldsRows) {
         ("holds jobs", None)
+    } else if has(SessionMark::IdleWithLock) {
+        ("suspect: has a lock", None)
     } else if has(SessionMark::HoldsLocks) {
         ("may hold jobs", None)
     } else if s.application.starts_with("pgwake") && s.application.ends_with("/listen") {

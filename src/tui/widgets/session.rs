@@ -9,7 +9,11 @@ use crate::tui::state::sessions::{Held, SessionLine};
 use crate::tui::{Role, Ui};
 
 /// How each mark harms the queue.
-const MEANING: [(SessionMark, &str); 7] = [
+const MEANING: [(SessionMark, &str); 8] = [
+    (
+        SessionMark::IdleWithLock,
+        "It's idle and has an advisory lock, while no job starts. Workers may need that lock, or it may be for something else.",
+    ),
     (
         SessionMark::HoldsRows,
         "It holds jobs by locking their rows. If it ends before it commits, they run again.",
