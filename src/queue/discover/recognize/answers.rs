@@ -6,7 +6,7 @@ use super::channel_finder::{fitness, may_wake};
 use super::clocks::shows_own_zone;
 use super::column_roles::{UNUSED, meaning_of, possible_roles};
 use super::draft::Draft;
-use super::names::{fits, may_take_rows_out};
+use super::names::{self, fits, may_take_rows_out};
 use super::sample::{Group, Sample, latest_of};
 use super::topic::{ANSWERED, Topic};
 use crate::model::{JobState, Question};
@@ -167,6 +167,12 @@ impl Draft {
                 }
             }
             Topic::Dropouts => {
+                for end in self.ends_of_dropouts() {
+                    all.push(choice(
+                        &format!("they are done if {} is set", end.name),
+                        Meaning::DoneIf(end.marks(true)),
+                    ));
+                }
                 all.push(choice("they have failed for good", Meaning::State(JobState::Failed)));
                 all.push(choice("they are done", Meaning::State(JobState::Done)));
                 all.push(choice("they wait for a worker", Meaning::State(JobState::Ready)));
@@ -303,7 +309,17 @@ impl Draft {
         }
     }
 
+    /// The times without a role that some rows have, and whose names say that a run has ended.
+    fn ends_of_dropouts(&self) -> Vec<&Column> {
+        let mut ends = names::last_ends(&self.shape, self.layout());
+        ends.retain(|end| self.groups.iter().any(|group| group.marks.contains(&end.name)));
+        ends
+    }
+
     fn likely_for_dropouts(&self) -> Meaning {
+        if let Some(end) = self.ends_of_dropouts().first() {
+            return Meaning::DoneIf(end.marks(true));
+        }
         let unclear = self.layout().conditions.unclear.as_deref().unwrap_or_default();
         if self
             .shape
@@ -567,6 +583,9 @@ impl Draft {
             let Some(rows) = conditions.unclear.take() else { return };
             match meaning {
                 Meaning::State(JobState::Done) => add_rows(&mut conditions.done, rows),
+                Meaning::DoneIf(has_ended) => {
+                    add_rows(&mut conditions.done, format!("({rows}) and {has_ended}"))
+                }
                 Meaning::State(JobState::Failed) => add_rows(&mut conditions.failed, rows),
                 Meaning::RetriedUntil(is_over) => {
                     add_rows(&mut conditions.failed, format!("({rows}) and {is_over}"))

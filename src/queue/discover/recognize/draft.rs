@@ -6,6 +6,7 @@ use super::channel::Statements;
 use super::clocks::clocks_of;
 use super::fencing::choose_fencing;
 use super::guess::{self, Reading};
+use super::job_type::find_type;
 use super::memory::Memory;
 use super::sample::{Group, Sample, ServerTime};
 use super::score::{self, CLOSE, SURE};
@@ -47,7 +48,12 @@ impl Draft {
         let mut stored = Layout { is_guessed: true, forms: memory.forms.clone(), ..Layout::default() };
         find_forms(session, &shape, &mut stored).await?;
         shape.read_as(&stored);
-        let mut sample = Sample::read(session, &shape, &names::assign(&shape, true)).await?;
+        let by_names = names::assign(&shape, true);
+        let earlier = memory.job_type.clone().filter(|name| shape.column(name).is_some());
+        if let Some(name) = find_type(session, &shape, &by_names).await?.or(earlier) {
+            stored.add(Role::JobType, &name);
+        }
+        let mut sample = Sample::read(session, &shape, &by_names).await?;
         sample.memory = memory;
         let mut reading = guess::read(&shape, &sample, &stored);
         if life::do_attempts_start_at_one(&shape, &sample, &reading.layout) {

@@ -9,7 +9,7 @@ use super::life;
 use super::names::{self, fits, is_aside, is_expiry, starts_unset};
 use super::order::{find_order, is_default_order};
 use super::retries::MANY_ATTEMPTS;
-use super::sample::{Group, Sample};
+use super::sample::{self, Group, Sample};
 use super::states::{LOCKS, PARTLY_RETRIED, USUAL, Words, known_words, missing_usual_words};
 use crate::model::JobState;
 use crate::queue::profile::{
@@ -59,7 +59,7 @@ pub(super) fn read(shape: &Shape, sample: &Sample, stored: &Layout) -> Reading {
 }
 
 fn read_as(shape: &Shape, sample: &Sample, stored: &Layout, with_status: bool) -> Reading {
-    let layout = Layout {
+    let mut layout = Layout {
         forms: stored.forms.clone(),
         assumed: stored.assumed.clone(),
         attempts_from: stored.attempts_from,
@@ -67,8 +67,14 @@ fn read_as(shape: &Shape, sample: &Sample, stored: &Layout, with_status: bool) -
         attempts_count: stored.attempts_from.map(|_| AttemptsCount::Failures),
         ..names::assign(shape, with_status)
     };
+
+    if let Some(name) = stored.column(Role::JobType) {
+        layout.columns.remove(&Role::JobType);
+        layout.add(Role::JobType, name);
+    }
     let mut guess = Guesser { shape, sample, found: Reading { layout, ..Reading::default() } };
     guess.drop_other_numbers();
+    guess.replace_empty_creation();
     guess.read_words();
     guess.read_error_flag();
     guess.find_due_by_values();
@@ -114,6 +120,23 @@ impl<'a> Guesser<'a> {
             .filter(|(role, _)| role.is_time())
             .for_each(|(_, names)| names.0.retain(is_time));
         columns.retain(|_, names| !names.0.is_empty());
+    }
+
+    /// A time of creation that no row has gives way to one that every row must have.
+    fn replace_empty_creation(&mut self) {
+        let Some(created) = self.column(Role::CreatedAt).filter(|created| !created.not_null) else {
+            return;
+        };
+        let groups = &self.sample.groups;
+        if groups.is_empty() || groups.iter().any(|group| group.marks.contains(&created.name)) {
+            return;
+        }
+        let is_past = |column: &&Column| !groups.iter().any(|group| self.is_in_future(group, column));
+        let mut others = self.unused_times().filter(|column| column.not_null && !is_expiry(&column.name));
+        let Some(other) = others.find(is_past) else { return };
+        drop(others);
+        self.found.layout.columns.remove(&Role::CreatedAt);
+        self.found.layout.add(Role::CreatedAt, &other.name);
     }
 
     /// Whether a value of the column is in the future, in whatever zone it is.
@@ -441,7 +464,7 @@ impl<'a> Guesser<'a> {
                 }
             }
         }
-        unclear.extend(self.lost_due_time(&waiting));
+        unclear.extend(self.ended_without_due_time(&waiting).or_else(|| self.lost_due_time(&waiting)));
         let knows_failures = layout.has(Role::FailedAt)
             || layout.has(Role::MaxAttempts) && layout.has(Role::Attempts)
             || layout.conditions.failed.is_some()
@@ -491,6 +514,31 @@ impl<'a> Guesser<'a> {
             !group.has_any(layout, &LOCKS) && (group.attempts > 0 || group.has_any(layout, &traces))
         });
         has_tried.then(|| format!("{} and ({})", due.marks(false), is_tried.join(" or ")))
+    }
+
+    /// Where nothing marks an end, an application may end a job by clearing its due time. Such rows have been changed.
+    fn ended_without_due_time(&self, waiting: &[&Group]) -> Option<String> {
+        let layout = &self.found.layout;
+        let due = self.column(Role::RunAt).filter(|due| !due.not_null)?;
+        if [Role::Status, Role::DoneAt, Role::FinishedAt].iter().any(|role| layout.has(*role)) {
+            return None;
+        }
+        let without = || {
+            waiting
+                .iter()
+                .filter(|group| !group.marks.contains(&due.name) && !group.has_any(layout, &LOCKS))
+        };
+        let mut signs = Vec::new();
+        for end in names::last_ends(self.shape, layout) {
+            if without().any(|group| group.marks.contains(&end.name)) {
+                signs.push(end.marks(true));
+            }
+        }
+        if without().any(|group| group.is_updated == Some(true)) {
+            signs.push(sample::is_updated(self.shape, layout));
+        }
+        signs.extend(self.lost_due_time(waiting).filter(|_| !signs.is_empty()));
+        (!signs.is_empty()).then(|| format!("{} and ({})", due.marks(false), signs.join(" or ")))
     }
 
     /// The most attempts of any waiting job, unless such a job is due again later.

@@ -11,6 +11,7 @@ pub(in crate::queue) struct Memory {
     pub words: BTreeMap<String, Option<JobState>>,
     pub due_columns: Vec<String>,
     pub lease_end: Option<String>,
+    pub job_type: Option<String>,
     pub forms: BTreeMap<String, String>,
     pub attempts_from: Option<u32>,
     /// Whether jobs were seen to wait without the mark of a lock.
@@ -33,6 +34,7 @@ impl Memory {
             words,
             due_columns,
             lease_end: layout.column(Role::LockedUntil).map(str::to_owned),
+            job_type: layout.column(Role::JobType).map(str::to_owned),
             forms,
             attempts_from: layout.attempts_from,
             do_unlocked_rows_wait: false,

@@ -14,6 +14,7 @@ mod draft;
 mod fencing;
 mod guess;
 mod holding;
+mod job_type;
 mod life;
 mod memory;
 mod mistakes;

@@ -114,6 +114,8 @@ const PAYLOAD: &str = "payload args argument params serialized ^data$ jobdata ta
 const JOB_TYPE: &str = "jobtype ^type$ ^kind$ topic ^task$ taskname tasktype jobname jobclass jobkind eventtype \
                         eventname messagetype handler ^queue$ queuename destination routingkey ^name$";
 
+const VAGUE_TYPE: &str =
+    "^class$ classname$ taskslug jobslug workflowslug ^slug$ ^job$ ^action$ ^command$ ^method$ ^function";
 /// Columns that make a table worth a closer look, as a regular expression for the server.
 pub(super) const TELLING_COLUMNS: &str = "stat(us|e)|attempt|retr|tries|lock|lease|claim|reserved|payload|error|\
                                           process|publish|sent|dispatch|complet|finish|done|run_?a|schedul|availab";
@@ -234,6 +236,32 @@ pub(super) fn is_unexplained_event(column: &Column) -> bool {
         && fits(&column.name, "edat$ edon$ ed$ edtime$")
         && !is_of_attempt
         && !may_take_rows_out(column)
+}
+
+/// Times such as `last_finished_at`. A recurring job has one, and may be due again.
+pub(super) fn last_ends<'a>(shape: &'a Shape, layout: &Layout) -> Vec<&'a Column> {
+    let is_end = |column: &&Column| {
+        may_hold_times(column)
+            && starts_unset(column)
+            && [FINISHED, DONE, SUCCESS].iter().any(|ends| fits(&column.name, ends))
+    };
+    shape.columns.iter().filter(is_end).filter(|column| !layout.uses(&column.name)).collect()
+}
+
+/// The columns that may have a job's type, the most likely name first. Only the rows can speak for the last ones.
+pub(super) fn type_columns<'a>(shape: &'a Shape, layout: &Layout) -> Vec<&'a Column> {
+    let patterns = format!("{JOB_TYPE} {VAGUE_TYPE}");
+    let mut found = Vec::new();
+    for column in shape.columns.iter().filter(|column| matches!(column.kind, Kind::Text | Kind::Enum)) {
+        if layout
+            .roles()
+            .all(|(role, name)| name != column.name || matches!(role, Role::JobType | Role::Id))
+        {
+            found.extend(place(&column.name, &patterns).map(|place| (place, column)));
+        }
+    }
+    found.sort_by_key(|(place, _)| *place);
+    found.into_iter().map(|(_, column)| column).collect()
 }
 
 /// The columns without a role that may say that a row is over.

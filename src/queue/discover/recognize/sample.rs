@@ -221,7 +221,7 @@ impl<'a> Wanted<'a> {
 }
 
 /// The condition that a row was changed after its creation. In whole seconds, a quick job would look unchanged.
-fn is_updated(shape: &Shape, layout: &Layout) -> String {
+pub(super) fn is_updated(shape: &Shape, layout: &Layout) -> String {
     let fine_time = |role| {
         shape.column(layout.column(role)?).filter(|c| c.kind.is_time() && !(0..3).contains(&c.precision))
     };

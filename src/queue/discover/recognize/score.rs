@@ -117,7 +117,7 @@ pub(super) fn weigh(shape: &Shape, layout: &Layout, words: &[String], is_claimed
     let lost: i32 = against.iter().map(|(points, ..)| points).sum();
     let has_state = layout.has(Role::Status) as i32;
     let mut points = parts + of_name.map_or(0, |(points, _)| points) - lost;
-    if is_queue_by_name(&shape.table) || fits(&singular, "^job$") {
+    if is_queue_by_name(&shape.table) || fits(&singular, "job$ task$") {
         points = points.max(CLOSE);
     }
     if !is_claimed && let Some(why) = why_record(shape, &singular, layout, words) {
