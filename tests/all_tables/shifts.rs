@@ -5,10 +5,7 @@ use crate::shifts::{Episode, Plan, orders, play};
 
 async fn shift(number: usize, plan: Plan) {
     let seed = std::env::var("PGWAKE_SHIFT_SEED").map_or(1, |seed| seed.parse().unwrap());
-    let mut episodes = orders(seed).swap_remove(number);
-    // Nothing marks a job as failed there.
-    episodes.retain(|episode| *episode != Episode::Failure || !plan.table.locks_rows);
-    play(plan, &episodes).await;
+    play(plan, &orders(seed)[number]).await;
 }
 
 #[test]

@@ -13,6 +13,7 @@ mod doctor_fixes;
 mod doctor_queues;
 mod draining;
 mod error_causes;
+mod failing_outbox;
 mod failures;
 mod find;
 mod first_contact;

@@ -105,6 +105,11 @@ impl Application {
         self.shared.does_type_fail.store(fails, Ordering::Relaxed);
     }
 
+    /// Runs a statement for the jobs in its $1.
+    pub async fn run_for(&self, sql: &str, ids: &[i64]) {
+        self.client.execute(sql, &[&ids]).await.unwrap();
+    }
+
     pub async fn start_producer(&mut self) {
         let (shared, client) = (self.shared.clone(), connect(&self.shared.conninfo).await);
         self.producer = Some(tokio::spawn(async move {
@@ -186,7 +191,7 @@ impl Application {
         self.left_open.extend(worker.task.await.unwrap());
         let ids = self.ledger().ids_in(|state| *state == State::Held(worker.name.clone()));
         if let Some(sql) = self.shared.table.age_leases {
-            self.client.execute(sql, &[&ids]).await.unwrap();
+            self.run_for(sql, &ids).await;
         }
         (worker.name, ids)
     }

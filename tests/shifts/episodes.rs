@@ -163,21 +163,32 @@ async fn crash(shift: &mut Shift) {
 async fn failure(shift: &mut Shift) {
     shift.application.let_type_fail(true);
     shift.steady_fault("the failing type", |headline| headline.title.contains(FAILING_TYPE)).await;
+    shift.screen.press("f");
+    shift
+        .until("its cause", |frame, _| frame.panel("Why jobs failed").concat().contains("card declined"))
+        .await;
+    shift.screen.press("1");
     shift.application.let_type_fail(false);
-    shift.until("the retry is offered", |frame, _| frame.verdict().contains("a retry")).await;
+    if shift.table.reset_attempts.is_none() {
+        shift.until("the retry is offered", |frame, _| frame.verdict().contains("a retry")).await;
+    }
     let failed = shift.application.ledger().ids_in(|state| *state == State::Failed);
-    shift.screen.press("a");
     let before = Span::from_now();
     for id in &failed {
         shift.application.ledger().change(*id, State::Ready, before, None);
     }
-    confirm(shift).await;
+    if let Some(sql) = shift.table.reset_attempts {
+        shift.application.run_for(sql, &failed).await;
+    } else {
+        shift.screen.press("a");
+        confirm(shift).await;
+        close_dialog(shift).await;
+    }
     shift
         .until("the failed jobs are done", |_, ledger| {
             failed.iter().all(|id| *ledger.jobs[id].state() == State::Done)
         })
         .await;
-    close_dialog(shift).await;
 }
 
 async fn cut(shift: &mut Shift) {

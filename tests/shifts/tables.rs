@@ -23,6 +23,8 @@ pub struct Table {
     pub fail: &'static str,
     /// Lets the jobs in $1 look as their worker's crash would some time later.
     pub age_leases: Option<&'static str>,
+    /// Where no row can fail for good, this takes the place of a retry of the jobs in $1.
+    pub reset_attempts: Option<&'static str>,
     /// Selects the ids of the jobs that aren't done.
     pub unfinished: &'static str,
     pub channel: Option<&'static str>,
@@ -60,6 +62,7 @@ pub const JOBS: Table = Table {
           finished_at = case when attempts >= 3 then now() end, run_at = now(), locked_by = null, locked_until = null
         where id = $1 and locked_by = $2 returning status = 'failed' as is_final, run_at as due",
     age_leases: Some("update jobs set locked_until = now() - interval '3 min' where id = any ($1)"),
+    reset_attempts: None,
     unfinished: "select id from jobs where status <> 'done'",
     channel: Some("jobs_ready"),
     locks_rows: false,
@@ -95,6 +98,7 @@ pub const LEASED_OUTBOX: Table = Table {
           last_error = 'card declined', next_attempt_at = now(), lease_token = null, lease_expires_at = null
         where id = $1 and lease_token::text = $2 returning status = 'FAILED' as is_final, next_attempt_at as due",
     age_leases: None,
+    reset_attempts: None,
     unfinished: "select id from outbox where status <> 'SENT'",
     channel: None,
     locks_rows: false,
@@ -121,7 +125,8 @@ pub const PLAIN_OUTBOX: Table = Table {
         update outbox_messages set attempts = attempts + 1, last_error = 'card declined'
         where id = $1 and $2::text is not null returning attempts >= 5 as is_final, created_at as due",
     age_leases: None,
-    unfinished: "select id from outbox_messages where published_at is null",
+    reset_attempts: Some("update outbox_messages set attempts = 0 where id = any ($1)"),
+    unfinished : "select id from outbox_messages where published_at is null",
     channel: None,
     locks_rows: true,
     needs_run_limit: true,
@@ -151,6 +156,7 @@ pub const DELETING: Table = Table {
           run_at = now(), locked_by = null, locked_at = null
         where id = $1 and locked_by = $2 returning failed_at is not null as is_final, run_at as due",
     age_leases: Some("update task_queue set locked_at = now() - interval '2 h' where id = any ($1)"),
+    reset_attempts: None,
     unfinished: "select id from task_queue",
     channel: None,
     locks_rows: false,

@@ -13,8 +13,10 @@ const WORDS: [(&str, &str); 6] = [
 ];
 pub const ENDS: [State; 3] = [State::Done, State::Failed, State::Cancelled];
 
+pub const OTHERS: [&str; 4] = ["tenant", "order_no", "queue", "enqueue_time"];
+
 pub struct Column {
-    /// Its key under `[columns]`, from which it has its name. `tenant` and `order_no` aren't keys.
+    /// Its key under `[columns]`, from which it has its name. The [`OTHERS`] aren't keys.
     pub role: String,
     pub definition: String,
     /// An expression over a row of `story`.
@@ -34,7 +36,13 @@ fn column(role: &str, definition: &str, value: &str) -> Column {
 impl Design {
     pub fn name(&self, role: &str) -> String {
         let is_taken_for_good = self.has_unclear_names && self.marks == Marks::Times && !self.marks_running;
-        let role = if role == "done_at" && is_taken_for_good { "dequeued_at" } else { role };
+        let role = match role {
+            "done_at" if self.clears_due_time => "last_finished_at",
+            "done_at" if is_taken_for_good => "dequeued_at",
+            "job_type" if self.has_one_queue => "task_slug",
+            "created_at" if self.has_empty_enqueue_time => "sent_time",
+            _ => role,
+        };
         if self.quotes_names { format!("The {role}") } else { role.to_owned() }
     }
 
@@ -124,7 +132,10 @@ impl Design {
             (self.has_error, column("last_error", "text", "error")),
             (self.has_added, self.time("created_at", &always, "added")),
             (self.has_updated, self.time("updated_at", &always, "coalesce(ended, started, added)")),
-            (self.due == DueTime::Always, self.time("run_at", &always, "due")),
+            (self.has_one_queue, column("queue", "text not null default 'default'", "'default'")),
+            (self.has_empty_enqueue_time, self.time("enqueue_time", "", "null::timestamptz")),
+            (self.due == DueTime::Always && !self.clears_due_time, self.time("run_at", &always, "due")),
+            (self.clears_due_time, self.time("run_at", &default, "case when state <> 'done' then due end")),
             (self.due == DueTime::IfLater, self.time("run_at", "", "nullif(due, added)")),
             (self.due == DueTime::IfLaterWithDefault, self.time("run_at", &default, "nullif(due, added)")),
             (

@@ -110,6 +110,12 @@ pub struct Design {
     pub first_attempt: u32,
     /// Running jobs are `consumed`. Or the time of being done is `dequeued_at`, and nothing marks a running job.
     pub has_unclear_names: bool,
+    /// The type is in `task_slug`, beside a column `queue` that has one value.
+    pub has_one_queue: bool,
+    /// The time of creation is `sent_time`, beside an `enqueue_time` that's always null.
+    pub has_empty_enqueue_time: bool,
+    /// A job ends by losing its due time, and gets a `last_finished_at`.
+    pub clears_due_time: bool,
 }
 
 fn one_of<T: Copy>(random: &mut Rng, all: &[T]) -> T {
@@ -193,10 +199,20 @@ impl Design {
             is_superuser: percent(15),
             first_attempt: percent(20).into(),
             has_unclear_names: percent(25),
+            has_one_queue: false,
+            has_empty_enqueue_time: false,
+            clears_due_time: false,
         };
         if percent(35) && design.clock == Clock::WithZone {
             design.clock = Clock::Text;
         }
+        design.has_one_queue = percent(30) && design.has_type;
+        design.has_empty_enqueue_time = percent(30) && design.has_added && design.clock == Clock::WithZone;
+        design.clears_due_time = percent(60)
+            && design.marks == Marks::Times
+            && design.due == DueTime::Always
+            && design.has_added
+            && !design.deletes_done;
         design.make_consistent();
         design
     }

@@ -202,7 +202,7 @@ impl Design {
         for column in self.columns() {
             let name = self.name(&column.role);
             match column.role.as_str() {
-                "tenant" | "order_no" => {}
+                role if columns::OTHERS.contains(&role) => {}
                 "id" => lines.push(format!("columns.id = [{}]", self.key_list())),
                 role => lines.push(format!("columns.{role} = '{name}'")),
             }

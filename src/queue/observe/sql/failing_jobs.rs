@@ -160,6 +160,8 @@ impl LibraryBuilder<'_> {
                 ago = self.ago_of_first(&[job.finished_at.as_ref(), self.failed_at()]),
                 created = self.ago_of_first(&[job.created_at.as_ref(), Some(&job.run_at)]),
                 given_up = job.given_up.as_deref().unwrap_or("false"),
+                // A library's record of attempts has the errors.
+                error = if self.p.is_hand_written() { self.error() } else { "null" },
                 rows = self.rows(source),
                 order = self.order_by(source, JobState::Failed, missing),
             ));
