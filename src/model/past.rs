@@ -43,6 +43,9 @@ pub struct TypeRecord {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub succeeded_after: Option<DateTime<Utc>>,
     pub last_death: Option<DateTime<Utc>>,
+    /// In place of a `last_death` that has no time: when that job was created.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub died_after: Option<DateTime<Utc>>,
     /// When its newest finished job was added.
     pub last_added: Option<DateTime<Utc>>,
     /// The deaths since the last success, as far back as a success would show.

@@ -104,10 +104,14 @@ impl Ledger {
                         add_to(&mut timeline.settled, &sums, now);
                     }
                 };
-                count(&mut known.successes, EndSums { deaths: Times::default(), ..of.sums });
+                count(
+                    &mut known.successes,
+                    EndSums { deaths: Times::default(), by_creation: 0, ..of.sums },
+                );
                 if needs_deaths {
-                    count(&mut known.deaths, EndSums { deaths: of.sums.deaths, ..EndSums::default() });
-                    known.deaths.undated += of.by_creation;
+                    let EndSums { deaths, by_creation, .. } = of.sums;
+                    count(&mut known.deaths, EndSums { deaths, by_creation, ..EndSums::default() });
+                    known.deaths.undated += by_creation;
                 }
             }
         }
@@ -195,7 +199,8 @@ impl Ledger {
                         if let Some(at) =
                             end.due.filter(|at| read.record.is_hand_written && *at <= read.now)
                         {
-                            add_to(&mut known.deaths.settled, &sums_of(end, at, false), read.now);
+                            let sums = EndSums { by_creation: 1, ..sums_of(end, at, false) };
+                            add_to(&mut known.deaths.settled, &sums, read.now);
                         }
                     }
                 }

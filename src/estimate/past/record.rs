@@ -83,13 +83,17 @@ impl TypeEnds {
         let rhythm = self.rhythm();
         let newest = self.sums.values().rfind(|sums| sums.successes.jobs > 0);
         let is_dated = newest.is_some_and(|sums| sums.by_due_time == 0);
+        let last_death = last(self.total(|sums| sums.deaths));
+        let newest_death = self.sums.values().rfind(|sums| sums.deaths.jobs > 0);
+        let is_death_dated = newest_death.is_some_and(|sums| sums.by_creation == 0);
         TypeRecord {
             job_type: self.job_type.clone(),
             key: key.to_owned(),
             named_queue: self.named_queue.clone(),
             last_success: if is_dated { last(successes) } else { None },
             succeeded_after: if is_dated { None } else { last(successes) },
-            last_death: last(self.total(|sums| sums.deaths)),
+            last_death: last_death.filter(|_| is_death_dated),
+            died_after: last_death.filter(|_| !is_death_dated),
             last_added: last(self.total(|sums| sums.added)),
             deaths_in_a_row: shown_since
                 .and_then(|since| self.deaths_in_a_row(since.max(known.missed_until))),

@@ -34,6 +34,8 @@ pub(crate) struct EndSums {
     pub successes: Times,
     /// The successes that are placed by their due time. They may have happened at any time since.
     pub by_due_time: u64,
+    /// The deaths without a time of their own, which count from their creation.
+    pub by_creation: u64,
     pub deaths: Times,
     /// When all of them were added.
     pub added: Times,
@@ -56,8 +58,6 @@ pub(crate) struct TypeSums {
     pub job_type: String,
     pub named_queue: Option<String>,
     /// Of the minute or the hour. `None` for the jobs without a time.
-    /// The deaths without a time of their own, which count from their creation.
-    pub by_creation: u64,
     pub start: Option<i64>,
     pub sums: EndSums,
 }
@@ -201,7 +201,6 @@ fn type_sums(row: &Row) -> Result<TypeSums, Error> {
     };
     let (successes, deaths) = (jobs("successes")?, jobs("deaths")?);
     Ok(TypeSums {
-        by_creation: jobs("by_creation")?,
         key: column::<Option<String>>(row, "key")?.unwrap_or_default(),
         job_type: clean(&text_column(row, "kind")?.unwrap_or_default()),
         named_queue: text_column(row, "queue")?.as_deref().map(clean),
@@ -211,6 +210,7 @@ fn type_sums(row: &Row) -> Result<TypeSums, Error> {
             deaths: times(deaths, "first_death", "last_death")?,
             added: times(successes + deaths, "first_added", "last_added")?,
             by_due_time: jobs("by_due_time")?,
+            by_creation: jobs("by_creation")?,
             runs: jobs("runs")?,
             run_s: seconds("run_s")?.unwrap_or(0.0),
         },
@@ -252,6 +252,7 @@ impl EndSums {
         self.deaths.add(other.deaths);
         self.added.add(other.added);
         self.by_due_time += other.by_due_time;
+        self.by_creation += other.by_creation;
         self.runs += other.runs;
         self.run_s += other.run_s;
     }

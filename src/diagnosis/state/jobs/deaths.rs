@@ -26,7 +26,7 @@ impl<'a> Facts<'a> {
     /// The deaths since a type's last success, unless the type may no longer be in use, or the next job may still succeed.
     pub(in crate::diagnosis) fn deaths_in_a_row(&self, record: &TypeRecord) -> Option<Deaths> {
         let deaths = record.deaths_in_a_row?;
-        let is_in_use = self.ago_s(record.last_death?)
+        let is_in_use = self.ago_s(record.last_death.or(record.died_after)?)
             <= record.gap_s.map_or(0.0, |gap_s| gap_s * 2.0).max(FAILURES_ARE_OLD_S);
         (is_in_use && self.ago_s(deaths.since) > STOPPED_AFTER_S).then_some(deaths)
     }
@@ -34,7 +34,8 @@ impl<'a> Facts<'a> {
     /// The deaths of the last hour, if they came over minutes and haven't stopped. One bad batch is no steady loss.
     pub(in crate::diagnosis) fn steady_deaths(&self, record: &TypeRecord) -> Option<Deaths> {
         let deaths = record.recent_deaths?;
-        self.is_steady(deaths, record.last_death?, Some(&record.job_type)).then_some(deaths)
+        self.is_steady(deaths, record.last_death.or(record.died_after)?, Some(&record.job_type))
+            .then_some(deaths)
     }
 
     fn is_steady(&self, deaths: Deaths, last_death: DateTime<Utc>, job_type: Option<&str>) -> bool {
@@ -61,7 +62,7 @@ impl<'a> Facts<'a> {
             if let Some(deaths) = record.recent_deaths.filter(|_| !is_own_loss && !do_all_die) {
                 all.jobs += deaths.jobs;
                 all.since = all.since.min(deaths.since);
-                last_death = last_death.max(record.last_death?);
+                last_death = last_death.max(record.last_death.or(record.died_after)?);
             }
         }
         (all.jobs >= LAST_JOBS && self.is_steady(all, last_death, None)).then_some(all)
