@@ -42,7 +42,7 @@ from (select oid, max(points) as points from (
   union all
   select c.oid, 3 from pg_class c
   where c.oid >= 16384 and c.relkind in ('r', 'p') and not c.relispartition and c.relpersistence <> 't'
-    and c.relnamespace is distinct from to_regnamespace('pgwake')::oid and c.relname ~* '(queues?|outbox(es)?|^jobs?)$'
+    and c.relnamespace is distinct from to_regnamespace('pgwake')::oid and c.relname ~* '(queues?|outbox(es)?|jobs?|tasks?)$'
 ) found group by oid order by 2 desc, oid limit $3) likely
 join pg_class c on c.oid = likely.oid join pg_namespace n on n.oid = c.relnamespace
 order by likely.points desc, n.nspname, c.relname";
