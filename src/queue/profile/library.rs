@@ -79,6 +79,7 @@ pub struct Library {
     pub(in crate::queue) holds_by_lock: bool,
     /// The unfinished rows that have an error, and are in no state because nobody knows whether they're tried again. They count
     /// as failures, and as no job.
+    #[serde(skip)]
     pub(in crate::queue) left_behind: Option<RowSource>,
     /// Whether running and failed jobs that nothing marks are counted among the ready ones.
     #[serde(skip)]
