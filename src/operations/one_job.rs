@@ -81,18 +81,7 @@ impl Scene<'_> {
                 "This doesn't stop the job: {worker} may run it to its end. It only keeps the job from starting again."
             ));
         }
-        let may_live = facts.expires.is_none_or(|at| self.since(at) < self.doubt.seconds);
-        if self.action != JobAction::Release || !may_live {
-            return None;
-        }
-        let lease = match facts.expires {
-            Some(at) if at > self.now => "hasn't expired",
-            Some(_) => "may not have expired",
-            None => "has no known end",
-        };
-        Some(format!(
-            "This lease {lease}: {worker} may be running the job right now, and then it runs twice."
-        ))
+        self.doubt.live_warning(facts, self.now).filter(|_| self.action == JobAction::Release)
     }
 }
 

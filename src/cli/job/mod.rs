@@ -123,6 +123,14 @@ pub(super) async fn run(connect: &Connect, args: JobArgs) -> Outcome {
     }
 }
 
+/// What to type next.
+#[derive(Default)]
+struct Fix {
+    command: Option<String>,
+    /// The risk of a command with `--live`.
+    warning: Option<String>,
+}
+
 enum Shown {
     Job,
     Nothing(String),
@@ -181,9 +189,17 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
             continue;
         };
         let why = explain(&job, facts, &assessment.verdicts);
-        let fix = why.command(&job.row.id, &hints::same_queue(connect, &settings, &sample.queue));
-        values.push(as_json(&detail, &job, &why, fix.as_deref()));
-        texts.push(as_text(&detail, &job, &why, fix.as_deref()));
+        let mut fix = Fix::default();
+        if why.action == Some(JobAction::Release) {
+            // If the zone can't be read, the release itself says so.
+            let doubt = slow.lease_doubt(&sample.queue).await.unwrap_or_default();
+            fix.warning = doubt.live_warning(&job, detail.taken_at);
+        }
+        let live = if fix.warning.is_some() { " --live" } else { "" };
+        let options = hints::same_queue(connect, &settings, &sample.queue);
+        fix.command = why.command(&job.row.id, &format!("{live}{options}"));
+        values.push(as_json(&detail, &job, &why, &fix));
+        texts.push(as_text(&detail, &job, &why, &fix));
     }
     if texts.is_empty() {
         let name = clean(wanted);
@@ -216,12 +232,15 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
 }
 
 /// Formats a job: first the reason for its state, then its history.
-fn as_text(detail: &JobDetail, job: &JobFacts, why: &Why, fix: Option<&str>) -> String {
+fn as_text(detail: &JobDetail, job: &JobFacts, why: &Why, fix: &Fix) -> String {
     let state = job.row.state.map_or(job.status.as_str(), |state| state.word());
     let (queue, name) = (&detail.queue, job_name(&job.row.id, &job.row.job_type));
     let mut text = format!("{queue}: {name}, {state}\n  {}\n", why.text);
-    if let Some(fix) = fix {
-        text += &format!("  try: {fix}\n");
+    if let Some(command) = &fix.command {
+        text += &format!("  try: {command}\n");
+        if let Some(warning) = &fix.warning {
+            text += &format!("  {warning}\n");
+        }
     }
     let clock = |at: DateTime<Utc>| at.format("%Y-%m-%d %H:%M:%SZ").to_string();
     for (name, value) in history(job, detail, clock) {
@@ -237,7 +256,7 @@ fn as_text(detail: &JobDetail, job: &JobFacts, why: &Why, fix: Option<&str>) -> 
     }
 }
 
-fn as_json(detail: &JobDetail, job: &JobFacts, why: &Why, fix: Option<&str>) -> serde_json::Value {
+fn as_json(detail: &JobDetail, job: &JobFacts, why: &Why, fix: &Fix) -> serde_json::Value {
     json!({
         "queue": detail.queue,
         "id": job.row.id,
@@ -245,7 +264,8 @@ fn as_json(detail: &JobDetail, job: &JobFacts, why: &Why, fix: Option<&str>) -> 
         "state": job.row.state.map(JobState::word),
         "cause": why.cause,
         "text": why.text,
-        "fix": fix,
+        "fix": fix.command,
+    "fix_warning": fix.warning,
         "waits_for": job.waits_for,
         "attempts": job.row.attempts,
         "max_attempts": job.row.max_attempts,

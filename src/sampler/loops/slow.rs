@@ -23,7 +23,7 @@ use crate::model::{
     Reading, Sink, Trouble, VacuumBlocker,
 };
 use crate::postgres::{Error, Session, Slots, end_on_tick, sqlstate};
-use crate::queue::{BATCH, Fact, Queue, QueueError, SearchLimits};
+use crate::queue::{BATCH, Fact, LeaseDoubt, Queue, QueueError, SearchLimits};
 use crate::sampler::catalog::opened::{Opened, WriteAccess, open};
 use crate::sampler::pacer::{Pacer, Read};
 use crate::sampler::reads::answers::reading;
@@ -286,6 +286,13 @@ impl SlowSampler {
                 }
             }
         }
+    }
+
+    /// Why a lease of this queue that reads as expired may be live.
+    pub(crate) async fn lease_doubt(&mut self, name: &str) -> Result<LeaseDoubt, Error> {
+        let (session, queue) = self.find_queue(name).await?;
+        let doubt = queue.lease_doubt(session).await;
+        self.drop_if_lost(doubt)
     }
 
     /// Finds a job by its id. Of a type, it finds the first job that waits or runs, or else the latest.

@@ -11,8 +11,10 @@ mod watch;
 
 use std::time::{Duration, Instant};
 
+use chrono::{DateTime, Utc};
 use tokio::time::sleep;
 
+use crate::model::JobFacts;
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 pub(in crate::queue) use assumed::AssumedZone;
@@ -33,6 +35,22 @@ pub(crate) struct LeaseDoubt {
     pub seconds: f64,
     /// The reason, and what to set. With no seconds, it's only a hint.
     pub why: Option<String>,
+}
+
+impl LeaseDoubt {
+    /// The warning if this job's lease may be live. A release then needs `--live`.
+    pub(crate) fn live_warning(&self, job: &JobFacts, now: DateTime<Utc>) -> Option<String> {
+        let lease = match job.expires {
+            Some(at) if at > now => "hasn't expired",
+            Some(at) if (now - at).as_seconds_f64() < self.seconds => "may not have expired",
+            Some(_) => return None,
+            None => "has no known end",
+        };
+        let worker = job.row.holder.as_deref().unwrap_or("a worker");
+        Some(format!(
+            "This lease {lease}: {worker} may be running the job right now, and then it runs twice."
+        ))
+    }
 }
 
 impl Queue {
