@@ -8,14 +8,14 @@
 //!
 //! Example: among jobs of 1 s, one runs for 12 s, so 12 s are usual. One that runs for 40 s seems stuck, and 1 s stays usual.
 
-use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::holder_starts::HolderStarts;
 use super::slowdown::Slowdown;
 use crate::model::constants::{BESIDE_OTHERS_S, FAR_LONGER, MISSING_IDS, SEEN_RUNS, WAITS_S};
-use crate::model::{Lease, OnFailure, Rescuer, Sample, SeenRuns};
+use crate::model::{Lease, OnFailure, Rescuer, Roster, Sample, SeenRuns};
 
 /// A type's runs are forgotten once none has ended for this time.
 const MEMORY: TimeDelta = TimeDelta::minutes(30);
@@ -56,12 +56,7 @@ impl Run {
 
     /// A job that blocks its worker stops the heartbeat, too. But only a worker that dies ends its sessions.
     fn may_have_left(&self, sample: &Sample) -> bool {
-        let since = self.lease.known_start();
-        let clients = &sample.clients;
-        let departures = clients.departures.iter().map(|event| event.at);
-        let all_left_at = sample.activity.sessions.current().and_then(|sessions| sessions.all_left_at);
-        let mut ends = departures.chain(clients.reconnects.iter().map(|event| event.at)).chain(all_left_at);
-        ends.any(|at| Some(at) >= since)
+        sample.last_session_end().is_some_and(|at| Some(at) >= self.lease.known_start())
     }
 
     /// Whether this run may still go on, now that its job has another lease.
@@ -337,10 +332,9 @@ impl RunWatch {
 
     fn remember(&mut self, sample: &Sample) {
         let Some(leases) = sample.leases.current().filter(|leases| !leases.is_empty()) else { return };
-        let dead: HashSet<&str> =
-            sample.known_workers().filter(|worker| !worker.is_alive).map(|worker| worker.name).collect();
+        let roster = Roster::of(sample);
         for lease in leases {
-            let is_orphaned = lease.run.has_lost_lock || dead.contains(lease.holder.as_str());
+            let is_orphaned = lease.run.has_lost_lock || roster.is_dead(&lease.holder);
             self.running.insert(
                 lease.id.clone(),
                 Run { lease: lease.clone(), is_orphaned, seen_at: sample.taken_at },

@@ -1,11 +1,11 @@
 //! Sentences on things that pgwake didn't see happen, but finds on record: for the list of events and for reports.
 
-use std::collections::HashSet;
+use std::collections::HashMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::model::{Audited, Pause, Quality, Reading, Rebuilt, Sample, bounds};
-use crate::text::{age, count, counted};
+use crate::model::{Audited, Pause, Quality, Reading, Rebuilt, RosterChange, RosterEvent};
+use crate::text::{age, count, counted, worker_name};
 
 const HOUR: TimeDelta = TimeDelta::hours(1);
 /// Of the workers that started or died, this many are named.
@@ -68,76 +68,35 @@ pub(crate) fn describe_past(reading: &Reading<Rebuilt>) -> Option<String> {
     Some(format!("in the {} before pgwake started: {totals}{notes}", age(past.length_s())))
 }
 
-struct Life<'a> {
-    name: &'a str,
-    started: Option<DateTime<Utc>>,
-    /// Its last heartbeat, if it's dead.
-    ended: Option<DateTime<Utc>>,
-}
-
-fn lives(sample: &Sample) -> impl Iterator<Item = Life<'_>> {
-    sample.known_workers().map(|w| Life {
-        name: w.name,
-        started: w.started_at,
-        ended: (!w.is_alive).then_some(w.seen_at),
-    })
-}
-
-/// The workers whose heartbeats ended in the last hour, although they're still on record.
-pub(crate) fn deaths(sample: &Sample) -> Vec<Happening> {
-    let all = lives(sample).filter_map(|life| Some((life.ended?, life.name)));
-    newest(sample, all.collect(), true, "sent its last heartbeat")
-}
-
-/// The workers whose sessions have ended, apart from those that the sample `before` had.
-pub(crate) fn departures(sample: &Sample, before: Option<&Sample>) -> Vec<Happening> {
-    let known = before.map_or(&[][..], |before| &before.clients.departures);
+/// The starts and ends of workers, as far as they're in the last hour.
+pub(crate) fn of_workers(mut events: Vec<RosterEvent>, now: DateTime<Utc>) -> Vec<Happening> {
+    events.retain(|event| now - event.at < HOUR);
+    events.sort_unstable_by(|a, b| (b.at, &b.worker).cmp(&(a.at, &a.worker)));
+    let mut so_far: HashMap<RosterChange, usize> = HashMap::new();
     let mut all = Vec::new();
-    for event in sample.clients.departures.iter().filter(|event| !known.contains(event)) {
-        let text = if event.uncertain {
-            format!("{} left: its session ended, and may have been a worker's", event.worker)
-        } else {
-            format!("{} left: its session ended", crate::text::worker_name(&event.worker))
+    for event in events {
+        let (did, is_bad) = match event.change {
+            RosterChange::Started => ("started", false),
+            RosterChange::SignedOff => ("left", false),
+            RosterChange::Died => ("sent its last heartbeat", true),
+            RosterChange::SessionBegan => ("started: its session began", false),
+            RosterChange::SessionEnded => ("left: its session ended", true),
+            RosterChange::UnclearSessionEnded => {
+                ("left: its session ended, and may have been a worker's", false)
+            }
         };
-        all.push(Happening { at: event.at, is_bad: !event.uncertain, text });
+        let newer = so_far.entry(event.change).or_default();
+        let text = match (*newer, event.change) {
+            (..NAMED, RosterChange::UnclearSessionEnded) => format!("{} {did}", event.worker),
+            (..NAMED, _) => format!("{} {did}", worker_name(&event.worker)),
+            (NAMED, RosterChange::UnclearSessionEnded) => "more sessions ended".to_owned(),
+            (NAMED, _) => format!("more workers {}", did.replace("its ", "their ")),
+            _ => continue,
+        };
+        *newer += 1;
+        all.push(Happening { at: event.at, is_bad, text });
     }
     all
-}
-
-/// The workers that were alive in the sample `before`, and have removed their rows, as they do when they're stopped.
-pub(crate) fn sign_offs(sample: &Sample, before: &Sample) -> Vec<Happening> {
-    let names: HashSet<&str> = sample.known_workers().map(|worker| worker.name).collect();
-    if sample.known_workers().count() >= bounds::WORKERS {
-        return Vec::new();
-    }
-    let mut all = Vec::new();
-    for worker in before.live_workers() {
-        let is_read = if worker.report().is_some() {
-            sample.workers.is_current()
-        } else {
-            sample.library_workers.is_current()
-        };
-        if is_read && !names.contains(worker.name) {
-            all.push((sample.taken_at, worker.name));
-        }
-    }
-    newest(sample, all, false, "left")
-}
-
-/// The workers that started in the last hour, as they do in a deployment.
-pub(crate) fn starts(sample: &Sample) -> Vec<Happening> {
-    let all = lives(sample).filter_map(|life| Some((life.started?, life.name)));
-    newest(sample, all.collect(), false, "started")
-}
-
-fn newest(sample: &Sample, mut all: Vec<(DateTime<Utc>, &str)>, is_bad: bool, did: &str) -> Vec<Happening> {
-    all.retain(|(at, _)| sample.taken_at - *at < HOUR);
-    all.sort_unstable_by(|a, b| b.cmp(a));
-    let named =
-        all.iter().take(NAMED).map(|(at, name)| (*at, format!("{} {did}", crate::text::worker_name(name))));
-    let others =
-        all.get(NAMED).map(|(at, _)| (*at, format!("more workers {did}").replace(" its ", " their ")));
-    named.chain(others).map(|(at, text)| Happening { at, is_bad, text }).collect()
 }
 
 /// `39 jobs released by ops@db-1: stuck after the deploy`. `jobs` may be the sum of several entries.

@@ -34,9 +34,23 @@ pub struct Reconnected {
 pub struct Departure {
     /// Its application and address.
     pub worker: String,
+    /// Its `application_name`, which may be the name in its leases.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub application: String,
     pub at: DateTime<Utc>,
     /// The session showed only its transactions, so it may be another program's.
     pub uncertain: bool,
+}
+
+/// A session has begun that listens or claims, and it takes the place of none of the same client.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Arrival {
+    /// Its application and address.
+    pub worker: String,
+    /// When pgwake saw that it's a worker's.
+    pub at: DateTime<Utc>,
 }
 
 /// Sessions of the whole database that didn't end in order, since its statistics were reset.
@@ -133,6 +147,8 @@ pub struct Clients {
     /// Those of the last ten minutes.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub departures: Vec<Departure>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub arrivals: Vec<Arrival>,
     /// Whether pgwake sees all sessions, and none was seen to listen for this queue.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_listener: bool,

@@ -154,3 +154,6 @@ pub(crate) const FACT_IS_OVER_S: f64 = 3.0;
 pub(crate) const CONFIRMED_FOR_S: f64 = 2.0;
 /// A firing alert can only end when its value is below this share of the limit.
 pub(crate) const MARGIN: f64 = 0.9;
+
+/// A worker or a job is silent once its second heartbeat is well overdue.
+pub(crate) const MISSED_BEATS: f64 = 2.5;

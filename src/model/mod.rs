@@ -21,7 +21,6 @@ mod fleet;
 mod intent;
 mod job_list;
 mod job_match;
-mod known_worker;
 mod last_hour;
 mod last_jobs;
 mod lease;
@@ -35,6 +34,7 @@ mod operation;
 mod past;
 mod proof;
 mod reading;
+mod roster;
 mod row_locks;
 mod sample;
 pub(crate) mod search_terms;
@@ -81,7 +81,6 @@ pub use job_list::{JobList, JobQuery};
 pub(crate) use job_list::{SearchProgress, Sums};
 pub(crate) use job_match::ColumnValue;
 pub use job_match::JobMatch;
-pub(crate) use known_worker::{KnownWorker, WorkerRecord};
 #[doc(hidden)]
 pub use last_hour::*;
 #[doc(hidden)]
@@ -106,6 +105,9 @@ pub(crate) use past::{Deaths, EndedJobs, Reach, Recurring, RunResult, TypeRecord
 pub(crate) use proof::Proof;
 #[doc(hidden)]
 pub use reading::*;
+pub(crate) use roster::{
+    Death, Roster, RosterChange, RosterEntry, RosterEvent, WorkerEvidence, WorkerState, WorkerStatus,
+};
 #[doc(hidden)]
 pub(crate) use row_locks::{RetakenJob, RowLocks};
 pub use sample::*;

@@ -88,6 +88,16 @@ impl Ways {
         self.rescue.as_ref().is_some_and(|rescue| rescue.heartbeat)
     }
 
+    pub(crate) fn are_leases_renewed(&self) -> bool {
+        !self.is_foreign || self.leases_follow_heartbeats()
+    }
+
+    /// Seconds between two heartbeats of a job, if the profile says.
+    pub(crate) fn heartbeat_gap_s(&self) -> Option<f64> {
+        let rescue = self.rescue.as_ref()?;
+        Some(rescue.after? as f64 / f64::from(rescue.beats?.max(1)))
+    }
+
     pub(crate) fn on_failure(&self) -> OnFailure {
         self.rescue.as_ref().and_then(|rescue| rescue.on_failure).unwrap_or_default()
     }
@@ -154,7 +164,7 @@ pub struct Rescue {
     /// Whether the lease follows a heartbeat, so that an expired one proves that its worker has stopped.
     #[serde(default)]
     pub heartbeat: bool,
-    /// How many heartbeats fall within `after`, if they're minutes apart.
+    /// How many heartbeats fall within the limit for them: `after` for a job, and its own limit for a worker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub beats: Option<u32>,
     /// The library's setting for the length of a lease.

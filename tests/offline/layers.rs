@@ -417,6 +417,24 @@ fn no_finding_chooses_its_evidence() {
     assert_eq!(sources_named(&all), ["diagnosis::findings::wrong: .ways."]);
 }
 
+/// Where anything that's shown asks a worker's row whether it lives.
+fn workers_judged(all: &Sources) -> Vec<&String> {
+    let is_shown = |module: &str| {
+        ["diagnosis", "tui", "export::happenings"].iter().any(|outer| is_within(module, outer))
+    };
+    all.iter()
+        .filter(|(module, code)| is_shown(module) && code.contains(".is_alive("))
+        .map(|(module, _)| module)
+        .collect()
+}
+
+#[test]
+fn only_the_roster_judges_a_worker() {
+    let mut all = sources();
+    all.insert("tui::wrong".to_owned(), "row.is_alive(now)".to_owned());
+    assert_eq!(workers_judged(&all), ["tui::wrong"]);
+}
+
 /// Where an output judges, instead of reading the assessment.
 fn rules_called(all: &Sources) -> Vec<String> {
     let mut found = Vec::new();

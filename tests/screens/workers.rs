@@ -99,7 +99,7 @@ fn a_worker_that_leaves_is_an_event() {
     let mut after = quiet(END);
     after.library_workers = read(Vec::new());
     after.clients.departures =
-        vec![Departure { worker: "app on web-2".into(), at: ago(3), uncertain: false }];
+        vec![Departure { worker: "app on web-2".into(), at: ago(3), ..Departure::default() }];
     send(&mut app, END as f64 - 1.0, Event::Sample(Box::new(before)));
     send(&mut app, END as f64, Event::Sample(Box::new(after)));
     update(&mut app, Msg::Key(Key::Char('7')), end());
@@ -194,4 +194,41 @@ fn jobs_that_were_left_behind_say_that_no_worker_serves_them() {
         let said = verdict(&sample);
         assert_eq!((said.level, said.headline.as_str()), (Level::Warn, headline));
     }
+}
+
+#[test]
+fn a_worker_that_misses_its_heartbeats_is_not_called_alive() {
+    let mut sample = with_lease(waiting(END, 100, 160.0, 170), RunClues::default());
+    sample.ways.rescue =
+        Some(toml::from_str("by = 'maintenance'\nafter = 300\nheartbeat = true\nbeats = 5").unwrap());
+    sample.leases = sample
+        .leases
+        .map(|all| vec![Lease { since: Some(ago(170)), expires: Some(ago(-130)), ..all[0].clone() }]);
+    sample.library_workers = read(vec![worker("old", 170)]);
+    sample.activity.sessions = read(WorkerSessions::default());
+    let said = verdict(&sample);
+    assert_eq!(said.headline, "probably no worker");
+    assert!(said.detail.starts_with("old has sent no heartbeat for 2m50s"), "{said:?}");
+    assert!(said.detail.contains("start the workers"), "{said:?}");
+
+    let mut app = connected(setup());
+    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
+    update(&mut app, Msg::Key(Key::Char('4')), end());
+    assert_shows(&app, (80, 24), &["0 alive · 1 missing", "silent 2m50s"]);
+}
+
+#[test]
+fn no_worker_alive_cites_no_crash_that_the_jobs_have_outlived() {
+    let crashed = LibraryWorker { dead_after_s: 30.0, ..worker("crashed", 240) };
+    let mut before = waiting(END - 1, 0, 0.0, 70);
+    before.library_workers = read(vec![crashed.clone(), worker("last", 2)]);
+    let mut after = waiting(END, 3, 70.0, 70);
+    after.library_workers = read(vec![crashed]);
+    let fresh = verdict(&after);
+    assert!(fresh.name == "no-worker" && !fresh.detail.contains("crashed"), "{fresh:?}");
+
+    let mut app = connected(setup());
+    send(&mut app, END as f64 - 1.0, Event::Sample(Box::new(before)));
+    send(&mut app, END as f64, Event::Sample(Box::new(after)));
+    assert_shows(&app, (120, 36), &["no worker alive", "last left"]);
 }

@@ -255,7 +255,7 @@ fn why_waiting_is_normal(facts: Facts<'_>) -> Option<String> {
         return Some(format!("workers usually pause for up to {}", age(pause)));
     }
     let poll_s = *facts.sample.activity.poll.current()?;
-    let is_alive = facts.sample.live_workers().next().is_some();
+    let is_alive = facts.has_active_worker();
     (is_alive && poll_s > WAITS_S && still_s <= poll_s + WAITS_S)
         .then(|| format!("a worker is alive, and polls every {} by default", age(poll_s)))
 }
@@ -385,7 +385,10 @@ fn ends(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
     match sample.counts.expired.current() {
         Some(expired @ 1..) => Answer::YesBut(counted(*expired, "expired lease")),
         // Only leases that workers keep renewing show that none of the unread jobs is abandoned.
-        expired if sample.activity.are_leases_cut && (expired.is_none() || !facts.are_leases_renewed()) => {
+        expired
+            if sample.activity.are_leases_cut
+                && (expired.is_none() || !sample.ways.are_leases_renewed()) =>
+        {
             Answer::NotGot {
                 what: "running jobs",
                 why: "more run than [sampling] leases allows to read".to_owned(),
@@ -410,8 +413,14 @@ fn doubt_about_runs(facts: Facts<'_>) -> Option<String> {
             _ => uncompared.extend(judge.uncompared_s(lease).map(|seconds| (lease, seconds))),
         }
     }
-    if let Some((lease, why)) = facts.doubt_about_holders(facts.leases()) {
-        return Some(format!("job {}'s worker may have gone: {why}", lease.id));
+    let roster = facts.roster();
+    for lease in facts.leases() {
+        let status = roster.of_lease(lease);
+        if status.is_missing()
+            && let Some(why) = facts.about_doubt(&lease.holder, status)
+        {
+            return Some(format!("job {}'s worker may have gone: {why}", lease.id));
+        }
     }
     let (lease, seconds) = uncompared.into_iter().max_by(|a, b| a.1.total_cmp(&b.1))?;
     let has = if lease.since.is_some() || lease.run.is_start_seen { "has" } else { "may have" };

@@ -1,10 +1,10 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::leases::lost_session::RESTARTED_SINCE;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::state::workers::words::{RESTARTED_SINCE, how_likely_gone};
 use crate::model::constants::STOPPED_AFTER_S;
 use crate::model::{Holder, Lease};
 use crate::text::age;
@@ -108,9 +108,10 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, lease: &Lease, run: &Long
     };
     let mut all = vec![format!("{held}, {compared}")];
     if !run.lacks_heartbeat {
-        match facts.doubt_about_holders(std::slice::from_ref(lease)) {
-            Some((_, why)) => {
-                all.insert(0, "its worker may be gone".to_owned());
+        let status = facts.roster().of_lease(lease);
+        match facts.about_doubt(&lease.holder, status) {
+            Some(why) => {
+                all.insert(0, format!("its worker {}", how_likely_gone(status)));
                 all.push(why);
             }
             None if run.is_worker_alive => all.push("its worker counts as alive".to_owned()),

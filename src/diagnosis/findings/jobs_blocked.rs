@@ -5,7 +5,7 @@ use crate::diagnosis::leases::rows::{abandoned_jobs, collect};
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
 use crate::model::constants::{HANDOVER_S, VERY_LATE};
-use crate::model::{Blocked, JobMatch, JobState, Lease, Obstacle, Quality};
+use crate::model::{Blocked, JobMatch, JobState, Lease, Obstacle, Quality, WorkerState};
 use crate::text::age;
 
 finding! {
@@ -54,9 +54,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     let verb = if first.jobs == 1 { "waits" } else { "wait" };
     let (job, worker) = (first.by.job.clone(), first.by.worker.clone());
     let culprits = job.map(Culprit::Lease).into_iter().chain(worker.map(Culprit::Worker));
-    Judged::bad(jobs.clone())
+    let judged = Judged::bad(jobs.clone())
         .blaming(culprits)
-        .because(format!("{jobs} {verb} for {}{waited}{others}", describe(facts, &first.by)))
+        .because(format!("{jobs} {verb} for {}{waited}{others}", describe(facts, &first.by)));
+    // It doesn't explain why jobs without a key are late.
+    super::as_cause_if(facts.oldest_free() <= facts.lateness().limit_s, judged)
 }
 
 /// The remedies are for the holders of the keys. One that may be alive is never released together with dead ones.
@@ -162,7 +164,7 @@ fn unknown_after(facts: Facts<'_>) -> f64 {
 }
 
 pub(in crate::diagnosis) fn is_dead(facts: Facts<'_>, by: &Obstacle) -> bool {
-    by.is_stuck || by.worker.as_ref().is_some_and(|worker| facts.gone_names().contains(worker.as_str()))
+    by.is_stuck || by.worker.as_ref().is_some_and(|worker| facts.roster().is_dead(worker))
 }
 
 /// `the lock crm, which job 7001 has held for 3h00m; its worker is gone`.
@@ -180,14 +182,24 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, by: &Obstacle) -> String 
     let Some(held_s) = by.held_s else {
         return format!("{what}, which {holder} holds{}", if by.is_stuck { " but won't free" } else { "" });
     };
-    let is_alive =
-        |name: &String| facts.sample.known_workers().any(|worker| worker.is_alive && worker.name == name);
     let worker = match &by.worker {
         Some(worker) if is_dead(facts, by) => format!("{worker} is dead"),
         None if by.is_stuck => "its worker is gone".to_owned(),
-        Some(worker) if is_alive(worker) => format!("{worker} is alive"),
-        Some(worker) => format!("whether {worker} lives isn't recorded"),
+        Some(worker) => about_holder(facts, worker, by),
         None => "whether its worker lives isn't recorded".to_owned(),
     };
     format!("{what}, which {holder} has held for {} · {worker}", age(held_s))
+}
+
+fn about_holder(facts: Facts<'_>, worker: &str, by: &Obstacle) -> String {
+    let roster = facts.roster();
+    let status = match facts.leases().iter().find(|lease| holds(lease, by)) {
+        Some(lease) => roster.of_lease(lease),
+        None => roster.find(worker).map(|entry| entry.status).unwrap_or_default(),
+    };
+    match facts.about_doubt(worker, status) {
+        Some(doubt) => doubt,
+        None if status.state() == WorkerState::Active => format!("{worker} is alive"),
+        None => format!("whether {worker} lives isn't recorded"),
+    }
 }

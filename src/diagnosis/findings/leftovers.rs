@@ -117,7 +117,7 @@ fn why_unserved(facts: Facts<'_>) -> Option<String> {
 fn why_probably_unserved(facts: Facts<'_>) -> Option<String> {
     for of in types_left_behind(facts) {
         let Some(queue) = facts.standing_queue(&of.job_type, facts.wait_of(of)) else { continue };
-        let is_served = facts.sample.live_workers().any(|worker| worker.serves(&of.job_type) == Some(true))
+        let is_served = facts.is_served(&of.job_type)
             || facts.leases().iter().any(|lease| lease.named_queue.as_deref() == Some(queue));
         if !is_served {
             return Some(format!("probably no worker serves the queue {queue}"));

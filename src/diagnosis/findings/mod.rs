@@ -112,8 +112,7 @@ impl Finding {
 
     /// Whether it says why some jobs wait, or all.
     fn explains_waiting(&self) -> bool {
-        self.delays_jobs()
-            || [type_waits::FINDING, never_claimed::FINDING, jobs_blocked::FINDING].contains(self)
+        self.delays_jobs() || [type_waits::FINDING, never_claimed::FINDING].contains(self)
     }
 }
 

@@ -7,7 +7,8 @@ use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::workers::presence::Presence;
-use crate::model::{JobMatch, JobState, Trouble};
+use crate::diagnosis::state::workers::words::START_WORKERS;
+use crate::model::{JobMatch, JobState, RosterEntry, Trouble};
 use crate::text::{count, counted};
 
 finding! {
@@ -45,7 +46,7 @@ fn behind_overdue_jobs(facts: Facts<'_>) -> Option<Judged> {
     let overdue = scheduled_overdue::FINDING.judge(facts);
     if overdue.verdict != Verdict::Bad
         || facts.starts_on_demand(None)
-        || facts.sample.known_workers().any(|it| it.is_alive)
+        || facts.roster().on_record().any(RosterEntry::counts_as_alive)
     {
         return None;
     }
@@ -54,7 +55,7 @@ fn behind_overdue_jobs(facts: Facts<'_>) -> Option<Judged> {
     case.is_young &= overdue.is_pending();
     let judged = Judged { case, ..Judged::bad(overdue.figure.clone()) }
         .about(scheduled_overdue::overdue_jobs(facts));
-    let culprit = last.map(|name| Culprit::Worker(name.to_owned()));
+    let culprit = last.map(Culprit::Worker);
     Some(judged.blaming(culprit).because(format!("{why} · overdue: {}", overdue.figure)))
 }
 
@@ -79,10 +80,14 @@ fn find_absence(facts: Facts<'_>) -> Judged {
         return Judged::good("workers start on demand");
     }
     let figure = format!("{} due", count(due));
-    let what = match c.ready.current() {
+    let mut what = match c.ready.current() {
         Some(0) => format!("{} expired", counted(due, "lease")),
         _ => facts.waiting(),
     };
+    // The key that's offered then only releases jobs.
+    if !facts.leases().is_empty() {
+        what = format!("{START_WORKERS} · {what}");
+    }
     match facts.presence() {
         Presence::Alive(workers) => Judged::good(format!("{} alive", count(workers as u64))),
         Presence::Unrecorded => Judged::good("none reports, but jobs are worked on"),
@@ -90,7 +95,7 @@ fn find_absence(facts: Facts<'_>) -> Judged {
         Presence::ProbablyGone(why) => Judged { title: Some("probably no worker"), ..Judged::bad(figure) }
             .because(format!("{why} · {what}")),
         Presence::Gone { last, why } => {
-            let culprit = last.map(|name| Culprit::Worker(name.to_owned()));
+            let culprit = last.map(Culprit::Worker);
             Judged::bad(figure).blaming(culprit).because(format!("{why} · {what}"))
         }
         Presence::Unread(why) => Judged::lacking(why),
@@ -99,7 +104,11 @@ fn find_absence(facts: Facts<'_>) -> Judged {
 
 fn began(clues: Clues<'_>) -> Option<Since> {
     let now = clues.facts.sample.taken_at;
-    let silent = clues.facts.last_seen(None).map(|worker| worker.silent_s);
+    let roster = clues.facts.roster();
+    let left = roster.last_to_leave().and_then(|worker| worker.status.since);
+    let silent = left
+        .max(roster.last_to_beat(None).and_then(RosterEntry::last_heartbeat))
+        .map(|at| (now - at).as_seconds_f64());
     let expired = clues.first_expiry().map(|at| (now - at).as_seconds_f64());
     let overdue = clues.facts.sample.activity.overdue.current().map(|overdue| overdue.longest_s);
     clues.quiet_for(silent.or(clues.waited_s()).or(expired).or(overdue))

@@ -4,6 +4,7 @@ use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::rows;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::state::jobs::standstill::Standstill;
+use crate::diagnosis::state::workers::words::START_WORKERS;
 use crate::model::Lease;
 use crate::model::constants::{MANY_HELD, STOPPED_AFTER_S};
 use crate::text::{age, counted};
@@ -47,9 +48,9 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::not_applicable("the table doesn't say when jobs started");
     }
     let longest = leases.iter().min_by_key(|lease| (lease.known_start().is_none(), lease.known_start()));
-    let departure = facts.about_departure();
+    let departure = facts.about_missing_workers();
     let title = departure.is_some().then_some("the workers have probably gone");
-    let departure = departure.map_or_else(String::new, |text| format!("{text} · "));
+    let departure = departure.map_or_else(String::new, |text| format!("{text} · {START_WORKERS} · "));
     Judged { title, ..Judged::bad(figure.clone()) }
         .pending_until(facts.is_any_late() || still.seconds > STOPPED_AFTER_S)
         .blaming(longest.into_iter().flat_map(Culprit::of_lease))

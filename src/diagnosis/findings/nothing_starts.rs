@@ -36,12 +36,13 @@ fn judge(facts: Facts<'_>) -> Judged {
     let Some(still) = facts.standstill().filter(|still| still.is_proven) else {
         return Judged::good("no");
     };
-    let has_beaten = facts.has_heartbeat_in(still) && facts.about_departure().is_none();
+    let are_missing = facts.about_missing_workers().is_some();
+    let has_beaten = facts.has_heartbeat_in(still) && !are_missing;
     let unheard = facts.about_unheard_wake_ups().map_or_else(String::new, |text| format!(" · {text}"));
     let mut evidence =
         vec![format!("none has started for {}{unheard}", age(still.seconds)), facts.waiting()];
     // Workers that have left are the cause.
-    evidence.insert(if facts.about_departure().is_some() { 0 } else { 2 }, facts.about_workers());
+    evidence.insert(if are_missing { 0 } else { 2 }, facts.about_workers());
     let mut title = has_beaten.then_some("workers are alive, but take no job");
     if let Some(refusals) = facts.about_refused_claims(still) {
         evidence.insert(0, refusals);
@@ -56,6 +57,6 @@ fn judge(facts: Facts<'_>) -> Judged {
 
 /// A hand-written table never proves that its workers are gone.
 fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
-    let has_worker = facts.sample.live_workers().next().is_some() || facts.has_worker_session();
+    let has_worker = facts.has_active_worker() || facts.has_worker_session();
     vec![if has_worker { row.without(Remedy::StartWorker) } else { row }]
 }

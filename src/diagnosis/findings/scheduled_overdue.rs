@@ -36,7 +36,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let jobs = format!("{}{}", if overdue.more { "≥" } else { "" }, counted(overdue.jobs, "job"));
     let late = age(overdue.longest_s);
     let judged = Judged::bad(format!("{jobs}, {late}"))
-        .blaming(facts.mover().map(|w| Culprit::Worker(w.name.to_owned())))
+        .blaming(facts.mover().map(|w| Culprit::Worker(w.name)))
         .about(overdue_jobs(facts))
         .because(format!("{jobs} up to {late} late · {}", facts.about_mover()))
         .pending_until(overdue.longest_s > facts.wait_limit(None));

@@ -94,7 +94,7 @@ fn judge_standstill(facts: Facts<'_>, types: &[&TypeCount]) -> Judged {
 /// One more worker helps only if none is known to serve the type.
 fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
     if let Some(Culprit::Type(name)) = row.culprits.first()
-        && facts.sample.live_workers().any(|worker| worker.serves(name) == Some(true))
+        && facts.is_served(name)
     {
         return vec![row.without(Remedy::StartWorker)];
     }

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::leases::orphans::{Death, Held};
 use crate::diagnosis::leases::rows as stuck_jobs;
-use crate::diagnosis::leases::standing::LeaseJudge;
+use crate::diagnosis::state::workers::words::describe_death;
+
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::model::Lease;
+use crate::model::{Death, Lease, RosterEntry};
 use crate::text::counted;
 
 finding! {
@@ -64,7 +64,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         format!("its {jobs}")
     };
     let culprits = leases.iter().take(1).flat_map(|lease| Culprit::of_lease(lease));
-    let detail = format!("{} · {whose} can't run {until}{others}", death.describe(name));
+    let detail = format!("{} · {whose} can't run {until}{others}", describe_death(*death, name));
     let judged = Judged::bad(jobs).blaming(culprits).because(detail).about_leases(facts);
     super::as_cause_if(facts.is_owed_for(&Vec::from_iter(orphans.values().flatten().copied())), judged)
 }
@@ -72,15 +72,11 @@ fn judge(facts: Facts<'_>) -> Judged {
 /// The earliest last sign of life among the dead workers that hold jobs.
 fn began(clues: Clues<'_>) -> Option<Since> {
     let facts = clues.facts;
-    let deaths = facts.deaths();
-    let dead: Vec<_> = facts.sample.known_workers().filter(|worker| !worker.is_alive).collect();
+    let roster = facts.roster();
     let ends = facts.sample.holders.current()?.iter().filter_map(|holder| {
-        deaths.of(Held {
-            holder: &holder.name,
-            since: holder.oldest_since,
-            expires: holder.next_expiry,
-        })?;
-        let last_beat = dead.iter().find(|worker| worker.name == holder.name).map(|worker| worker.seen_at);
+        roster.death_of(holder)?;
+        let dead = roster.on_record().find(|worker| worker.is_dead() && worker.name == holder.name);
+        let last_beat = dead.and_then(RosterEntry::last_heartbeat);
         last_beat.max(holder.oldest_since).or(holder.next_expiry)
     });
     ends.min().map(Since::at)
@@ -89,9 +85,9 @@ fn began(clues: Clues<'_>) -> Option<Since> {
 /// The leases of each worker that is gone. Those of paused jobs hurt nobody.
 fn find_orphans<'a>(facts: Facts<'a>, leases: &'a [Lease]) -> BTreeMap<(&'a str, Death), Vec<&'a Lease>> {
     let mut orphans: BTreeMap<_, Vec<&Lease>> = BTreeMap::new();
-    let judge = LeaseJudge::new(facts);
+    let roster = facts.roster();
     for lease in leases.iter().filter(|lease| facts.is_awaited(lease)) {
-        if let Some(death) = judge.death(lease) {
+        if let Some(death) = roster.death_of_lease(lease) {
             orphans.entry((lease.holder.as_str(), death)).or_default().push(lease);
         }
     }

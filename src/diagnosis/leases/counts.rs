@@ -87,9 +87,9 @@ pub(in crate::diagnosis) fn stuck_leases(facts: Facts<'_>) -> StuckLeases {
         }
     }
     // Of thousands of leases only some are listed, but the sums cover all.
-    let gone = facts.gone_names();
+    let roster = facts.roster();
     for holder in facts.sample.holders.current().into_iter().flatten() {
-        if holder.expired > 0 || gone.contains(holder.name.as_str()) {
+        if holder.expired > 0 || roster.is_dead(&holder.name) {
             stuck.by_holder.entry(holder.name.clone()).or_insert(Level::Critical);
         }
     }

@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use crate::diagnosis::state::facts::Facts;
-use crate::model::{KnownWorker, Repeater};
+use crate::model::{Repeater, RosterEntry};
 use crate::text::count;
 
 /// `ended without a result 3 times, …`.
@@ -18,7 +18,7 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, job: &Repeater) -> String
         let or_lease = setting.map_or_else(String::new, |setting| format!(", or outlast {setting}"));
         return format!("ended without a result {times} times, so it may kill its worker{or_lease}");
     };
-    let longest = if facts.are_leases_renewed() { "pause between heartbeats" } else { "run" };
+    let longest = if facts.sample.ways.are_leases_renewed() { "pause between heartbeats" } else { "run" };
     let setting = setting.unwrap_or("the lease");
     format!(
         "ended without a result {times} times, but {cause}; {setting} must outlast the longest {longest}"
@@ -29,8 +29,10 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, job: &Repeater) -> String
 fn has_holder_survived(facts: Facts<'_>, job: &Repeater) -> bool {
     let Some(previous) = &job.previous_holder else { return false };
     let Some(lease) = facts.leases().iter().find(|lease| lease.id == job.id) else { return false };
-    let mut rows = facts.sample.known_workers().filter(|worker| worker.name == previous);
-    lease.holder == *previous || rows.any(|worker| lease.since.is_some_and(|start| worker.seen_at > start))
+    let roster = facts.roster();
+    let mut rows = roster.on_record().filter(|worker| worker.name == *previous);
+    lease.holder == *previous
+        || rows.any(|worker| lease.since.is_some_and(|start| worker.last_heartbeat() > Some(start)))
 }
 
 /// Whether the same workers have been there since the job was created. One that it had killed would be dead, or have a successor.
@@ -38,17 +40,16 @@ fn are_workers_older(facts: Facts<'_>, job: &Repeater) -> bool {
     let Some(age_s) = job.age_s else { return false };
     let Some(read_at) = facts.sample.activity.repeats.at() else { return false };
     let is_older = |at: DateTime<Utc>| (read_at - at).as_seconds_f64() > age_s;
+    let roster = facts.roster();
     // A job that names another holder may have killed it.
     if job.previous_holder.is_some()
-        || facts.sample.known_workers().any(|worker| !worker.is_alive && !is_older(worker.seen_at))
+        || roster
+            .on_record()
+            .any(|worker| worker.is_dead() && !worker.last_heartbeat().is_some_and(is_older))
     {
         return false;
     }
-    // The row of a worker that uses the SQL functions outlasts its process.
-    let start = |worker: KnownWorker<'_>| {
-        if worker.report().is_some_and(|row| row.uses_sql()) { None } else { worker.started_at }
-    };
-    let starts: Option<Vec<_>> = facts.sample.live_workers().map(start).collect();
+    let starts: Option<Vec<_>> = roster.alive().map(RosterEntry::process_start).collect();
     let youngest = starts.into_iter().flatten().max();
     youngest.or_else(|| facts.worker_sessions()?.last_listener_started).is_some_and(is_older)
 }

@@ -2,8 +2,8 @@
 
 pub(crate) mod counts;
 pub(super) mod lost_runs;
-pub(super) mod lost_session;
-pub(super) mod orphans;
+
+pub(super) mod rescue;
 pub(super) mod rows;
 pub(super) mod second_run;
 pub(crate) mod standing;

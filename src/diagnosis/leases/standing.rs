@@ -1,14 +1,11 @@
 //! Whether a lease is stuck: abandoned, which needs proof, or long, which is only a comparison.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
+use std::sync::Arc;
 
-use super::orphans::{Death, Deaths, Held};
 use crate::diagnosis::state::facts::Facts;
-use crate::model::constants::{BESIDE_OTHERS_S, STOPPED_AFTER_S, WITHOUT_PAST_S};
-use crate::model::{Lease, OnFailure};
-
-/// A job is silent once its second heartbeat is well overdue.
-const MISSED_BEATS: f64 = 2.5;
+use crate::model::constants::{BESIDE_OTHERS_S, MISSED_BEATS, STOPPED_AFTER_S, WITHOUT_PAST_S};
+use crate::model::{Death, Lease, OnFailure, Roster, WorkerEvidence};
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Standing {
@@ -64,11 +61,10 @@ pub(crate) enum Basis {
     Heartbeat,
 }
 
-/// Classifies the leases of one sample. It looks up each worker and type once, because there may be thousands of leases.
+/// Classifies the leases of one sample. It looks up each type once, because there may be thousands of leases.
 pub(crate) struct LeaseJudge<'a> {
     facts: Facts<'a>,
-    deaths: Deaths<'a>,
-    alive: HashSet<&'a str>,
+    roster: Arc<Roster>,
     /// The limits that come from the configuration or from a type's own past.
     limits: HashMap<&'a str, Option<RunLimit>>,
     has_any_past: bool,
@@ -77,26 +73,18 @@ pub(crate) struct LeaseJudge<'a> {
 
 impl<'a> LeaseJudge<'a> {
     pub(crate) fn new(facts: Facts<'a>) -> Self {
-        let alive = facts.sample.live_workers();
         Self {
             facts,
-            deaths: facts.deaths(),
-            alive: alive.map(|worker| worker.name).collect(),
+            roster: facts.roster(),
             limits: HashMap::new(),
             has_any_past: facts.has_any_past(),
             shortest_long_s: facts.shortest_long_run(),
         }
     }
 
-    /// The proof that the lease's worker is gone.
-    pub(in crate::diagnosis) fn death(&self, lease: &Lease) -> Option<Death> {
-        let held = Held { holder: &lease.holder, since: lease.since, expires: lease.expires };
-        self.deaths.of(held).or(lease.run.has_lost_lock.then_some(Death::Unlocked))
-    }
-
     pub(crate) fn standing(&mut self, lease: &'a Lease) -> Standing {
         let sample = self.facts.sample;
-        if let Some(death) = self.death(lease) {
+        if let Some(death) = self.roster.death_of_lease(lease) {
             return Standing::Orphaned(death);
         }
         if lease.has_lapsed(sample.taken_at) {
@@ -138,13 +126,12 @@ impl<'a> LeaseJudge<'a> {
         let now = self.facts.sample.taken_at;
         let silent_s = lease.silent_s(now);
         let lacks_heartbeat = silent_s.is_none() && self.facts.sample.ways.has_job_heartbeats;
-        let is_worker_alive = silent_s.is_some()
-            || self.alive.contains(lease.holder.as_str())
-            || self.facts.sample.ways.leases_follow_heartbeats() && lease.expires.is_some();
+        let is_worker_alive = self.roster.is_kept_alive(lease);
         let limit = self.limit_of_replaced(lease).or_else(|| self.limit(lease, is_worker_alive))?;
         if let Some(seconds) = silent_s {
             let allowed_s = limit.seconds.clamp(Lease::ALIVE_FOR_S, STOPPED_AFTER_S);
-            let allowed_s = allowed_s.max(heartbeat_gap_s(self.facts) * MISSED_BEATS);
+            let allowed_s =
+                allowed_s.max(self.facts.sample.ways.heartbeat_gap_s().unwrap_or(0.0) * MISSED_BEATS);
             if seconds > allowed_s {
                 let limit = RunLimit { seconds: allowed_s, basis: Basis::Heartbeat };
                 return Some(LongRun {
@@ -182,7 +169,9 @@ impl<'a> LeaseJudge<'a> {
     /// The limit that a job has passed, if its holder has no session and starts no jobs.
     fn limit_of_replaced(&self, lease: &Lease) -> Option<RunLimit> {
         let facts = self.facts;
-        if !lease.run.is_holder_replaced || !facts.predates_sessions(lease) {
+        if !lease.run.is_holder_replaced
+            || self.roster.of_lease(lease).evidence != WorkerEvidence::OthersRestarted
+        {
             return None;
         }
         let longest_s =
@@ -219,12 +208,6 @@ impl<'a> LeaseJudge<'a> {
         }
         Some(limit)
     }
-}
-
-/// The time between two heartbeats of a job. 0 if the profile doesn't say.
-fn heartbeat_gap_s(facts: Facts<'_>) -> f64 {
-    let Some(rescue) = &facts.sample.ways.rescue else { return 0.0 };
-    rescue.after.zip(rescue.beats).map_or(0.0, |(after_s, beats)| after_s as f64 / f64::from(beats.max(1)))
 }
 
 fn limit_of_type(facts: Facts<'_>, job_type: &str) -> Option<RunLimit> {

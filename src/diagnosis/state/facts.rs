@@ -148,11 +148,10 @@ impl<'a> Facts<'a> {
         let c = &self.sample.counts;
         let live = c.running.current()?.saturating_sub(self.expired()?);
         let holders = self.sample.holders.current().into_iter().flatten();
-        let gone = self.gone_names();
-        let of_gone: u64 =
-            holders.filter(|h| gone.contains(h.name.as_str())).map(|h| h.held - h.expired).sum();
+        let roster = self.roster();
+        let of_gone: u64 = holders.filter(|h| roster.is_dead(&h.name)).map(|h| h.held - h.expired).sum();
         let mut forgotten = self.forgotten_leases();
-        forgotten.retain(|lease| lease.expires.is_none() && !gone.contains(lease.holder.as_str()));
+        forgotten.retain(|lease| lease.expires.is_none() && !roster.is_dead(&lease.holder));
         Some(live.saturating_sub(of_gone + forgotten.len() as u64))
     }
 

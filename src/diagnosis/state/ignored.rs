@@ -1,6 +1,7 @@
 //! The queue as a finding sees it if the user ignores that finding for some types.
 
 use super::facts::Facts;
+use super::memo::Memo;
 use crate::model::{Backlog, Reading, Sample};
 
 impl Facts<'_> {
@@ -23,7 +24,8 @@ impl Facts<'_> {
         keep_running(&mut sample, &counts);
         keep_failures(&mut sample, &counts);
         sample.ways.limits.retain(|own| own.job_type.as_deref().is_none_or(counts));
-        judge(Facts { sample: &sample, backlog: backlog.as_ref(), memo: None, ..self })
+        let memo = Memo::with(self.roster());
+        judge(Facts { sample: &sample, backlog: backlog.as_ref(), memo: Some(&memo), ..self })
     }
 }
 

@@ -6,7 +6,7 @@ use parking_lot::Mutex;
 
 use super::series::{Heard, Trend};
 use crate::diagnosis::harm::Work;
-use crate::model::{Backlog, Sample};
+use crate::model::{Backlog, Roster, Sample};
 
 /// Tells whether a queue's data is still the same. It keeps the data's address from being used again.
 #[derive(Clone, Debug, Default)]
@@ -36,7 +36,11 @@ pub(in crate::diagnosis) struct Recent {
 
 /// What has been worked out about the newest sample of one queue. The queue's limits must stay the same.
 #[derive(Debug, Default)]
-pub struct Memo(Mutex<Known>);
+pub struct Memo {
+    /// It also has what earlier samples showed, so it can't be worked out again.
+    pub(in crate::diagnosis) roster: Arc<Roster>,
+    known: Mutex<Known>,
+}
 
 #[derive(Debug, Default)]
 struct Known {
@@ -45,17 +49,21 @@ struct Known {
     work: Option<Arc<Work>>,
 }
 
-/// A copy starts empty, because the many copies for going back in time are rarely shown.
+/// A copy has only the roster, because the many copies for going back in time are rarely shown.
 impl Clone for Memo {
     fn clone(&self) -> Self {
-        Self::default()
+        Self::with(self.roster.clone())
     }
 }
 
 impl Memo {
+    pub(in crate::diagnosis) fn with(roster: Arc<Roster>) -> Self {
+        Self { roster, known: Mutex::default() }
+    }
+
     /// Starts anew, unless it's about this data.
     pub(in crate::diagnosis) fn recent(&self, data: Data, find: impl FnOnce() -> Recent) -> Recent {
-        let mut known = self.0.lock();
+        let mut known = self.known.lock();
         if known.data != data {
             *known = Known { data, ..Known::default() };
         }
@@ -63,6 +71,6 @@ impl Memo {
     }
 
     pub(in crate::diagnosis) fn work(&self, find: impl FnOnce() -> Arc<Work>) -> Arc<Work> {
-        self.0.lock().work.get_or_insert_with(find).clone()
+        self.known.lock().work.get_or_insert_with(find).clone()
     }
 }

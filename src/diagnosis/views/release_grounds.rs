@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::diagnosis::leases::lost_session::RESTARTED_SINCE;
 use crate::diagnosis::leases::standing::{Basis, LeaseJudge, Standing};
 use crate::diagnosis::state::facts::Facts;
-use crate::model::Lease;
+use crate::model::{Lease, WorkerState};
 use crate::text::{ago, count};
 
 /// The surest come first.
@@ -45,18 +44,19 @@ pub(crate) fn describe<'a>(facts: Facts<'a>, leases: &[&'a Lease], jobs: usize) 
 }
 
 fn ground_of(facts: Facts<'_>, lease: &Lease, standing: Standing) -> (Ground, String) {
-    let is_alive = facts.sample.live_workers().any(|worker| worker.name == lease.holder);
-    let doubt = if is_alive { None } else { facts.doubt_about_holders(std::slice::from_ref(lease)) };
-    match (standing, doubt) {
-        (Standing::Orphaned(death), _) => (Ground::Gone, death.describe(&lease.holder)),
+    let status = facts.roster().of_lease(lease);
+    let ground = match (standing, status.state()) {
+        (Standing::Orphaned(_), _) => Ground::Gone,
         (Standing::Long(run), _) if matches!(run.limit.basis, Basis::ReplacedHolder) => {
-            (Ground::ProbablyGone, RESTARTED_SINCE.to_owned())
+            Ground::ProbablyGone
         }
-        (Standing::Expired, _) => (Ground::Expired, String::new()),
-        (_, Some((_, why))) => (Ground::MayBeGone, why),
-        _ if is_alive => (Ground::Alive, String::new()),
-        _ => (Ground::Unknown, String::new()),
-    }
+        (Standing::Expired, _) => Ground::Expired,
+        (_, WorkerState::Gone) => Ground::ProbablyGone,
+        _ if status.is_in_doubt() => Ground::MayBeGone,
+        (_, WorkerState::Active) => Ground::Alive,
+        _ => Ground::Unknown,
+    };
+    (ground, facts.about_doubt(&lease.holder, status).unwrap_or_default())
 }
 
 /// It starts with a small letter of ASCII.

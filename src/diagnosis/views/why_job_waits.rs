@@ -7,14 +7,13 @@ use crate::diagnosis::findings::{failing, find, job_repeats, job_runs_long, jobs
 use crate::diagnosis::findings::{
     never_claimed, rows_locked, scheduled_overdue, type_waits, unknown_state, worker_gone,
 };
-use crate::diagnosis::leases::orphans::Death;
 use crate::diagnosis::leases::second_run;
 use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::finding::{StopsClaims, Verdict};
 use crate::diagnosis::state::facts::{Facts, describe_locker};
+use crate::diagnosis::state::workers::words::describe_death;
 use crate::model::{
-    Cause, Hindrance, JobAction, JobDetail, JobFacts, JobState, Lease, Repeater, Rescuer, WorkerRecord,
-    WorkerRow,
+    Cause, Death, Hindrance, JobAction, JobDetail, JobFacts, JobState, Lease, Repeater, Rescuer, WorkerRow,
 };
 use crate::text::{age, ago, count, counted, quote_shell};
 
@@ -177,11 +176,11 @@ fn explain_abandoned(lease: &Lease, death: Option<Death>, facts: Facts<'_>) -> W
     {
         let ends =
             left.map_or_else(|| "has no known end".to_owned(), |left| format!("expires in {}", age(left)));
-        let text = format!("{}, and its lease {ends}", death.describe(holder));
+        let text = format!("{}, and its lease {ends}", describe_death(death, holder));
         return because(worker_gone::FINDING.name, text).helps(JobAction::Release);
     }
     let whose = match death {
-        Some(Death::Silent) => format!("{}, its lease", Death::Silent.describe(holder)),
+        Some(Death::Lapsed) => format!("{}, its lease", describe_death(Death::Lapsed, holder)),
         _ => format!("the lease of {holder}"),
     };
     let overdue_s = -left.unwrap_or(0.0);
@@ -209,22 +208,23 @@ fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
             job_runs_long::describe(facts, lease, &run).join("; "),
         );
     }
-    let doubt = match facts.doubt_about_holders(std::slice::from_ref(lease)) {
-        Some((_, why)) => format!(" · the worker may have gone, or only lost its connection: {why}"),
+    let roster = facts.roster();
+    let doubt = match facts.about_doubt(holder, roster.of_lease(lease)) {
+        Some(why) => format!(" · the worker may have gone, or only lost its connection: {why}"),
         None => String::new(),
     };
     let ways = &facts.sample.ways;
-    let worker = facts.sample.live_workers().find(|w| w.name == holder);
-    if !ways.is_foreign
-        || worker.is_some_and(|worker| worker.report().is_some() || worker.silent_s < JUST_SEEN_S)
-    {
+    let worker = roster.alive().find(|worker| worker.name == *holder);
+    let is_just_seen =
+        worker.is_some_and(|worker| worker.report().is_some() || worker.silent_s(now) < JUST_SEEN_S);
+    if doubt.is_empty() && (!ways.is_foreign || is_just_seen) {
         return because("running", format!("{holder} is running it"));
     }
     if let Some(silent_s) = lease.silent_s(now) {
         return because("running", format!("{locked}; its last heartbeat was {}{doubt}", ago(silent_s)));
     }
-    let sign_of_life = match (worker.map(|worker| worker.record), lease.expires) {
-        (Some(WorkerRecord::Heartbeat(worker)), _) => format!(
+    let sign_of_life = match (worker.and_then(|worker| worker.of_library()), lease.expires) {
+        (Some(worker), _) => format!(
             "its last heartbeat was {}, and it counts as dead after {}",
             ago(worker.silent_s(now)),
             age(worker.dead_after_s)
@@ -232,6 +232,7 @@ fn explain_locked(lease: &Lease, standing: Standing, facts: Facts<'_>) -> Why {
         (None, Some(end)) if ways.leases_follow_heartbeats() => {
             format!("without another heartbeat, its lease expires in {}", age((end - now).as_seconds_f64()))
         }
+        _ if !doubt.is_empty() => return because("running", format!("{locked}{doubt}")),
         _ => "whether that worker lives isn't recorded".to_owned(),
     };
     because("running", format!("{locked}; {sign_of_life}{doubt}"))

@@ -18,7 +18,7 @@ use crate::diagnosis::assessment::problem_log::ProblemLog;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::memo::{Data, Memo, Recent};
 use crate::diagnosis::state::series::Series;
-use crate::model::{Backlog, Holder, LinkState, Reading, Rebuilt, Sample};
+use crate::model::{Backlog, Holder, LinkState, Reading, Rebuilt, Roster, Sample};
 
 /// How much of each series a fleet keeps.
 const KEPT_IN_FLEET: Duration = Duration::from_secs(120);
@@ -110,7 +110,10 @@ impl<V: Default> QueueWatch<V> {
         self.totals.add_sample(&sample, self.newest().map(|before| before.taken_at));
         self.reconnects.add_sample(&sample, self.sample.as_ref().map(|(before, _)| before.as_ref()), mono);
         self.series.push(&sample, heard, mono);
-        let facts = Facts::new(&sample, None, &rules.limits, rules.fallback_s);
+        self.follow_workers(&sample);
+        let memo = self.memo.clone();
+        let facts =
+            Facts { memo: Some(&memo), ..Facts::new(&sample, None, &rules.limits, rules.fallback_s) };
         match heard.and_then(|wake_ups| facts.step_of_chain(wake_ups, self.age_s(mono))) {
             Some(step) => self.series.chain.add(step),
             None => self.series.chain.interrupt(),
@@ -122,6 +125,16 @@ impl<V: Default> QueueWatch<V> {
         self.sample = Some((sample.clone(), mono));
         self.take_groups();
         self.assess_new(&sample, rules, mono)
+    }
+
+    /// The workers as of the newest sample.
+    pub(crate) fn roster(&self) -> &Arc<Roster> {
+        &self.memo.roster
+    }
+
+    /// Makes the roster of the sample that becomes the newest. That may be an earlier one.
+    pub(crate) fn follow_workers(&mut self, sample: &Sample) {
+        self.memo = Memo::with(Arc::new(self.memo.roster.next(sample)));
     }
 
     /// Judges the newest sample, lets the alerts and the log of problems follow it, and keeps its assessment.
@@ -173,7 +186,7 @@ impl<V: Default> QueueWatch<V> {
     /// The rebuilt past arrives between two samples, and moves the starts of problems.
     pub(super) fn set_past(&mut self, past: Reading<Rebuilt>, mono: Duration) {
         self.series.set_past(past, mono);
-        self.memo = Memo::default();
+        self.memo = Memo::with(self.memo.roster.clone());
         self.assessment = KeptAssessment::default();
     }
 
@@ -196,7 +209,8 @@ impl<V: Default> QueueWatch<V> {
             Some((data, arrived)) if is_fresh => {
                 (self.memo.recent(data, || recent(arrived)), Some(&self.memo))
             }
-            _ => (recent(mono), None),
+            Some(_) => (recent(mono), Some(&self.memo)),
+            None => (recent(mono), None),
         };
         Facts { heard, trend, memo, ..facts }
     }

@@ -189,7 +189,7 @@ impl Passes {
                 history.unserved.add_to(sample, session, pacer, queue).await;
             }
         }
-        note_dead_holders(&mut self.histories, &samples, thresholds);
+        note_dead_holders(&mut self.histories, &samples);
         for sample in &mut samples {
             sample.evidence.read_only = known.is_read_only(sample.taken_at);
         }

@@ -21,12 +21,12 @@ use super::standby;
 use super::unserved::UnservedReader;
 use super::vacuum_blockers::CATALOGS_ONLY;
 use crate::config::{Sampling, Thresholds};
-use crate::diagnosis::Facts;
+
 use crate::estimate::{Counted, Estimator};
 use crate::model::constants::JUST_NOW_S;
 use crate::model::{
-    Cost, Evidence, Limits, LockedRows, MissedRead, Reading, Sample, Subject, Trouble, VacuumBlocker,
-    VacuumBlockerKind, Vitals, WorkerRow,
+    Cost, Evidence, Limits, LockedRows, MissedRead, Reading, Roster, Sample, Subject, Trouble,
+    VacuumBlocker, VacuumBlockerKind, Vitals, WorkerRow,
 };
 use crate::postgres::{Error, Session};
 use crate::queue::{HistoryPoint, HistoryWatch, Queue, RowChanges};
@@ -300,16 +300,11 @@ fn ensure_alive(session: &Session) -> Result<(), Error> {
 }
 
 /// Remembers the queues whose long list of leases must be read in full next time. It needs the libraries' workers.
-pub(in crate::sampler) fn note_dead_holders(
-    histories: &mut Histories,
-    samples: &[Sample],
-    thresholds: &Thresholds,
-) {
+pub(in crate::sampler) fn note_dead_holders(histories: &mut Histories, samples: &[Sample]) {
     for sample in samples {
         if let Some(history) = histories.get_mut(&sample.queue) {
             let matters = history.has_dead_holder || !sample.has_all_leases();
-            history.has_dead_holder =
-                matters && Facts::new(sample, None, thresholds, 0.0).has_dead_holder();
+            history.has_dead_holder = matters && Roster::of(sample).has_dead_holder(sample);
         }
     }
 }

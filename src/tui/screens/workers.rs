@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::leases::{NO_LOCK, held_and_expired};
-use crate::model::{BudgetState, Holder, Quality, Sample, Trouble};
+use crate::model::{BudgetState, Holder, Quality, Roster, Sample, Trouble};
 use crate::text::{count, millis, percent};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::Screen;
@@ -69,23 +69,11 @@ fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
         }
         return pieces;
     }
-    let now = ui.app.server_now(ui.now);
     // Stale reports don't show which workers are alive now.
-    if let Some(rows) = s.workers.current().filter(|_| !ui.app.is_stale(ui.now)) {
-        let (alive, gone): (Vec<_>, Vec<_>) = rows.iter().partition(|row| row.is_alive(now));
-        pieces.push(
-            ui.piece(format!(" · {}{} alive", s.workers_alive().quality().mark(), alive.len()), Role::Dim),
-        );
-        let holds = |name: &str| ui.app.holder_named(name).is_some_and(|holder| holder.held > 0);
-        let dead = gone.iter().filter(|row| holds(&row.name)).count();
-        if dead > 0 {
-            pieces.push(ui.piece(format!(" · {dead} dead with jobs"), Role::Warn));
-        }
+    if let Some(queue) = ui.app.queue().filter(|_| !ui.app.is_stale(ui.now)) {
+        pieces.extend(counts_by_state(ui, s, queue.roster()));
     }
     let has_own_table = !s.library_workers.is_unread();
-    if let Some(alive) = s.workers_alive().current().filter(|_| has_own_table && !ui.app.is_stale(ui.now)) {
-        pieces.push(ui.piece(format!(" · {}{alive} alive", s.workers_alive().quality().mark()), Role::Dim));
-    }
     pieces.extend(held_and_expired(ui, s));
     let silent = list.iter().filter(|w| !w.has_heartbeats() && Holder::is_name(&w.name)).count();
     if silent > 0 {
@@ -97,6 +85,26 @@ fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
             pieces.push(ui.piece(" · no table for their reports", Role::Dim));
         }
         false => pieces.extend(title_note(ui, &s.workers)),
+    }
+    pieces
+}
+
+/// ` · 2 alive · 1 missing · 1 dead with jobs`.
+fn counts_by_state(ui: Ui<'_>, sample: &Sample, roster: &Roster) -> Vec<Piece> {
+    let on_record = sample.workers_alive();
+    if !on_record.is_current() {
+        return Vec::new();
+    }
+    let missing = roster.alive().filter(|worker| worker.status.is_missing()).count();
+    let alive = roster.alive().count() - missing;
+    let mut pieces = vec![ui.piece(format!(" · {}{alive} alive", on_record.quality().mark()), Role::Dim)];
+    if missing > 0 {
+        pieces.push(ui.piece(format!(" · {missing} missing"), Role::Warn));
+    }
+    let holds = |name: &str| ui.app.holder_named(name).is_some_and(|holder| holder.held > 0);
+    let dead = roster.on_record().filter(|worker| worker.is_dead() && holds(&worker.name)).count();
+    if dead > 0 {
+        pieces.push(ui.piece(format!(" · {dead} dead with jobs"), Role::Warn));
     }
     pieces
 }

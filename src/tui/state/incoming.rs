@@ -57,7 +57,7 @@ pub(super) fn on_sample(app: &mut App, sample: &Arc<Sample>, now: Now) -> Option
     let queue = app.world.queue_or_insert(&sample.queue);
     let before = queue.sample.as_ref().map(|(before, _)| before.clone());
     let restarts = queue.reconnects.restarts;
-    queue.seen_holders.note(sample);
+
     queue.seen_states.note(sample);
     queue.type_trends.note(sample);
     queue.scale_expiry_bars(sample);

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::listing::figure_marks::MarkHistory;
 use super::listing::seen_causes::SeenCauses;
-use super::listing::seen_holders::SeenHolders;
+
 use super::listing::seen_states::SeenStates;
 use super::listing::seen_types::SeenTypes;
 use super::listing::type_trends::TypeTrends;
@@ -15,7 +15,7 @@ use super::log::events::Log;
 use super::setup::Setup;
 use super::timeline::Steps;
 use crate::diagnosis::{Assessment, Facts, QueueWatch, Watch};
-use crate::export::happenings::Happening;
+
 use crate::model::{Embedded, Guide, LinkState, Offer, QueueFacts, Role, Sample};
 
 pub type QueueState = QueueWatch<QueueView>;
@@ -26,10 +26,9 @@ pub struct QueueView {
     pub steps: Steps,
     /// The 100% value of each worker's expiry bar: the most seconds until its next lease expiry seen so far.
     pub longest_leases: HashMap<String, f64>,
-    /// The dead workers that the log has already.
-    pub(super) deaths: Vec<Happening>,
+
     pub(super) seen_causes: SeenCauses,
-    pub(super) seen_holders: SeenHolders,
+
     pub(super) type_trends: TypeTrends,
     pub(super) seen_types: SeenTypes,
     pub(super) seen_states: SeenStates,

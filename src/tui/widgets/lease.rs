@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use crate::diagnosis::{Facts, Level};
-use crate::model::{Holder, Lease, Sample};
+use crate::model::{Death, Holder, Lease, Sample, WorkerEvidence, WorkerStatus};
 use crate::text::{age, ago};
 use crate::tui::paint::Piece;
 use crate::tui::state::lists::{EXPIRY, WorkerLine};
@@ -96,24 +96,34 @@ pub(in crate::tui) fn last_claim_text(ui: Ui<'_>, line: &WorkerLine) -> String {
     }
 }
 
-/// `● alive`, or `dead 2m ago` with the age of a dead worker's last report. Some libraries don't record their workers.
+/// `● alive`, or `silent 2m` or `dead 2m ago` with the age of its last sign of life. Some libraries don't record their workers.
 pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine) -> Piece {
-    let now = ui.app.server_now(ui.now);
-    let (seen_at, is_alive, is_unread) = match (&line.row, &line.of_library) {
-        (Some(row), _) => (row.seen_at, row.is_alive(now), is_old(ui, |s| &s.workers)),
-        (None, Some(other)) => (other.seen_at, other.is_alive(now), is_old(ui, |s| &s.library_workers)),
-        (None, None) if !Holder::is_name(&line.name) => return ui.piece("not named", Role::Dim),
-        (None, None) => return ui.piece("unknown", Role::Dim),
-    };
-    let silent = ago((now - seen_at).as_seconds_f64());
-    if is_unread {
-        return ui.piece(format!("? {silent}"), Role::Dim);
+    let WorkerStatus { evidence, since } = line.status;
+    let seconds = since.map_or(0.0, |at| (ui.app.server_now(ui.now) - at).as_seconds_f64());
+    let missing =
+        |text: String| ui.piece(text, marked_role(ui, ui.app.worker_mark(&line.name), Role::Warn));
+    let unread = || ui.piece(format!("? {}", ago(seconds)), Role::Dim);
+    if !line.has_heartbeats() && !Holder::is_name(&line.name) {
+        return ui.piece("not named", Role::Dim);
     }
-    if is_alive && let Some(role) = line.other_role() {
-        return ui.piece(role, Role::Dim);
+    match evidence {
+        WorkerEvidence::Nothing | WorkerEvidence::SomeSessionEnded => ui.piece("unknown", Role::Dim),
+        WorkerEvidence::Unread => unread(),
+        _ if ui.app.is_stale(ui.now) => unread(),
+        WorkerEvidence::Heartbeat | WorkerEvidence::Claim => match line.other_role() {
+            Some(role) => ui.piece(role, Role::Dim),
+            None if line.here => ui.piece("● alive here", Role::Ok),
+            None if evidence == WorkerEvidence::Claim => ui.piece("● active", Role::Ok),
+            None => ui.piece("● alive", Role::Ok),
+        },
+        WorkerEvidence::MissedHeartbeats | WorkerEvidence::OthersRestarted => {
+            missing(format!("silent {}", age(seconds)))
+        }
+        WorkerEvidence::Proof(Death::Unlocked) => missing("lost lock".to_owned()),
+        WorkerEvidence::Proof(_) => missing(format!("dead {}", ago(seconds))),
+        WorkerEvidence::SignedOff | WorkerEvidence::SessionEnded | WorkerEvidence::AllSessionsEnded => {
+            let text = format!("left {}", ago(seconds));
+            if line.holds_leases() { missing(text) } else { ui.piece(text, Role::Dim) }
+        }
     }
-    if is_alive {
-        return ui.piece(if line.here { "● alive here" } else { "● alive" }, Role::Ok);
-    }
-    ui.piece(format!("dead {silent}"), marked_role(ui, ui.app.worker_mark(&line.name), Role::Warn))
 }

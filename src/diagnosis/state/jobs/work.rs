@@ -24,7 +24,8 @@ const QUICKEST_REAPER_S: f64 = 2.0;
 
 impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn work(&self) -> Arc<Work> {
-        match self.memo {
+        // The work of a stale sample changes with time.
+        match self.memo.filter(|_| self.age_s <= self.longest_pause_s()) {
             Some(memo) => memo.work(|| self.find_work()),
             None => self.find_work(),
         }
@@ -324,8 +325,7 @@ impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn is_held_up_by(&self, long: &[&Lease]) -> bool {
         let are_many = long.len() >= MANY_STUCK;
         let is_nothing_else_owed = are_many && self.work().has(Harm::Stopped) && !self.is_any_late();
-        let is_worker_there =
-            self.sample.live_workers().next().is_some() || self.unusual_pause(self.oldest_free()).is_none();
+        let is_worker_there = self.has_active_worker() || self.unusual_pause(self.oldest_free()).is_none();
         let fill_all_places = self.is_any_late() && is_worker_there && self.are_all_of_latest_type(long);
         is_nothing_else_owed || fill_all_places || self.hold_what_others_need(long)
     }

@@ -124,7 +124,7 @@ impl<'a> Facts<'a> {
     /// There are moments between two polls when no job waits. A wait that outlasts the polls has another cause.
     fn link_missing_lately(&self) -> Option<MissingLink> {
         let missing = self.chain().lately_missing?;
-        if self.is_blocked() || self.is_any_late() || self.about_departure().is_some() {
+        if self.is_blocked() || self.is_any_late() || self.about_missing_workers().is_some() {
             return None;
         }
         Some(MissingLink { missing, effect: self.usual_effect() })
@@ -185,7 +185,7 @@ impl<'a> Facts<'a> {
             || do_others_run
             || is_unserved
             || self.has_claim_in(still)
-            || self.about_departure().is_some()
+            || self.about_missing_workers().is_some()
         {
             return None;
         }
@@ -305,7 +305,7 @@ fn reports_idle_listener(facts: Facts<'_>, is_silent: bool) -> bool {
 fn has_idle_session(facts: Facts<'_>) -> bool {
     let sessions = facts.worker_sessions().unwrap_or_default();
     // A listener's last statement may be another one. But a worker that took jobs at once while wake-ups came, listens.
-    let is_there = sessions.workers > 0 || facts.sample.live_workers().next().is_some();
+    let is_there = sessions.workers > 0 || facts.has_active_worker();
     let was_woken = is_there && facts.chain().claimed_within_s.is_some();
     let waited = facts.quiet_s().map_or(facts.oldest_free(), |quiet| quiet.min(facts.oldest_free()));
     let would_listen = sessions.listeners > 0 || is_there && facts.is_delay(waited);

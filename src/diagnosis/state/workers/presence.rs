@@ -2,7 +2,7 @@
 
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{HINTED_RATE, PICK_UP_S, RECENT_REPORT_S};
-use crate::model::{KnownWorker, Trouble, WorkerRecord};
+use crate::model::{RosterEntry, Trouble, WorkerEvidence};
 use crate::text::{age, ago, counted};
 
 pub(in crate::diagnosis) enum Presence<'a> {
@@ -13,7 +13,7 @@ pub(in crate::diagnosis) enum Presence<'a> {
     Unseen,
     ProbablyGone(String),
     Gone {
-        last: Option<&'a str>,
+        last: Option<String>,
         why: String,
     },
     Unread(&'a Trouble),
@@ -21,14 +21,10 @@ pub(in crate::diagnosis) enum Presence<'a> {
 
 impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn presence(&self) -> Presence<'a> {
-        let alive = self.sample.live_workers().count();
-        let last = self.last_seen(None);
-        let gone = |without_any: &str| Presence::Gone {
-            last: last.map(|worker| worker.name),
-            why: last.map_or(without_any.to_owned(), |w| {
-                format!("{} was last seen {}", w.name, ago(w.silent_s))
-            }),
-        };
+        let roster = self.roster();
+        let alive = roster.alive().count();
+        let last = roster.last_to_beat(None);
+
         if !self.reports_no_workers() {
             if let Some(why) = self.sample.workers.trouble() {
                 return Presence::Unread(why);
@@ -39,11 +35,11 @@ impl<'a> Facts<'a> {
             if self.at_work() != Some(0) || is_done_by_others(*self) || is_polled(*self) {
                 return Presence::Unrecorded;
             }
-            return gone("none was started, or all have ended");
+            return self.absence("none was started, or all have ended");
         }
         let has_heartbeats = self.sample.library_workers.is_current();
         if has_heartbeats && alive == 0 && is_deserted(*self, last) {
-            return gone("none is registered");
+            return self.absence("none is registered");
         }
         // A worker that has just started sends heartbeats before it's elected.
         if alive == 0 && is_leaderless(*self) {
@@ -57,6 +53,37 @@ impl<'a> Facts<'a> {
         }
     }
 
+    /// The worker whose end left the queue without one. It's none whose death the jobs have outlived.
+    pub(in crate::diagnosis) fn last_to_leave(&self) -> Option<RosterEntry> {
+        let roster = self.roster();
+        let last = roster.last_to_leave()?;
+        let is_outlived =
+            last.is_dead() && self.quiet_s().is_some_and(|quiet_s| quiet_s <= self.dead_for_s(last));
+        (!is_outlived).then(|| last.clone())
+    }
+
+    /// `without_any` is the reason if no worker is on record.
+    fn absence(&self, without_any: &str) -> Presence<'a> {
+        let last = self.last_to_leave();
+        let why = match (&last, self.quiet_s()) {
+            (Some(last), _) => match self.about_doubt(&last.name, last.status) {
+                Some(left) if last.status.evidence == WorkerEvidence::SignedOff => left,
+                _ => format!("{} was last seen {}", last.name, ago(last.silent_s(self.sample.taken_at))),
+            },
+            (None, Some(quiet_s)) if self.roster().last_to_leave().is_some() => {
+                format!("the last one has left, and no job has run for {}", age(quiet_s))
+            }
+            (None, _) => without_any.to_owned(),
+        };
+        Presence::Gone { last: last.map(|worker| worker.name), why }
+    }
+
+    /// It may have worked for a while after its last heartbeat.
+    fn dead_for_s(&self, worker: &RosterEntry) -> f64 {
+        worker.silent_s(self.sample.taken_at)
+            - worker.of_library().map_or(RECENT_REPORT_S, |row| row.dead_after_s)
+    }
+
     /// The jobs that wait for a worker. A library's table may lack the index for its expired leases.
     pub(in crate::diagnosis) fn unattended(&self) -> Option<u64> {
         self.due().or(if self.reports_no_workers() { self.awaited_ready() } else { None })
@@ -64,12 +91,10 @@ impl<'a> Facts<'a> {
 
     /// Whether a worker has died, and no job has run since.
     pub(in crate::diagnosis) fn has_fresh_crash(&self) -> bool {
-        let gone = self.gone_names();
-        let mut dead = self
-            .sample
-            .known_workers()
-            .filter(|worker| worker.role.is_none() && gone.contains(worker.name));
-        dead.any(|worker| self.quiet_s().is_none_or(|quiet_s| dead_for_s(worker) < quiet_s))
+        let roster = self.roster();
+        let mut dead =
+            roster.on_record().filter(|worker| worker.role().is_none() && roster.is_dead(&worker.name));
+        dead.any(|worker| self.quiet_s().is_none_or(|quiet_s| self.dead_for_s(worker) < quiet_s))
     }
 
     /// The evidence that there's probably no worker: work stands still, no heartbeat came since, and no session is a worker's.
@@ -88,14 +113,22 @@ impl<'a> Facts<'a> {
             return None;
         }
         // Leases and heartbeats stay valid for minutes after their worker was killed.
-        if let Some(departure) = self.about_departure() {
-            return Some(format!("{departure}, and no job has started since"));
+        if let Some(ended) = self.about_ended_sessions() {
+            return Some(format!("{ended}, and no job has started since"));
+        }
+        if let Some(silence) = self.about_missing_workers().filter(|_| sessions.workers == 0) {
+            return Some(format!("{silence}, and no job has started for {}", age(still.seconds)));
         }
         let at = self.sample.taken_at;
         let has_beaten =
             self.has_heartbeat_within(still.seconds - PICK_UP_S) || self.has_statement_in(still);
         let follows_heartbeat = self.sample.ways.leases_follow_heartbeats();
-        let may_be_busy = self.leases().iter().any(|lease| follows_heartbeat && !lease.is_expired(at));
+        let roster = self.roster();
+        let may_be_busy = follows_heartbeat
+            && self
+                .leases()
+                .iter()
+                .any(|lease| !lease.is_expired(at) && !roster.of_lease(lease).is_missing());
         if sessions.workers > 0 || has_beaten || may_be_busy {
             return None;
         }
@@ -119,19 +152,11 @@ impl<'a> Facts<'a> {
     }
 }
 
-/// It may have worked for a while after its last heartbeat.
-fn dead_for_s(worker: KnownWorker<'_>) -> f64 {
-    match worker.record {
-        WorkerRecord::Report(_) => worker.silent_s - RECENT_REPORT_S,
-        WorkerRecord::Heartbeat(row) => worker.silent_s - row.dead_after_s,
-    }
-}
-
 /// Whether workers without heartbeats are finishing jobs. The rate is derived from counts, so a low rate may be noise.
 fn is_done_by_others(facts: Facts<'_>) -> bool {
     let flow = &facts.sample.flow;
     let arrived = flow.arrived.current().copied().unwrap_or(0.0);
-    facts.last_seen(None).is_none_or(|last| dead_for_s(last) >= 0.0)
+    facts.roster().last_to_beat(None).is_none_or(|last| facts.dead_for_s(last) >= 0.0)
         && flow.done.current().is_some_and(|done| *done >= HINTED_RATE.max(arrived / 10.0))
 }
 
@@ -159,14 +184,14 @@ fn is_leaderless(facts: Facts<'_>) -> bool {
 
 /// Whether nothing speaks against a table of heartbeats in which no worker is alive. An older or differently
 /// configured worker may not register.
-fn is_deserted(facts: Facts<'_>, last: Option<KnownWorker<'_>>) -> bool {
+fn is_deserted(facts: Facts<'_>, last: Option<&RosterEntry>) -> bool {
     let usual = facts.usual_pause().unwrap_or(0.0);
     let mut pause = (usual * 2.0).clamp(PICK_UP_S, facts.lateness().limit_s.max(PICK_UP_S));
     if let Some(last) = last
         && usual <= facts.poll_patience(None)
     {
         // Its polls explain the pauses, so only work since its death would point to another worker.
-        pause = pause.min(dead_for_s(last)).max(PICK_UP_S);
+        pause = pause.min(facts.dead_for_s(last)).max(PICK_UP_S);
     }
     let works =
         facts.quiet_s().is_some_and(|quiet| quiet < pause) || facts.at_work().is_some_and(|jobs| jobs > 0);

@@ -1,29 +1,33 @@
-//! What the records and the sessions say about the workers: who is dead, who serves what, and who is idle.
+//! What the records and the sessions say about the workers: who serves what, and who is idle.
 
-use std::collections::HashSet;
+use std::sync::Arc;
 
 use crate::diagnosis::state::facts::Facts;
-use crate::model::{BudgetState, KnownWorker, Trouble, WorkerSessions};
+use crate::model::{BudgetState, Roster, RosterEntry, Trouble, WorkerSessions};
 use crate::text::{age, ago, counted};
 
 impl<'a> Facts<'a> {
-    /// Names that have only rows of dead workers.
-    pub(in crate::diagnosis) fn gone_names(&self) -> HashSet<&'a str> {
-        let mut gone: HashSet<&str> = self.sample.known_workers().map(|worker| worker.name).collect();
-        for worker in self.sample.known_workers().filter(|worker| worker.is_alive) {
-            gone.remove(worker.name);
+    /// A watch has the roster already. Without one, it's that of a fresh start.
+    pub(in crate::diagnosis) fn roster(&self) -> Arc<Roster> {
+        match self.memo {
+            Some(memo) if memo.roster.taken_at == self.sample.taken_at => memo.roster.clone(),
+            _ => Arc::new(Roster::of(self.sample)),
         }
-        gone
     }
 
-    /// The worker, or the process with this role, that sent the last heartbeat.
-    pub(in crate::diagnosis) fn last_seen(&self, role: Option<&str>) -> Option<KnownWorker<'a>> {
-        self.sample.known_workers().filter(|worker| worker.role == role).max_by_key(|worker| worker.seen_at)
+    /// Whether a worker on record is neither silent nor gone.
+    pub(in crate::diagnosis) fn has_active_worker(&self) -> bool {
+        self.roster().alive().any(|worker| !worker.status.is_missing())
+    }
+
+    /// Whether a worker that counts as alive says that it serves this type.
+    pub(in crate::diagnosis) fn is_served(&self, job_type: &str) -> bool {
+        self.roster().alive().any(|worker| worker.serves(job_type) == Some(true))
     }
 
     /// Whether a live worker has sent a heartbeat within this many seconds.
     pub(in crate::diagnosis) fn has_heartbeat_within(&self, seconds: f64) -> bool {
-        self.sample.live_workers().any(|worker| worker.silent_s < seconds)
+        self.roster().alive().any(|worker| worker.silent_s(self.sample.taken_at) < seconds)
     }
 
     /// Why a worker could die without a trace.
@@ -36,10 +40,6 @@ impl<'a> Facts<'a> {
 
     pub(in crate::diagnosis) fn why_heartbeats_are_unread(&self) -> Option<&'a Trouble> {
         self.sample.library_workers.failure()
-    }
-
-    pub(in crate::diagnosis) fn are_leases_renewed(&self) -> bool {
-        !self.sample.ways.is_foreign || self.sample.ways.leases_follow_heartbeats()
     }
 
     /// Whether this is somebody else's queue, whose workers don't report to pgwake.
@@ -75,7 +75,8 @@ impl<'a> Facts<'a> {
 
     /// Says so if workers are alive, and all of them say that they serve other types or queues.
     pub(in crate::diagnosis) fn why_unserved(&self, job_type: &str) -> Option<String> {
-        let live: Vec<KnownWorker<'_>> = self.sample.live_workers().collect();
+        let roster = self.roster();
+        let live: Vec<&RosterEntry> = roster.alive().collect();
         if live.iter().any(|worker| worker.serves(job_type) != Some(false)) {
             return None;
         }
@@ -90,12 +91,11 @@ impl<'a> Facts<'a> {
         let still = self.standstill()?;
         let sessions = self.worker_sessions()?;
         // The row of a worker that has stopped may count as alive for a while.
-        let is_served = self.sample.live_workers().any(|worker| {
-            worker.silent_s < still.seconds
+        let is_served = self.roster().alive().any(|worker| {
+            worker.silent_s(self.sample.taken_at) < still.seconds
                 && self.ready_types().any(|of| worker.serves(&of.job_type) == Some(true))
         });
-        let are_all_dead =
-            self.sample.library_workers.is_current() && self.sample.live_workers().count() == 0;
+        let are_all_dead = self.sample.library_workers.is_current() && !self.has_active_worker();
         if !still.is_proven
             || self.retaken_job().is_some()
             || is_served
@@ -120,14 +120,16 @@ impl<'a> Facts<'a> {
 
     /// What's known about the workers, or why nothing is.
     pub(in crate::diagnosis) fn about_workers(&self) -> String {
-        if let Some(departure) = self.about_departure() {
-            return departure;
+        if let Some(missing) = self.about_missing_workers() {
+            return missing;
         }
-        if let Some(newest) = self.sample.live_workers().max_by_key(|worker| worker.seen_at) {
-            let workers = counted(self.sample.live_workers().count() as u64, "worker");
+        let roster = self.roster();
+        if let Some(newest) = roster.alive().max_by_key(|worker| worker.last_heartbeat()) {
+            let workers = counted(roster.alive().count() as u64, "worker");
+            let last = ago(newest.silent_s(self.sample.taken_at));
             return match newest.report() {
-                Some(_) => format!("the last report of a worker was {}", ago(newest.silent_s)),
-                None => format!("{workers} on record, the last heartbeat was {}", ago(newest.silent_s)),
+                Some(_) => format!("the last report of a worker was {last}"),
+                None => format!("{workers} on record, the last heartbeat was {last}"),
             };
         }
         let unrecorded = match (&self.sample.ways.library, self.sample.library_workers.is_current()) {
@@ -151,15 +153,15 @@ impl<'a> Facts<'a> {
     }
 
     /// The process that should make scheduled jobs ready.
-    pub(in crate::diagnosis) fn mover(&self) -> Option<KnownWorker<'a>> {
-        self.last_seen(Some(self.sample.ways.mover.as_ref()?.role.as_deref()?))
+    pub(in crate::diagnosis) fn mover(&self) -> Option<RosterEntry> {
+        self.roster().last_to_beat(Some(self.sample.ways.mover.as_ref()?.role.as_deref()?)).cloned()
     }
 
     /// `the dispatcher makes such jobs ready, and none is running`.
     pub(in crate::diagnosis) fn about_mover(&self) -> String {
         let Some(mover) = &self.sample.ways.mover else { return "nothing has made them ready".to_owned() };
         let state = match self.mover() {
-            Some(last) => format!(", and was last seen {}", ago(last.silent_s)),
+            Some(last) => format!(", and was last seen {}", ago(last.silent_s(self.sample.taken_at))),
             None if mover.role.is_some() && self.sample.library_workers.is_current() => {
                 ", and none is running".to_owned()
             }

@@ -96,6 +96,18 @@ struct Ended {
     may_be_spare: bool,
 }
 
+/// A session that listens or claims for one queue.
+#[derive(Clone, Debug)]
+pub(super) struct WorkerSession {
+    pub pid: i32,
+    pub started: DateTime<Utc>,
+    /// Its application and address.
+    pub worker: String,
+    pub ran_listen: bool,
+    /// Whether it took the place of a session of the same client.
+    pub is_successor: bool,
+}
+
 /// The times between which a session ended.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Gap {
@@ -291,12 +303,29 @@ impl Listeners {
         self.live.get(&pid).is_some_and(|listener| listener.ran_listen)
     }
 
-    /// The number of this queue's sessions whose replacement would be noticed.
-    pub(super) fn followed_of(&self, queue: &Queue) -> u64 {
+    /// This queue's sessions whose replacement would be noticed.
+    fn followed(&self, queue: &Queue) -> impl Iterator<Item = (&i32, &Listener)> {
         let sign = Sign::of(queue).text;
-        let followed = self.live.values().filter(|session| session.would_be_missed());
-        followed.filter(|it| it.claiming.signs.contains(&sign) || are_of(&it.channels, queue)).count()
-            as u64
+        let followed = self.live.iter().filter(|(_, session)| session.would_be_missed());
+        followed.filter(move |(_, it)| it.claiming.signs.contains(&sign) || are_of(&it.channels, queue))
+    }
+
+    pub(super) fn followed_of(&self, queue: &Queue) -> u64 {
+        self.followed(queue).count() as u64
+    }
+
+    pub(super) fn worker_sessions(&self, queue: &Queue) -> Vec<WorkerSession> {
+        let mut sessions = Vec::new();
+        for (pid, session) in self.followed(queue) {
+            sessions.push(WorkerSession {
+                pid: *pid,
+                started: session.started,
+                worker: session.client.name(),
+                ran_listen: session.ran_listen,
+                is_successor: session.is_successor,
+            });
+        }
+        sessions
     }
 
     /// This queue's workers that were missed in that time, and aren't back.
@@ -321,6 +350,7 @@ impl Listeners {
             if has_left {
                 departures.push(Departure {
                     worker: session.client.name(),
+                    application: session.client.application.clone(),
                     at: *missed_at,
                     uncertain: !is_worker,
                 });

@@ -1,6 +1,7 @@
 //! Follows the connections of workers from pass to pass, and fills in [`Sample::clients`].
 //! For workers that don't report, it says why the vital signs about claims and reconnects are unknown.
 
+mod arrivals;
 mod claiming;
 mod claims;
 mod departures;
@@ -20,6 +21,7 @@ use crate::estimate::Calls;
 use crate::model::{Clients, ConnectionLimit, Reading, Sample, SessionMark, Trouble, WorkerRow};
 use crate::postgres::{Error, Session};
 use crate::queue::{self, Fact, LocalReports, Queue, WorkerPast};
+use arrivals::Arrivals;
 use claiming::Sign;
 use claims::RecentClaims;
 use departures::Departures;
@@ -42,6 +44,7 @@ struct QueueState {
     claims: RecentClaims,
     reconnects: Reconnects,
     departures: Departures,
+    arrivals: Arrivals,
     needs_pasts: bool,
     needs_limits: bool,
     needs_statements: bool,
@@ -163,6 +166,7 @@ impl ClientWatch {
             };
             if !self.is_behind_pooler {
                 state.departures.update(queue, &self.listeners, sample);
+                state.arrivals.update(&self.listeners.worker_sessions(queue), sample);
             }
             let has_listener = self.listeners.has_listener_of(queue);
             state.has_had_listener |= has_listener;

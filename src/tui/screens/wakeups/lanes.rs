@@ -122,9 +122,7 @@ impl<'a> Lanes<'a> {
         let is_shown = |worker: &&WorkerLine| {
             let row = worker.row.as_ref();
             row.is_none_or(|row| {
-                ui.app.is_stale(ui.now)
-                    || row.is_alive(ui.app.server_now(ui.now))
-                    || row.seen_at > window.edges[0]
+                ui.app.is_stale(ui.now) || !worker.is_dead || row.seen_at > window.edges[0]
             })
         };
         let workers = ui.app.workers().into_iter().filter(is_shown).collect();
@@ -134,8 +132,7 @@ impl<'a> Lanes<'a> {
     }
 
     pub(super) fn of_lesson(ui: Ui<'a>, guide: &'a Guide, window: Window) -> Self {
-        let now = ui.app.server_now(ui.now);
-        let takes_part = |worker: &&WorkerLine| worker.row.as_ref().is_some_and(|row| row.is_alive(now));
+        let takes_part = |worker: &&WorkerLine| worker.row.is_some() && worker.counts_as_alive;
         let mut workers = Vec::new();
         if guide.lesson.is_none_or(Lesson::has_workers) {
             workers.extend(ui.app.workers().into_iter().filter(takes_part));
@@ -303,7 +300,7 @@ impl<'a> Lanes<'a> {
         let who = Who::Worker(name.clone());
         let mut cells = queue.steps.cells(&who, edges);
         // A stale sample can't prove that a worker is dead.
-        if !ui.app.is_stale(ui.now) && !row.is_alive(ui.app.server_now(ui.now)) {
+        if !ui.app.is_stale(ui.now) && worker.is_dead {
             let known = edges.partition_point(|edge| *edge <= row.seen_at).min(cells.len());
             cells[known..].fill(Cell::Gone);
         }

@@ -3,6 +3,7 @@
 use super::column_names::ColumnName;
 use super::rows::{CauseColumn, JobColumn, LeaseColumn, TypeColumn, WorkerColumn};
 use super::unrecorded::{is_unrecorded, lacks_heartbeats, lacks_reports};
+use crate::model::Holder;
 use crate::model::{JobRow, JobState, Sample};
 use crate::tui::state::{App, Screen};
 
@@ -104,8 +105,15 @@ pub(super) fn of_workers(app: &App) -> Heads {
     let Some(sample) = app.sample() else { return Heads::new() };
     heads(&[
         (sample.ways.lacks_lease_ends, &[WorkerColumn::Expiry]),
-        (lacks_heartbeats(sample), &[WorkerColumn::State, WorkerColumn::Host]),
+        (lacks_heartbeats(sample), &[WorkerColumn::Host]),
+        (lacks_heartbeats(sample) && !has_missing_worker(app), &[WorkerColumn::State]),
         (lacks_reports(sample) || app.screen == Screen::Overview, &REPORTED),
         (app.screen == Screen::Overview, &[WorkerColumn::LastClaim, WorkerColumn::Host]),
     ])
+}
+
+/// Whether a worker on the screen is silent or gone. The Overview has only those with leases.
+fn has_missing_worker(app: &App) -> bool {
+    let mut shown = app.workers.iter().filter(|line| line.holds_leases() || app.screen != Screen::Overview);
+    shown.any(|line| line.status.is_missing() && Holder::is_name(&line.name))
 }

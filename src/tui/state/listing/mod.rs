@@ -10,7 +10,7 @@ pub(super) mod marks;
 pub(super) mod queue_lines;
 pub(super) mod rows;
 pub(super) mod seen_causes;
-pub(super) mod seen_holders;
+
 pub(super) mod seen_states;
 pub(super) mod seen_types;
 pub mod selection;

@@ -1,13 +1,14 @@
 //! The rows of the list of workers.
 
 use std::cmp::Reverse;
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 use chrono::{DateTime, Utc};
 
-use super::seen_holders::holds_by_worker;
 use super::unrecorded::lacks_heartbeats;
-use crate::model::{Holder, LibraryWorker, Sample, WorkerRow};
+use crate::model::{
+    Holder, Lease, LibraryWorker, RosterEntry, Sample, WorkerEvidence, WorkerRow, WorkerStatus,
+};
 use crate::tui::state::App;
 
 /// A worker that reports to `pgwake.workers` or to its library's table, or one known only by its leases.
@@ -28,13 +29,19 @@ pub struct WorkerLine {
     pub(crate) last_claim: Option<DateTime<Utc>>,
     /// If not, the worker may have claimed since.
     pub(crate) is_last_claim_known: bool,
+    pub(crate) status: WorkerStatus,
+    /// Whether its row is within its limit for heartbeats, and whether it's beyond it. Neither, if no row was read.
+    pub(crate) counts_as_alive: bool,
+    pub(crate) is_dead: bool,
 }
 
-/// A worker without leases is no longer listed after this many seconds of silence.
-const GONE_S: i64 = 300;
+/// A worker without leases is listed for this many seconds after its last report, or after its library's limit has passed.
+const LISTED_FOR_S: f64 = 300.0;
 
-fn is_gone(row: &WorkerRow, holder: Option<&Holder>, now: DateTime<Utc>) -> bool {
-    (now - row.seen_at).num_seconds() > GONE_S && holder.is_none_or(|h| h.held == 0)
+fn is_listed_without_leases(worker: &RosterEntry, now: DateTime<Utc>) -> bool {
+    let limit_s = worker.of_library().map_or(0.0, |row| row.dead_after_s);
+    let is_recent = worker.silent_s(now) <= limit_s + LISTED_FOR_S;
+    worker.is_known_by_leases() || is_recent && worker.status.evidence != WorkerEvidence::SignedOff
 }
 
 /// A worker's name. A profile's description of a holder is put so that nobody takes it for one.
@@ -57,41 +64,39 @@ pub(crate) fn holder_title(holder: &str) -> String {
 pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
     let Some((queue, sample)) = app.queue().zip(app.sample()) else { return Vec::new() };
     let holders: HashMap<&str, &Holder> = queue.holders().iter().map(|it| (it.name.as_str(), it)).collect();
-    let mut lines = with_heartbeats(sample, &holders);
-    let mut names: HashSet<String> = lines.iter().map(|line| line.name.clone()).collect();
-    for name in holders.keys().copied().chain(queue.seen_holders.without_heartbeats(sample.taken_at)) {
-        if names.insert(name.to_owned()) {
-            lines.push(WorkerLine { name: name.to_owned(), ..WorkerLine::default() });
+    let oldest_leases = oldest_leases(sample);
+    let mut lines = Vec::new();
+    for worker in &queue.roster().workers {
+        let name = worker.name.as_str();
+        let holder = holders.get(name).copied();
+        if holder.is_none() && !is_listed_without_leases(worker, sample.taken_at) {
+            continue;
         }
+        let oldest = oldest_leases.get(name);
+        let since = holder.and_then(|holder| holder.oldest_since);
+        lines.push(WorkerLine {
+            name: name.to_owned(),
+            row: worker.report().cloned(),
+            of_library: worker.of_library().cloned(),
+            holder: holder.cloned(),
+            here: app.world().worker.name() == Some(name),
+            title: holder_title(name),
+            holds_since: since.or(oldest.and_then(|lease| lease.known_start())),
+            is_start_known: since.is_some() || oldest.is_some_and(|lease| lease.is_start_known()),
+            last_claim: worker.last_claim,
+            is_last_claim_known: worker.is_last_claim_known(),
+            status: worker.status,
+            counts_as_alive: worker.counts_as_alive(),
+            is_dead: worker.is_dead(),
+        });
     }
-    let holds = holds_by_worker(sample);
-    for line in &mut lines {
-        let name = line.name.as_str();
-        line.title = holder_title(name);
-        line.here = app.world().worker.name() == Some(name);
-        line.holder = holders.get(name).copied().cloned();
-        line.holds_since = line.holder.as_ref().and_then(|holder| holder.oldest_since);
-        line.is_start_known = line.holds_since.is_some();
-        line.last_claim = queue.seen_holders.last_claim(name, sample.taken_at);
-        if let Some(holds) = holds.get(name) {
-            line.holds_since = line.holds_since.or(holds.oldest.known_start());
-            line.is_start_known |= holds.oldest.is_start_known();
-            line.last_claim = line.last_claim.max(holds.last_claim);
-        }
-        line.is_last_claim_known =
-            line.last_claim.is_some_and(|at| queue.seen_holders.knows_claims_after(name, at));
-    }
-    // The reports may be stale after a failed read, so judge liveness as of the time they were read.
-    let read_at = sample.workers.at().unwrap_or(sample.taken_at);
     lines.sort_by_cached_key(|w| {
-        let is_dead = w.row.as_ref().is_some_and(|r| !r.is_alive(read_at))
-            || w.of_library.as_ref().is_some_and(|w| !w.is_alive(read_at));
-        let stuck_until = if is_dead { w.holder.as_ref().map(|h| h.next_expiry) } else { None };
+        let stuck_until = if w.is_dead { w.holder.as_ref().map(|h| h.next_expiry) } else { None };
         let is_unnamed = !Holder::is_name(&w.name);
         (
             Reverse(stuck_until),
             Reverse(app.worker_mark(&w.name)),
-            is_dead,
+            w.is_dead,
             !w.here,
             w.other_role().is_some(),
             is_unnamed,
@@ -103,12 +108,10 @@ pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
 
 /// The rows of the Overview, with their indexes: those who hold a lease, the longest first, and then the live workers.
 pub(super) fn lease_holders<'a>(app: &App, lines: &'a [WorkerLine]) -> Vec<(usize, &'a WorkerLine)> {
-    let Some(sample) = app.sample() else { return Vec::new() };
-    let read_at = sample.workers.at().unwrap_or(sample.taken_at);
     let mut rows = Vec::new();
     for (at, line) in lines.iter().enumerate() {
-        let is_alive = line.row.as_ref().is_some_and(|row| row.is_alive(read_at))
-            || line.of_library.as_ref().is_some_and(|worker| worker.is_alive(read_at));
+        // A read that has failed takes no row away.
+        let is_alive = line.counts_as_alive || line.status.evidence == WorkerEvidence::Unread;
         if line.holds_leases() || is_alive && line.other_role().is_none() {
             rows.push((at, line));
         }
@@ -124,25 +127,19 @@ pub(super) fn lease_holders<'a>(app: &App, lines: &'a [WorkerLine]) -> Vec<(usiz
     rows
 }
 
-fn with_heartbeats(sample: &Sample, holders: &HashMap<&str, &Holder>) -> Vec<WorkerLine> {
-    let mut lines = Vec::new();
-    for row in sample.workers.value().into_iter().flatten() {
-        if !is_gone(row, holders.get(row.name.as_str()).copied(), sample.taken_at) {
-            lines.push(WorkerLine {
-                name: row.name.clone(),
-                row: Some(row.clone()),
-                ..WorkerLine::default()
-            });
+/// Each holder's oldest lease. Empty if only some of the leases were read.
+fn oldest_leases(sample: &Sample) -> HashMap<&str, &Lease> {
+    let mut all = HashMap::new();
+    if !sample.has_all_leases() {
+        return all;
+    }
+    for lease in sample.shown_leases().value().into_iter().flatten() {
+        let oldest = all.entry(lease.holder.as_str()).or_insert(lease);
+        if lease.known_start() < oldest.known_start() {
+            *oldest = lease;
         }
     }
-    for worker in sample.library_workers.value().into_iter().flatten() {
-        let is_recent = worker.silent_s(sample.taken_at) <= worker.dead_after_s + GONE_S as f64;
-        if is_recent || holders.contains_key(worker.name.as_str()) {
-            let of_library = Some(worker.clone());
-            lines.push(WorkerLine { name: worker.name.clone(), of_library, ..WorkerLine::default() });
-        }
-    }
-    lines
+    all
 }
 
 impl WorkerLine {
@@ -170,7 +167,8 @@ impl WorkerLine {
 impl App {
     /// Whether the table doesn't say which worker runs a job.
     pub(crate) fn names_no_workers(&self) -> bool {
-        self.queue().is_some_and(|queue| queue.seen_holders.are_all_unnamed())
+        self.queue()
+            .is_some_and(|queue| queue.roster().has_unnamed_holder && !queue.roster().has_named_holder)
     }
 
     /// Whether workers are known only by their leases.

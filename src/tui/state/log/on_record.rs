@@ -1,4 +1,4 @@
-//! Logs what pgwake didn't see happen: the time before it started, workers that died, and other people's actions.
+//! Logs what pgwake didn't see happen: the time before it started, workers that came and went, and other people's actions.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::config::keys::Scope;
 use crate::export::happenings::{
     self, Happening, describe_audited, describe_past, describe_pause, paused_jobs,
 };
-use crate::model::{Audited, LastHour, Now, Pause, Sample};
+use crate::model::{Audited, LastHour, Now, Pause, RosterChange, Sample};
 use crate::tui::state::App;
 
 /// Marks a line that was rebuilt from the tables.
@@ -59,18 +59,13 @@ pub(in crate::tui::state) fn log_changes(
     sample: &Sample,
     now: Now,
 ) {
-    let state = app.world.queue_or_insert(&sample.queue);
-    let deaths = happenings::deaths(sample);
-    let mut new: Vec<Happening> = deaths.iter().filter(|it| !state.deaths.contains(it)).cloned().collect();
-    if sample.workers_alive().is_current() {
-        state.deaths = deaths;
-    }
-    if before.is_none() {
-        new.extend(happenings::starts(sample));
-    }
-    if let Some(before) = before {
-        new.extend(happenings::departures(sample, Some(before)));
-        new.extend(happenings::sign_offs(sample, before));
+    let mut events = app.world.queue_or_insert(&sample.queue).roster().events.clone();
+    // The embedded worker's start has a line of its own.
+    events.retain(|event| {
+        event.change != RosterChange::Started || Some(event.worker.as_str()) != app.world.worker.name()
+    });
+    let new = happenings::of_workers(events, sample.taken_at);
+    if before.is_some() {
         log_all(app, &sample.queue, new, "", sample.taken_at, now);
     } else if has_past(app) {
         log_all(app, &sample.queue, new, FROM_TABLE, sample.taken_at, now);

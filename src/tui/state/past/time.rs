@@ -100,6 +100,7 @@ impl Past {
             queue.sample = was.as_ref().map(|w| (Arc::new(w.0.sample.clone()), w.1));
             queue.alerts = QueueAlerts::default();
             if let Some((was, arrived, _)) = was {
+                queue.follow_workers(&was.sample);
                 queue.steps.forget_after(was.sample.taken_at + at.saturating_sub(arrived));
                 queue.alerts = was.alerts;
                 if arrived == at {

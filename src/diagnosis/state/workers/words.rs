@@ -1,0 +1,68 @@
+//! Words for what the roster has against a worker. The verdict, the dialogs and the commands share them.
+
+use crate::diagnosis::state::facts::Facts;
+use crate::model::{Death, Holder, WorkerEvidence, WorkerState, WorkerStatus};
+use crate::text::{age, ago};
+
+pub(in crate::diagnosis) const RESTARTED_SINCE: &str = "all workers have restarted since";
+/// A release doesn't help while no worker takes the jobs.
+pub(in crate::diagnosis) const START_WORKERS: &str = "start the workers";
+
+pub(in crate::diagnosis) fn describe_death(death: Death, holder: &str) -> String {
+    match death {
+        Death::Dead => format!("{holder} is dead"),
+        Death::Restarted => format!("{holder} was restarted"),
+        Death::Unlocked => format!("{holder} has lost its lock"),
+        // Profiles use such words where the worker's row is gone.
+        Death::Lapsed if holder.is_empty() || holder.starts_with("no ") => "a worker is gone".to_owned(),
+        Death::Lapsed => format!("{holder} has stopped sending heartbeats"),
+    }
+}
+
+/// How sure it is that a worker in doubt has gone, short of a proof.
+pub(in crate::diagnosis) fn how_likely_gone(status: WorkerStatus) -> &'static str {
+    if status.state() == WorkerState::Gone { "is probably gone" } else { "may be gone" }
+}
+
+impl Facts<'_> {
+    /// `w1 has sent no heartbeat for 2m50s`. `None` if nothing suggests that the worker is gone.
+    pub(in crate::diagnosis) fn about_doubt(&self, holder: &str, status: WorkerStatus) -> Option<String> {
+        let seconds = status.since.map_or(0.0, |at| (self.sample.taken_at - at).as_seconds_f64());
+        let name = if Holder::is_name(holder) { holder } else { "the worker" };
+        Some(match status.evidence {
+            WorkerEvidence::Proof(death) => describe_death(death, holder),
+            WorkerEvidence::MissedHeartbeats => {
+                format!("{name} has sent no heartbeat for {}", age(seconds))
+            }
+            WorkerEvidence::OthersRestarted => RESTARTED_SINCE.to_owned(),
+            WorkerEvidence::SignedOff => format!("{name} left {}", ago(seconds)),
+            WorkerEvidence::SessionEnded => format!("the session of {name} ended {}", ago(seconds)),
+            WorkerEvidence::AllSessionsEnded => about_all_sessions(seconds),
+            WorkerEvidence::SomeSessionEnded => format!("a worker's session ended {}", ago(seconds)),
+            WorkerEvidence::Heartbeat
+            | WorkerEvidence::Claim
+            | WorkerEvidence::Unread
+            | WorkerEvidence::Nothing => {
+                return None;
+            }
+        })
+    }
+
+    /// Says so if pgwake saw the workers' sessions end, and nothing has shown a worker since.
+    pub(in crate::diagnosis) fn about_ended_sessions(&self) -> Option<String> {
+        Some(about_all_sessions((self.sample.taken_at - self.roster().all_left_at?).as_seconds_f64()))
+    }
+
+    /// Says so if all workers have left or are silent, although their rows may still count as alive.
+    pub(in crate::diagnosis) fn about_missing_workers(&self) -> Option<String> {
+        self.about_ended_sessions().or_else(|| {
+            let roster = self.roster();
+            let last = roster.last_of_all_missing()?;
+            self.about_doubt(&last.name, last.status)
+        })
+    }
+}
+
+fn about_all_sessions(ended_s: f64) -> String {
+    format!("the workers' sessions ended {}", ago(ended_s))
+}

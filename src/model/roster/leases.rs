@@ -1,0 +1,170 @@
+//! The status of the process that took a lease. Another may run under its name by now.
+
+use chrono::{DateTime, TimeDelta, Utc};
+
+use super::list::Roster;
+use super::status::{Death, WorkerEvidence, WorkerStatus};
+use super::worker::RosterEntry;
+use crate::model::constants::MISSED_BEATS;
+use crate::model::{Holder, Lease, Sample, Ways};
+
+/// A claim and the start of its process may be timed this differently.
+const SAME_START: TimeDelta = TimeDelta::milliseconds(200);
+/// A library may round the time of a lock down, or take it just before it connects.
+const SAME_CONNECT: TimeDelta = TimeDelta::seconds(2);
+
+/// The parts of a lease, or of a holder's sums, that can prove a death.
+#[derive(Clone, Copy)]
+struct Held<'a> {
+    holder: &'a str,
+    since: Option<DateTime<Utc>>,
+    expires: Option<DateTime<Utc>>,
+}
+
+impl Roster {
+    /// The strongest evidence comes first: a proof, then what speaks against the worker, then what speaks for it.
+    pub(crate) fn of_lease(&self, lease: &Lease) -> WorkerStatus {
+        let worker = self.find(&lease.holder);
+        let heartbeat = worker.and_then(RosterEntry::last_heartbeat).max(last_renewal(&self.ways, lease));
+        let last_sign = heartbeat.max(lease.known_start());
+        if let Some(death) = self.death_of_lease(lease) {
+            return WorkerStatus { evidence: WorkerEvidence::Proof(death), since: last_sign };
+        }
+        if self.predates_sessions(lease, heartbeat) {
+            return WorkerStatus { evidence: WorkerEvidence::OthersRestarted, since: last_sign };
+        }
+        let own = worker.map(|worker| self.status_without_leases(worker)).unwrap_or_default();
+        if own.is_missing() && own.since >= last_renewal(&self.ways, lease) {
+            return own;
+        }
+        if let Some(at) = self.all_left_at.filter(|_| !self.ways.may_disconnect) {
+            return WorkerStatus::new(WorkerEvidence::AllSessionsEnded, at);
+        }
+        if let Some(at) = self.session_end_after(last_sign, &lease.holder) {
+            return WorkerStatus::new(WorkerEvidence::SomeSessionEnded, at);
+        }
+        match own.evidence {
+            WorkerEvidence::Heartbeat | WorkerEvidence::Unread => own,
+            // The claim of this very lease says nothing about the time since.
+            WorkerEvidence::Claim if own.since > lease.known_start() && Holder::is_name(&lease.holder) => {
+                own
+            }
+            _ => self
+                .by_renewals(lease)
+                .unwrap_or(WorkerStatus { evidence: WorkerEvidence::Nothing, since: last_sign }),
+        }
+    }
+
+    /// Whether a heartbeat stands behind the lease, and no limit for it has passed.
+    pub(crate) fn is_kept_alive(&self, lease: &Lease) -> bool {
+        lease.silent_s(self.taken_at).is_some()
+            || self
+                .find(&lease.holder)
+                .is_some_and(|worker| worker.counts_as_alive() && worker.role().is_none())
+            || self.ways.leases_follow_heartbeats() && lease.expires.is_some()
+    }
+
+    /// The proof that the process which took this lease is gone.
+    pub(crate) fn death_of_lease(&self, lease: &Lease) -> Option<Death> {
+        let held = Held { holder: &lease.holder, since: lease.since, expires: lease.expires };
+        self.death(held).or(lease.run.has_lost_lock.then_some(Death::Unlocked))
+    }
+
+    /// Whether a worker that's proven to be gone may hold leases.
+    pub(crate) fn has_dead_holder(&self, sample: &Sample) -> bool {
+        sample.holders.value().into_iter().flatten().any(|holder| self.death_of(holder).is_some())
+    }
+
+    /// The proof that a holder is gone, by its sums. They also cover the leases that weren't listed.
+    pub(crate) fn death_of(&self, holder: &Holder) -> Option<Death> {
+        self.death(Held { holder: &holder.name, since: holder.oldest_since, expires: holder.next_expiry })
+    }
+
+    fn death(&self, held: Held<'_>) -> Option<Death> {
+        if self.is_dead(held.holder) || self.has_outlived_all(held) {
+            return Some(Death::Dead);
+        }
+        let first_start = self.rows_of(held.holder).filter_map(RosterEntry::process_start).min();
+        if first_start.zip(held.since).is_some_and(|(start, since)| since + SAME_START < start) {
+            return Some(Death::Restarted);
+        }
+        let has_expired = held.expires.is_some_and(|at| at <= self.taken_at);
+        (has_expired && self.ways.leases_follow_heartbeats()).then_some(Death::Lapsed)
+    }
+
+    /// Where a job doesn't name its worker: whether a worker has died, and every live one started after the job did.
+    fn has_outlived_all(&self, held: Held<'_>) -> bool {
+        let Some(since) = held.since.filter(|_| self.has_dead_of_library) else { return false };
+        let mut has_candidate = false;
+        for worker in
+            self.on_record().filter(|worker| worker.of_library().is_some() && worker.role().is_none())
+        {
+            let could_hold = worker.process_start().is_none_or(|start| start <= since + SAME_START)
+                && worker.record.as_ref().is_some_and(|record| record.lived_at(since));
+            if worker.name == held.holder || could_hold && worker.counts_as_alive() {
+                return false;
+            }
+            has_candidate |= could_hold;
+        }
+        has_candidate
+    }
+
+    /// Whether workers keep a session, and all of theirs began after the last sign of this lease's holder.
+    fn predates_sessions(&self, lease: &Lease, heartbeat: Option<DateTime<Utc>>) -> bool {
+        let Some((first_session, start)) = self.first_session.zip(lease.known_start()) else {
+            return false;
+        };
+        if self.ways.may_disconnect || first_session - start <= SAME_CONNECT {
+            return false;
+        }
+        match heartbeat {
+            Some(last) => first_session - last > SAME_CONNECT,
+            None => !self.ways.are_leases_renewed(),
+        }
+    }
+
+    /// The last end of a session that may have been the holder's. Its later claims speak against any other than its own.
+    fn session_end_after(&self, last_sign: Option<DateTime<Utc>>, holder: &str) -> Option<DateTime<Utc>> {
+        if self.ways.may_disconnect {
+            return None;
+        }
+        let last_claim =
+            self.find(holder).and_then(|worker| worker.last_claim).filter(|_| Holder::is_name(holder));
+        for ended in self.ended_sessions.iter().rev() {
+            let departure = &ended.departure;
+            if last_sign > Some(departure.at) {
+                break;
+            }
+            let may_be_its_own = departure.application == holder
+                || self.find(&departure.application).is_none() && last_claim < Some(departure.at);
+            if may_be_its_own {
+                return Some(departure.at);
+            }
+        }
+        None
+    }
+
+    /// `None` if this run has had no heartbeat, or if it isn't fresh and the profile doesn't say when the next one is due.
+    fn by_renewals(&self, lease: &Lease) -> Option<WorkerStatus> {
+        let at = last_renewal(&self.ways, lease)?;
+        if lease.run.heartbeat_at.is_some() && lease.silent_s(self.taken_at).is_none() {
+            return None;
+        }
+        let silent_s = (self.taken_at - at).as_seconds_f64();
+        let evidence = match self.ways.heartbeat_gap_s() {
+            Some(gap_s) if silent_s > gap_s * MISSED_BEATS => WorkerEvidence::MissedHeartbeats,
+            None if silent_s > Lease::ALIVE_FOR_S => return None,
+            _ => WorkerEvidence::Heartbeat,
+        };
+        Some(WorkerStatus::new(evidence, at))
+    }
+}
+
+/// The last heartbeat that the lease's own row shows.
+pub(super) fn last_renewal(ways: &Ways, lease: &Lease) -> Option<DateTime<Utc>> {
+    let by_expiry = || {
+        let length_s = ways.rescue.as_ref().filter(|rescue| rescue.heartbeat)?.after?;
+        lease.expires?.checked_sub_signed(TimeDelta::try_seconds(i64::try_from(length_s).ok()?)?)
+    };
+    lease.run.heartbeat_at.or_else(by_expiry)
+}

@@ -1,0 +1,100 @@
+//! The roster, and how to find workers in it.
+
+use std::collections::HashMap;
+
+use chrono::{DateTime, Utc};
+
+use super::events::RosterEvent;
+use super::sessions::EndedSession;
+use super::status::{WorkerEvidence, WorkerState, WorkerStatus};
+use super::worker::RosterEntry;
+use crate::model::Ways;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Roster {
+    pub taken_at: DateTime<Utc>,
+    pub workers: Vec<RosterEntry>,
+    /// What the previous roster didn't know.
+    pub events: Vec<RosterEvent>,
+    /// When the last of the workers' sessions ended, if nothing has shown a worker since.
+    pub all_left_at: Option<DateTime<Utc>>,
+    /// Whether any holder so far had a name, and whether any had none.
+    pub has_named_holder: bool,
+    pub has_unnamed_holder: bool,
+    /// The indexes of each name's entries.
+    pub(super) places: HashMap<String, Vec<usize>>,
+    pub(super) ended_sessions: Vec<EndedSession>,
+    /// The start of the oldest session that may be a worker's.
+    pub(super) first_session: Option<DateTime<Utc>>,
+    pub(super) last_arrival: Option<DateTime<Utc>>,
+    pub(super) has_dead_of_library: bool,
+    /// Whether the sample had all rows of workers.
+    pub(super) is_whole: bool,
+    pub(super) ways: Ways,
+}
+
+impl Roster {
+    fn named(&self, name: &str) -> impl Iterator<Item = &RosterEntry> {
+        self.places.get(name).into_iter().flatten().map(|place| &self.workers[*place])
+    }
+
+    /// Of several entries with this name, the one that's alive and runs jobs.
+    pub(crate) fn find(&self, name: &str) -> Option<&RosterEntry> {
+        self.named(name).max_by_key(|worker| (worker.counts_as_alive(), worker.role().is_none()))
+    }
+
+    /// The processes whose rows were read in this sample.
+    pub(crate) fn on_record(&self) -> impl Iterator<Item = &RosterEntry> {
+        self.workers.iter().filter(|worker| worker.counts_as_alive() || worker.is_dead())
+    }
+
+    pub(super) fn rows_of(&self, name: &str) -> impl Iterator<Item = &RosterEntry> {
+        self.named(name).filter(|worker| worker.counts_as_alive() || worker.is_dead())
+    }
+
+    /// The workers that run jobs and count as alive.
+    pub(crate) fn alive(&self) -> impl Iterator<Item = &RosterEntry> {
+        self.workers.iter().filter(|worker| worker.counts_as_alive() && worker.role().is_none())
+    }
+
+    /// Whether the name has rows, and all of them are beyond their limit.
+    pub(crate) fn is_dead(&self, name: &str) -> bool {
+        self.rows_of(name).next().is_some() && self.rows_of(name).all(RosterEntry::is_dead)
+    }
+
+    /// The worker on record, or the process with this role, that sent the last heartbeat.
+    pub(crate) fn last_to_beat(&self, role: Option<&str>) -> Option<&RosterEntry> {
+        self.on_record().filter(|worker| worker.role() == role).max_by_key(|worker| worker.last_heartbeat())
+    }
+
+    /// The worker that fell silent or left last. Its row may be gone.
+    pub(crate) fn last_to_leave(&self) -> Option<&RosterEntry> {
+        let missing =
+            self.workers.iter().filter(|worker| worker.role().is_none() && worker.status.is_missing());
+        missing.filter(|worker| worker.record.is_some()).max_by_key(|worker| worker.status.since)
+    }
+
+    /// The last to fall silent or leave among the workers that count as alive, if all of them have.
+    pub(crate) fn last_of_all_missing(&self) -> Option<&RosterEntry> {
+        let are_all_missing = self.alive().all(|worker| worker.status.is_missing());
+        self.alive().filter(|_| are_all_missing).max_by_key(|worker| worker.status.since)
+    }
+
+    /// What a worker's row, claims and sessions say.
+    pub(super) fn status_without_leases(&self, worker: &RosterEntry) -> WorkerStatus {
+        let own = worker.own_status(&self.ways, self.taken_at);
+        if own.state() == WorkerState::Gone
+            || own.evidence == WorkerEvidence::Unread
+            || self.ways.may_disconnect
+        {
+            return own;
+        }
+        let ended = self.ended_sessions.iter().rfind(|ended| ended.departure.application == worker.name);
+        if let Some(ended) =
+            ended.filter(|ended| !ended.is_back && worker.last_sign() <= Some(ended.departure.at))
+        {
+            return WorkerStatus::new(WorkerEvidence::SessionEnded, ended.departure.at);
+        }
+        self.all_left_at.map_or(own, |at| WorkerStatus::new(WorkerEvidence::AllSessionsEnded, at))
+    }
+}

@@ -1,0 +1,91 @@
+//! Makes the roster of a sample.
+
+use std::collections::HashMap;
+
+use super::leases::last_renewal;
+use super::list::Roster;
+use super::status::{Death, WorkerState, WorkerStatus};
+use super::worker::RosterEntry;
+use super::{events, members, sessions};
+use crate::model::{Holder, Lease, Sample};
+
+impl Roster {
+    /// What a fresh start knows.
+    pub(crate) fn of(sample: &Sample) -> Self {
+        Self::default().next(sample)
+    }
+
+    /// The roster of a later sample. For an earlier one, it leaves out what happened afterwards.
+    pub(crate) fn next(&self, sample: &Sample) -> Self {
+        let holders = sample.shown_holders().current().map_or(&[][..], Vec::as_slice);
+        let leases = sample.leases.current().map_or(&[][..], Vec::as_slice);
+        let mut roster = Self {
+            taken_at: sample.taken_at,
+            workers: members::list(&self.workers, sample),
+            has_named_holder: self.has_named_holder || holders.iter().any(|it| Holder::is_name(&it.name)),
+            has_unnamed_holder: self.has_unnamed_holder
+                || holders.iter().any(|it| !Holder::is_name(&it.name)),
+            ended_sessions: sessions::ended(&self.ended_sessions, sample),
+            first_session: sample.activity.sessions.current().and_then(|sessions| sessions.first_started),
+            last_arrival: sample
+                .clients
+                .arrivals
+                .iter()
+                .map(|arrival| arrival.at)
+                .chain(self.last_arrival)
+                .max(),
+            is_whole: members::is_whole(&sample.library_workers),
+            ways: sample.ways.clone(),
+            ..Self::default()
+        };
+        for (place, worker) in roster.workers.iter().enumerate() {
+            roster.places.entry(worker.name.clone()).or_default().push(place);
+            roster.has_dead_of_library |= worker.is_dead() && worker.of_library().is_some();
+        }
+        let renewals = leases.iter().filter_map(|lease| last_renewal(&sample.ways, lease));
+        let last_heartbeat = roster.alive().filter_map(RosterEntry::last_heartbeat).chain(renewals).max();
+        roster.all_left_at = sessions::all_left_at(sample, last_heartbeat);
+        roster.judge(leases);
+
+        let before = members::by_key(&self.workers);
+        for worker in &roster.workers {
+            let old = before.get(&(worker.name.as_str(), worker.role())).copied();
+            roster.events.extend(events::of_worker(worker, old, self.is_whole, sample.taken_at));
+        }
+        roster.events.extend(events::of_sessions(sample, &self.ended_sessions, self.last_arrival));
+        roster
+    }
+
+    fn judge(&mut self, leases: &[Lease]) {
+        let mut by_holder: HashMap<&str, Vec<&Lease>> = HashMap::new();
+        for lease in leases {
+            by_holder.entry(&lease.holder).or_default().push(lease);
+        }
+        let mut statuses = Vec::new();
+        for worker in &self.workers {
+            let held = by_holder.get(worker.name.as_str()).filter(|_| worker.role().is_none());
+            statuses.push(self.status_of(worker, held.map_or(&[], Vec::as_slice)));
+        }
+        for (worker, status) in self.workers.iter_mut().zip(statuses) {
+            worker.status = status;
+        }
+    }
+
+    /// A worker is missing if each of its leases says so. One of them with a heartbeat makes it active.
+    fn status_of(&self, worker: &RosterEntry, held: &[&Lease]) -> WorkerStatus {
+        let own = self.status_without_leases(worker);
+        let mut missing: Option<WorkerStatus> = None;
+        for lease in held {
+            let status = self.of_lease(lease);
+            if status.state() == WorkerState::Active {
+                return if own.state() == WorkerState::Active { own } else { status };
+            }
+            let has_claimed_since = own.state() == WorkerState::Active && worker.last_claim > status.since;
+            if !status.is_missing() || status.death() == Some(Death::Restarted) || has_claimed_since {
+                return own;
+            }
+            missing = missing.filter(|other| other.since > status.since).or(Some(status));
+        }
+        missing.filter(|_| own.state() != WorkerState::Gone).unwrap_or(own)
+    }
+}

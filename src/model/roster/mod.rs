@@ -1,0 +1,31 @@
+//! The one judgement of a queue's workers: for each its state, since when, and the evidence.
+//!
+//! A roster is made once for each sample, from that sample and the previous roster. Everything else only words it.
+//!
+//! | state | evidence |
+//! |---|---|
+//! | active | a fresh heartbeat, or a recent claim |
+//! | silent | it has missed two heartbeats, or holds a job while the others have restarted |
+//! | gone | its lock or its session is gone, it has signed off, or its limit has passed |
+//! | unknown | nothing is recorded about it |
+//!
+//! Example: a worker sends a heartbeat each minute, and its library gives up on it after five. Three minutes after a kill it's silent,
+//! and still counts as alive in the metrics. Only a [`Death`] changes what an action may do, because a worker without a session may
+//! still run its job.
+
+mod events;
+mod figures;
+mod leases;
+mod list;
+mod make;
+mod members;
+mod sessions;
+mod status;
+#[cfg(test)]
+mod tests;
+mod worker;
+
+pub(crate) use events::{RosterChange, RosterEvent};
+pub(crate) use list::Roster;
+pub(crate) use status::{Death, WorkerEvidence, WorkerState, WorkerStatus};
+pub(crate) use worker::RosterEntry;

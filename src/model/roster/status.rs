@@ -1,0 +1,86 @@
+//! What the roster says about a worker: its state, since when, and the evidence.
+
+use chrono::{DateTime, Utc};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum WorkerState {
+    Active,
+    Silent,
+    Gone,
+    Unknown,
+}
+
+/// The proof that a lease's worker is gone. Nothing else spares a person the typed confirmation of a release.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Death {
+    /// Its registered session has ended, or the limit for its heartbeats has passed.
+    Dead,
+    /// Another process runs under its name.
+    Restarted,
+    /// The lease follows a heartbeat, and has expired.
+    Lapsed,
+    /// Nobody holds the lock that goes with the job.
+    Unlocked,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum WorkerEvidence {
+    Heartbeat,
+    Claim,
+    MissedHeartbeats,
+    /// It holds a job, and all sessions of the workers began after its last sign of life.
+    OthersRestarted,
+    Proof(Death),
+    /// It has removed its row.
+    SignedOff,
+    /// The session with its name has ended. It may still run its job.
+    SessionEnded,
+    /// The sessions of all workers have ended.
+    AllSessionsEnded,
+    /// A session has ended that may have been its own.
+    SomeSessionEnded,
+    /// The last read of its row has failed.
+    Unread,
+    #[default]
+    Nothing,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) struct WorkerStatus {
+    pub evidence: WorkerEvidence,
+    /// When it left, or else its last sign of life. By the server's clock.
+    pub since: Option<DateTime<Utc>>,
+}
+
+impl WorkerStatus {
+    pub(super) fn new(evidence: WorkerEvidence, since: DateTime<Utc>) -> Self {
+        Self { evidence, since: Some(since) }
+    }
+
+    pub(crate) fn state(self) -> WorkerState {
+        use WorkerEvidence::*;
+        match self.evidence {
+            Heartbeat | Claim => WorkerState::Active,
+            MissedHeartbeats | OthersRestarted => WorkerState::Silent,
+            Proof(_) | SignedOff | SessionEnded | AllSessionsEnded => WorkerState::Gone,
+            SomeSessionEnded | Unread | Nothing => WorkerState::Unknown,
+        }
+    }
+
+    pub(crate) fn death(self) -> Option<Death> {
+        match self.evidence {
+            WorkerEvidence::Proof(death) => Some(death),
+            _ => None,
+        }
+    }
+
+    /// Whether this very worker is silent or gone.
+    pub(crate) fn is_missing(self) -> bool {
+        matches!(self.state(), WorkerState::Silent | WorkerState::Gone)
+    }
+
+    /// Whether anything suggests that it's gone.
+    pub(crate) fn is_in_doubt(self) -> bool {
+        self.is_missing() || self.evidence == WorkerEvidence::SomeSessionEnded
+    }
+}
