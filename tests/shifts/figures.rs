@@ -85,7 +85,7 @@ impl Figures {
 fn worker_in(row: &str) -> Option<String> {
     let mut words = row.split_whitespace().skip_while(|word| !word.contains("pod-"));
     let name = words.next()?.trim_matches(['(', ')']);
-    // Its state may come before its jobs.
-    let jobs = words.take(2).find_map(|word| number(Some(&word)));
+    // Its state may come before its jobs, such as `left 2m ago`.
+    let jobs = words.take(4).find_map(|word| word.trim_start_matches('≥').parse::<u64>().ok());
     (jobs > Some(0)).then(|| name.to_owned())
 }

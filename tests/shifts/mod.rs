@@ -7,6 +7,7 @@
 //! | `application` | the producer and the workers |
 //! | `ledger` | what they did, and when |
 //! | `frame`, `figures` | what the screen says, and whether that agrees with the ledger |
+//! | `workers` | what the screens say about the workers |
 //! | `shift` | the dashboard, and the questions that follow every episode |
 //! | `episodes` | the faults, and the keys that end them |
 #![allow(dead_code)]
@@ -18,6 +19,7 @@ mod frame;
 mod ledger;
 mod shift;
 pub mod tables;
+mod workers;
 
 pub use episodes::Episode;
 pub use shift::Plan;
@@ -26,8 +28,10 @@ pub async fn play(plan: Plan, episodes: &[Episode]) {
     let mut shift = shift::Shift::begin(plan).await;
     for episode in episodes {
         shift.log.push(*episode);
+        let before = shift.application.worker_names();
         episode.play(&mut shift).await;
         shift.ask_after_episode().await;
+        workers::compare(&mut shift, &before).await;
     }
 }
 

@@ -1,0 +1,44 @@
+//! Whether the Workers screen and the events agree with the workers that run, and with those that came and went.
+
+use super::frame::Frame;
+use super::shift::Shift;
+
+const MISSING: [&str; 4] = [" left ", " silent ", " dead ", " lost lock"];
+
+/// `before` are the names of the workers that ran before the episode.
+pub async fn compare(shift: &mut Shift, before: &[String]) {
+    let running = shift.application.worker_names();
+    let left = Vec::from_iter(before.iter().filter(|name| !running.contains(name)));
+    let started = Vec::from_iter(running.iter().filter(|name| !before.contains(name)));
+
+    shift.screen.press("4");
+    let are_states_right = |frame: &Frame| {
+        let is_missing = |name: &String| {
+            MISSING.iter().any(|word| row_of(frame, name).is_some_and(|row| row.contains(word)))
+        };
+        // A table may name no workers.
+        let has_left = |name: &&String| row_of(frame, name).is_none() || is_missing(name);
+        frame.has("╭ Workers") && !running.iter().any(is_missing) && left.iter().all(has_left)
+    };
+    let what = format!("{running:?} aren't missing, and {left:?} are");
+    shift.until(&what, |frame, _| are_states_right(frame)).await;
+
+    shift.screen.press("7");
+    let are_events_right = |frame: &Frame| {
+        let has_event = |name: &str, did: &str| {
+            frame.text.lines().any(|line| line.contains(&format!("worker {name} ")) && line.contains(did))
+        };
+        frame.has("╭ Events")
+            && started.iter().all(|name| has_event(name, " started"))
+            && left.iter().all(|name| has_event(name, " left"))
+    };
+    let what = format!("the events say that {started:?} started, and that {left:?} left");
+    shift.until(&what, |frame, _| are_events_right(frame)).await;
+
+    shift.screen.press("1");
+    shift.until_shown("│ Reconnects").await;
+}
+
+fn row_of<'a>(frame: &'a Frame, name: &str) -> Option<&'a str> {
+    frame.panel("Workers").into_iter().find(|row| row.split_whitespace().take(3).any(|word| word == name))
+}
