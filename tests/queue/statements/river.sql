@@ -176,9 +176,9 @@ order by t.finalized_at desc limit $1) h(job, queue, kind, outcome, at, due, sta
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'runs', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
    from (select t.* from "public"."river_job" t where (t.state = 'running') limit 1000) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '' limit 1000)
   union all
-  (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text
-   from (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), coalesce(date_part('epoch', now()) - date_part('epoch', (t.finalized_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz), null::float8), false
-         from "public"."river_job" t where (t.state = 'discarded') limit $3::int8) f(id, kind, ago, created, is_given_up)
+  (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, f.error
+   from (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), coalesce(date_part('epoch', now()) - date_part('epoch', (t.finalized_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz), null::float8), false, (null)::text
+         from "public"."river_job" t where (t.state = 'discarded') limit $3::int8) f(id, kind, ago, created, is_given_up, error)
    where f.is_given_up is not true)
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), bounds as (
@@ -224,9 +224,9 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
     lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
-         from (select e.error from ends e
-               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
-               order by e.ago limit 25) x) end as errors
+         from (select e.error from ends e, coalesce(e.ago, case when e.outcome = 'dead' then e.due end) a(ago)
+               where e.kind = t.kind and e.error is not null and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
+               order by a.ago limit 25) x) end as errors
 from bounds b left join types t on true
 order by t.place;
 
@@ -263,9 +263,9 @@ with logged as materialized (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'runs', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
    from (select t.* from "public"."river_job" t where (t.state = 'running') limit 1000) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '' limit 1000)
   union all
-  (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text
-   from (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), coalesce(date_part('epoch', now()) - date_part('epoch', (t.finalized_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz), null::float8), false
-         from "public"."river_job" t where (t.state = 'discarded') limit $3::int8) f(id, kind, ago, created, is_given_up)
+  (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, f.error
+   from (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), coalesce(date_part('epoch', now()) - date_part('epoch', (t.finalized_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz), null::float8), false, (null)::text
+         from "public"."river_job" t where (t.state = 'discarded') limit $3::int8) f(id, kind, ago, created, is_given_up, error)
    where f.is_given_up is not true)
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), bounds as (
@@ -311,9 +311,9 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
     lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
-         from (select e.error from ends e
-               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
-               order by e.ago limit 25) x) end as errors
+         from (select e.error from ends e, coalesce(e.ago, case when e.outcome = 'dead' then e.due end) a(ago)
+               where e.kind = t.kind and e.error is not null and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
+               order by a.ago limit 25) x) end as errors
 from bounds b left join types t on true
 order by t.place;
 
@@ -356,9 +356,9 @@ with logged as materialized (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'runs', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
    from (select t.* from "public"."river_job" t where (t.state = 'running') limit 1000) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '' limit 1000)
   union all
-  (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text
-   from (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), coalesce(date_part('epoch', now()) - date_part('epoch', (t.finalized_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz), null::float8), false
-         from "public"."river_job" t where (t.state = 'discarded') limit $3::int8) f(id, kind, ago, created, is_given_up)
+  (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, f.error
+   from (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), coalesce(date_part('epoch', now()) - date_part('epoch', (t.finalized_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz), null::float8), false, (null)::text
+         from "public"."river_job" t where (t.state = 'discarded') limit $3::int8) f(id, kind, ago, created, is_given_up, error)
    where f.is_given_up is not true)
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), bounds as (
@@ -404,9 +404,9 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
     lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
-         from (select e.error from ends e
-               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
-               order by e.ago limit 25) x) end as errors
+         from (select e.error from ends e, coalesce(e.ago, case when e.outcome = 'dead' then e.due end) a(ago)
+               where e.kind = t.kind and e.error is not null and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
+               order by a.ago limit 25) x) end as errors
 from bounds b left join types t on true
 order by t.place;
 
@@ -434,9 +434,9 @@ with logged as materialized (
   (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), null::text, 'runs', coalesce(date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), null::float8), null::float8, (t.attempt)::int8, (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text
    from (select t.* from "public"."river_job" t where (t.state = 'running') limit 1000) t where (t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '' limit 1000)
   union all
-  (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, null::text
-   from (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), coalesce(date_part('epoch', now()) - date_part('epoch', (t.finalized_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz), null::float8), false
-         from "public"."river_job" t where (t.state = 'discarded') limit $3::int8) f(id, kind, ago, created, is_given_up)
+  (select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, f.error
+   from (select (t.id)::text, concat_ws('/', (t.queue)::text, (t.kind)::text), coalesce(date_part('epoch', now()) - date_part('epoch', (t.finalized_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.attempted_at)::timestamptz), null::float8), coalesce(date_part('epoch', now()) - date_part('epoch', (t.created_at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (t.scheduled_at)::timestamptz), null::float8), false, (null)::text
+         from "public"."river_job" t where (t.state = 'discarded') limit $3::int8) f(id, kind, ago, created, is_given_up, error)
    where f.is_given_up is not true)
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), bounds as (
@@ -482,9 +482,9 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
       else concat(left(e, 600000), ' [...] ', case when getdatabaseencoding() <> 'UTF8' then right(e, 600000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 600000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end) end
     from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
     lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
-         from (select e.error from ends e
-               where e.kind = t.kind and e.error is not null and (coalesce(e.ago, 0) < t.success or e.ago <= 60)
-               order by e.ago limit 25) x) end as errors
+         from (select e.error from ends e, coalesce(e.ago, case when e.outcome = 'dead' then e.due end) a(ago)
+               where e.kind = t.kind and e.error is not null and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
+               order by a.ago limit 25) x) end as errors
 from bounds b left join types t on true
 order by t.place;
 
