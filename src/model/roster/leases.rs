@@ -125,9 +125,6 @@ impl Roster {
 
     /// The last end of a session that may have been the holder's. Its later claims speak against any other than its own.
     fn session_end_after(&self, last_sign: Option<DateTime<Utc>>, holder: &str) -> Option<DateTime<Utc>> {
-        if self.ways.may_disconnect {
-            return None;
-        }
         let last_claim =
             self.find(holder).and_then(|worker| worker.last_claim).filter(|_| Holder::is_name(holder));
         for ended in self.ended_sessions.iter().rev() {

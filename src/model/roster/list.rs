@@ -83,10 +83,7 @@ impl Roster {
     /// What a worker's row, claims and sessions say.
     pub(super) fn status_without_leases(&self, worker: &RosterEntry) -> WorkerStatus {
         let own = worker.own_status(&self.ways, self.taken_at);
-        if own.state() == WorkerState::Gone
-            || own.evidence == WorkerEvidence::Unread
-            || self.ways.may_disconnect
-        {
+        if own.state() == WorkerState::Gone || own.evidence == WorkerEvidence::Unread {
             return own;
         }
         let ended = self.ended_sessions.iter().rfind(|ended| ended.departure.application == worker.name);
@@ -95,6 +92,8 @@ impl Roster {
         {
             return WorkerStatus::new(WorkerEvidence::SessionEnded, ended.departure.at);
         }
-        self.all_left_at.map_or(own, |at| WorkerStatus::new(WorkerEvidence::AllSessionsEnded, at))
+        self.all_left_at
+            .filter(|_| !self.ways.may_disconnect)
+            .map_or(own, |at| WorkerStatus::new(WorkerEvidence::AllSessionsEnded, at))
     }
 }

@@ -12,7 +12,8 @@ fn at(second: i64) -> DateTime<Utc> {
 fn with_heartbeats(second: i64, workers: &[(&str, i64)]) -> Sample {
     let mut sample = Sample::empty("jobs", at(second));
     sample.ways.is_foreign = true;
-    sample.ways.rescue = Some(toml::from_str::<Rescue>("by = 'nobody'\nafter = 300\nbeats = 5").unwrap());
+    sample.ways.rescue =
+        Some(serde_json::from_str::<Rescue>(r#"{"by": "nobody", "after": 300, "beats": 5}"#).unwrap());
     let row = |(name, seen): &(&str, i64)| LibraryWorker {
         name: (*name).to_owned(),
         seen_at: at(*seen),
@@ -30,6 +31,7 @@ fn lease(holder: &str, since: i64) -> Lease {
 fn with_leases(second: i64, leases: &[Lease]) -> Sample {
     let mut sample = Sample::empty("jobs", at(second));
     sample.ways.is_foreign = true;
+    sample.ways.may_disconnect = true;
     let holder = |lease: &Lease| Holder {
         name: lease.holder.clone(),
         held: 1,

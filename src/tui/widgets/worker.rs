@@ -55,7 +55,7 @@ pub(in crate::tui) fn facts(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Rows
     } else {
         rows.push(Vec::new());
         let text = if Holder::is_name(&line.name) {
-            "It sends no heartbeats, so pgwake can't say whether it's alive. Only its leases are known, and short jobs go unseen."
+            "It sends no heartbeats. Only its leases and sessions are known, and short jobs go unseen."
         } else {
             "The table doesn't say who holds these leases. They may belong to several workers."
         };
