@@ -157,3 +157,6 @@ pub(crate) const MARGIN: f64 = 0.9;
 
 /// A worker or a job is silent once its second heartbeat is well overdue.
 pub(crate) const MISSED_BEATS: f64 = 2.5;
+
+/// The cells that a line of the verdict has in a terminal of 80 columns.
+pub(crate) const SENTENCE_CELLS: usize = 76;

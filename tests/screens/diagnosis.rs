@@ -487,3 +487,21 @@ fn idle_sql_function_workers_do_not_point_to_missing_wake_ups() {
     assert_eq!(diagnose(&with("0.1.0")).name, "wake-ups-missing");
     assert_ne!(diagnose(&with("SQL")).name, "wake-ups-missing");
 }
+
+#[test]
+fn the_sentence_of_a_flood_has_its_type_and_its_direction() {
+    let mut app = connected(setup());
+    for second in END - 20..=END {
+        let ready = 50_000 - 4 * (second + 20 - END);
+        let mut sample = flowing(second, 0.0, 4.0, 0);
+        sample.counts.ready = Reading::exact(ready, sample.taken_at);
+        sample.vitals.oldest_ready = Reading::exact(Some(90.0), sample.taken_at);
+        let types = [("letter", ready - 5, Some(90.0)), ("mail.send", 5, Some(89.0))];
+        sample.groups.by_type.insert(JobState::Ready, looked(second, false, &types));
+        let running =
+            Lease { job_type: "letter".to_owned(), ..lease(second, second, "mail-worker-3", 0, 60) };
+        hold(&mut sample, vec![running], &[]);
+        send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+    }
+    super::view::assert_shows(&app, (80, 24), &["49,920 ready, mostly letter · catching up"]);
+}

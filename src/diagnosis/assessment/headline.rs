@@ -228,7 +228,7 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     let end = if has_backlog { facts.forecast() } else { None };
     let mut parts = Vec::new();
     if has_backlog {
-        parts.extend([rates.clone(), facts.waiting() + &facts.about_makeup()]);
+        parts.extend([rates.clone(), facts.describe_backlog(None, None)]);
         parts.extend(end.clone());
     } else if done.is_some() {
         parts.push(format!("{} done", facts.done_text(done)));

@@ -40,7 +40,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         .about_backlog(facts, facts.largest_backlog())
         .because(format!(
             "{} · {arrived} in · {} done",
-            facts.about_backlog(facts.waiting()),
+            facts.about_backlog(None),
             facts.done_text(facts.trend.now.done)
         ))
 }
@@ -79,10 +79,8 @@ fn judge_growth(facts: Facts<'_>) -> Judged {
         .blaming(facts.worst_type(|of| of.jobs as f64))
         .about_backlog(facts, facts.largest_backlog())
         .because(format!(
-            "{} · growing by {}{} · {} in · {} done",
-            facts.waiting(),
-            rate(growth),
-            facts.about_makeup(),
+            "{} · {} in · {} done",
+            facts.describe_backlog(None, Some(format!("growing by {}", rate(growth)))),
             rate(arrived),
             rate(done)
         ))

@@ -36,13 +36,10 @@ fn judge(facts: Facts<'_>) -> Judged {
         mean.or(last.current().copied()).map_or_else(|| "—".to_owned(), rate)
     };
     let late = facts.lateness();
-    let backlog = match late.job_type {
-        Some(name) => {
-            let lead = format!("{name} has waited {}, limit {}", age(late.seconds), age(late.limit_s));
-            format!("{} · {}", facts.about_backlog(lead), facts.waiting())
-        }
-        None => facts.about_backlog(facts.waiting()),
-    };
+    let of_type = late
+        .job_type
+        .map(|name| format!("{name} has waited {}, limit {}", age(late.seconds), age(late.limit_s)));
+    let backlog = facts.about_backlog(of_type);
     judged
         .advising(facts.on_demand_advice())
         .blaming(facts.latest_type())

@@ -47,11 +47,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     Judged::bad(age(facts.lateness().seconds))
         .blaming(facts.latest_type())
         .about_backlog(facts, facts.late_jobs())
-        .because(format!(
-            "{} · limit {}",
-            facts.about_backlog(facts.waiting()),
-            age(work.queue.wait_limit_s)
-        ))
+        .because(format!("{} · limit {}", facts.about_backlog(None), age(work.queue.wait_limit_s)))
 }
 
 /// The wait in the queue's record, if no ready job has it.

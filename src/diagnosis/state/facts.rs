@@ -119,14 +119,19 @@ impl<'a> Facts<'a> {
 
     /// `1,204 ready, the oldest for 4m12s`.
     pub(in crate::diagnosis) fn waiting(&self) -> String {
-        let ready = quantity(&self.sample.counts.ready).unwrap_or_else(|| "—".to_owned());
-        match self.oldest() {
-            oldest if oldest > 0.0 => {
-                let mark = self.sample.vitals.oldest_ready.quality().mark();
-                format!("{ready} ready, the oldest for {mark}{}", age(oldest))
-            }
-            _ => format!("{ready} ready"),
+        match self.about_oldest() {
+            Some(oldest) => format!("{}, {oldest}", self.about_ready()),
+            None => self.about_ready(),
         }
+    }
+
+    pub(in crate::diagnosis) fn about_ready(&self) -> String {
+        format!("{} ready", quantity(&self.sample.counts.ready).unwrap_or_else(|| "—".to_owned()))
+    }
+
+    pub(in crate::diagnosis) fn about_oldest(&self) -> Option<String> {
+        let mark = self.sample.vitals.oldest_ready.quality().mark();
+        (self.oldest() > 0.0).then(|| format!("the oldest for {mark}{}", age(self.oldest())))
     }
 
     /// `12/s`, `≥12/s` or `—`, for a rate of finished jobs.

@@ -2,20 +2,18 @@
 
 use std::collections::HashSet;
 
+use crate::model::constants::SENTENCE_CELLS;
 use crate::text::width;
 
 /// A finding's detail is a list of facts, with this between them.
 const BETWEEN: &str = " · ";
-
-/// The cells that a line of the verdict has in a terminal of 80 columns.
-const LINE: usize = 76;
 
 /// The sentence of a verdict: the first fact of its detail, and the second if both fit into a line.
 pub(crate) fn first_facts(detail: &str) -> String {
     let mut facts = detail.split(BETWEEN);
     let first = facts.next().unwrap_or_default();
     match facts.next().map(|second| format!("{first}{BETWEEN}{second}")) {
-        Some(both) if width(&both) <= LINE => both,
+        Some(both) if width(&both) <= SENTENCE_CELLS => both,
         _ => first.to_owned(),
     }
 }

@@ -2,9 +2,9 @@
 
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::series::Rates;
-use crate::model::constants::{GROWTH_JOBS, LARGE_BACKLOG, RATE_NOISE, SMALLEST_BACKLOG};
+use crate::model::constants::{GROWTH_JOBS, LARGE_BACKLOG, RATE_NOISE, SENTENCE_CELLS, SMALLEST_BACKLOG};
 use crate::model::{Quality, TypeCount};
-use crate::text::ago;
+use crate::text::{ago, width};
 
 impl Facts<'_> {
     /// `empty in ~3m`. `None` unless the backlog shrinks.
@@ -90,30 +90,38 @@ impl Facts<'_> {
             .find(|of| of.jobs >= SMALLEST_BACKLOG && of.jobs * 2 > all && !of.job_type.is_empty())
     }
 
-    /// `50,000 ready, the oldest for 40s · growing · mostly letter, from 40s ago`. `lead` stands before the direction.
-    pub(in crate::diagnosis) fn about_backlog(&self, lead: String) -> String {
-        let mut text = lead;
-        if let Some(direction) = self.direction() {
-            text += &format!(" · {direction}");
-        }
-        text + &self.about_makeup()
+    /// `50,000 ready, mostly letter · growing · the oldest for 40s`. `late` is a type that's beyond its own limit, in words.
+    pub(in crate::diagnosis) fn about_backlog(&self, late: Option<String>) -> String {
+        self.describe_backlog(late, self.direction())
     }
 
-    /// ` · mostly letter, from 40s ago`, after the slower runs that may explain a backlog.
-    pub(in crate::diagnosis) fn about_makeup(&self) -> String {
-        let mut text = String::new();
-        if let Some(slower) =
-            self.about_slower_runs().filter(|_| self.oldest() > self.shortest_patience(None))
-        {
-            text += &format!(" · {slower}");
-        }
-        if let Some(of) = self.main_type() {
-            text += &format!(" · mostly {}", of.job_type);
-            if of.edge.is_some() {
-                text += &format!(", from {}", ago(self.wait_of(of).min(self.oldest())));
+    /// The verdict's sentence has room for two facts. So the first says the most about the cause, and the second is the direction.
+    pub(in crate::diagnosis) fn describe_backlog(
+        &self,
+        late: Option<String>,
+        direction: Option<String>,
+    ) -> String {
+        let mut facts = Vec::from_iter(
+            self.about_slower_runs().filter(|_| self.oldest() > self.shortest_patience(None)),
+        );
+        facts.extend(late);
+        match self.main_type() {
+            Some(of) => {
+                facts.push(format!("{}, mostly {}", self.about_ready(), of.job_type));
+                facts.extend(self.about_oldest());
+                // A flood may be younger than the oldest job.
+                if of.edge.is_some() && self.wait_of(of) < self.oldest() / 2.0 {
+                    facts.push(format!("the first {} job is from {}", of.job_type, ago(self.wait_of(of))));
+                }
             }
+            None => facts.push(self.waiting()),
         }
-        text
+        if let Some(direction) = direction {
+            // A long name mustn't push the direction out.
+            let is_too_long = width(&facts[0]) + width(&direction) + " · ".chars().count() > SENTENCE_CELLS;
+            facts.insert(usize::from(!is_too_long), direction);
+        }
+        facts.join(" · ")
     }
 
     /// The rate is one of minutes, so that the page stays steady. A forecast ends as soon as the backlog stands or grows.
