@@ -8,7 +8,7 @@ use super::list::{Lines, List};
 use crate::program::run;
 
 /// Valid lines that the example configuration doesn't have: targets, and old names.
-const NOT_IN_THE_EXAMPLE: [&str; 25] = [
+const NOT_IN_THE_EXAMPLE: [&str; 27] = [
     "limits.shop.expect_every = '1h'",
     "limits.shop.ignore = ['failing']",
     "alerts.broken_for = '5s'",
@@ -34,6 +34,8 @@ const NOT_IN_THE_EXAMPLE: [&str; 25] = [
     "targets.shop.exclude_databases = ['old_*']",
     "targets.shop.trust = ['owner']",
     "targets.shop.user = 'oncall'",
+    "worker.concurrency = 3",
+    "worker.fallback = '5s'",
 ];
 
 const KEYBOARD: &str = "space Enter Esc Tab Shift-Tab ↑ Up ↓ Down ← Left → Right PgUp PgDn Home End Backspace \
