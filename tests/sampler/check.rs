@@ -51,7 +51,11 @@ async fn check_reports_ok_then_late_jobs_then_no_worker() {
     sql(&client, "update pgwake.workers set seen_at = now() - interval '1 min'").await;
     // A cause only warns, until work has stopped for five minutes.
     sql(&client, "update pgwake.jobs set run_at = now() - interval '70 s' where status = 'ready'").await;
-    says(&check(&[]), 1, "jobs: no worker alive, w was last seen 1m ago · 1 ready, the oldest for ");
+    says(
+        &check(&[]),
+        1,
+        "jobs: no worker alive, w was last seen 1m ago · start the workers · 1 ready, the oldest for ",
+    );
     sql(&client, "delete from pgwake.jobs where status = 'running'").await;
     sql(&client, "update pgwake.jobs set run_at = now() - interval '6 min'").await;
     says(&check(&[]), 2, "jobs: no worker alive, w was last seen 1m ago · 1 ready, the oldest for ");
