@@ -47,3 +47,15 @@ fn the_terminal_is_not_asked_if_a_theme_is_set() {
     screen.wait_for("Overview");
     assert!(!has_written(&screen, QUESTION));
 }
+
+#[test]
+fn a_key_before_the_answer_spoils_neither() {
+    let mut screen = Screen::shell("exec faketime -f '+0 x0.02' \"$PGWAKE\" tour", TERM, (80, 24));
+    screen.wait("the question", |_| has_written(&screen, QUESTION));
+    screen.press("\x1b[B");
+    screen.press(WHITE);
+    screen.wait_for("Overview");
+    assert!(has_colour(&screen, LIGHT_KEY) && !screen.text().contains("ffff"), "{}", screen.text());
+    screen.press("q");
+    screen.end();
+}

@@ -312,7 +312,7 @@ async fn the_binary_prints_no_control_characters_from_a_hostile_database() {
     // Mode switches and the line breaks of the exit message come from pgwake itself, so they're allowed.
     assert!(!raw.contains("owned\u{7}") && !raw.contains("\u{1b}]0;owned"), "a title was set");
     // So does one question for the terminal's colours.
-    let raw = raw.replacen("\u{1b}]10;?\u{7}\u{1b}]11;?\u{7}\u{1b}[c", "", 1);
+    let raw = raw.replacen("\u{1b}]11;?\u{7}", "", 1);
     let visible = without_sequences(raw.replace("\r\n", " ").as_bytes());
     assert_harmless(&visible, "the whole run");
     assert!(visible.contains('␛'), "the name was shown, harmless");

@@ -158,13 +158,12 @@ pub(in crate::cli) async fn show_app(
         return Ok(());
     }
     let mut guard = Guard::enter().map_err(ScreenError::NoTerminal)?;
-    let mut given_up_at = None;
-    if follows_terminal && options.colours != Colours::None {
-        let background = terminal::background();
-        given_up_at = background.given_up_at;
-        if background.is_light {
-            themes = themes_from("light", &options)?;
-        }
+    let mut keys = Input::new();
+    if follows_terminal
+        && options.colours != Colours::None
+        && terminal::has_light_background(&mut keys).await
+    {
+        themes = themes_from("light", &options)?;
     }
     let names = themes.iter().map(|t| t.name().to_owned()).collect();
     event_loop.app.set_keys_and_themes(options.keys, names);
@@ -172,7 +171,7 @@ pub(in crate::cli) async fn show_app(
         guard.take_mouse()?;
     }
     event_loop.update_size(&guard);
-    event_loop.run(&mut guard, &mut signals, Input::new(given_up_at), &themes).await
+    event_loop.run(&mut guard, &mut signals, keys, &themes).await
 }
 
 /// The current offset of the local time zone, in seconds east of UTC.

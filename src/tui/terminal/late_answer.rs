@@ -1,7 +1,7 @@
-//! Keeps the terminal's late answer about its colours from counting as keys.
+//! Picks the terminal's answer about its colours out of the keys, whether it's in time or late.
 //!
-//! crossterm reads `ESC ] 11;rgb:ffff/ffff/ffff BEL` as Alt-], letters and Ctrl-G. The answer may come in pieces, and
-//! its start may have been read with the question. So for a while, whatever may belong to it is held back for a moment.
+//! crossterm reads `ESC ] 11;rgb:ffff/ffff/ffff BEL` as Alt-], letters and Ctrl-G. The answer may come in pieces. So for a while
+//! after the question, whatever may belong to it is held back for a moment.
 
 use std::collections::VecDeque;
 use std::io;
@@ -16,14 +16,15 @@ use super::input::message;
 use crate::config::keys::Key;
 use crate::tui::state::Msg;
 
-/// For this long after the question was given up, an answer is also expected without its start.
+/// For this long after the question, an answer is also expected in pieces.
 const PIECES_FOR: Duration = Duration::from_secs(5);
 /// The longest pause within such an answer. Keys that look like a part of it are this late.
 const PAUSE: Duration = Duration::from_millis(100);
 /// The longest pause within an answer whose start was seen.
 const PAUSE_AFTER_START: Duration = Duration::from_secs(2);
 const START: &str = "\x1b]";
-const SIGNS: &str = "\x1b]\x07\\[?;:/#rg";
+const BACKGROUND: &str = "\x1b]11;";
+const SIGNS: &str = "\x1b]\x07\\;:/#rg";
 
 /// The terminal's events, without that answer.
 pub(crate) struct Input {
@@ -33,9 +34,19 @@ pub(crate) struct Input {
 }
 
 impl Input {
-    pub(crate) fn new(given_up_at: Option<Instant>) -> Self {
-        let sieve = Sieve { pieces_until: given_up_at.map(|at| at + PIECES_FOR), ..Sieve::default() };
-        Self { stream: select_all([EventStream::new()]), sieve }
+    pub(crate) fn new() -> Self {
+        Self { stream: select_all([EventStream::new()]), sieve: Sieve::default() }
+    }
+
+    /// Waits for the colour of the background, which was just asked for. Keys that arrive meanwhile are kept.
+    pub(super) async fn answer(&mut self, until: Instant) -> Option<String> {
+        self.sieve.pieces_until = Some(until + PIECES_FOR);
+        while self.sieve.background.is_none() {
+            let event = timeout_at(until.into(), self.stream.next()).await.ok()??.ok()?;
+            self.sieve.add(event, Instant::now());
+        }
+        self.sieve.pieces_until = None;
+        self.sieve.background.take()
     }
 
     /// Makes these events the next ones again.
@@ -77,7 +88,9 @@ struct Sieve {
     text: String,
     holds_until: Option<Instant>,
     passed: VecDeque<Event>,
-    has_passed_key: bool,
+
+    /// The colour in the last answer about the background.
+    background: Option<String>,
 }
 
 impl Sieve {
@@ -87,7 +100,7 @@ impl Sieve {
             Some(piece) if is_expected || piece == START => piece,
             _ => {
                 self.stop_holding();
-                self.has_passed_key |= event.is_key();
+
                 return self.passed.push_back(event);
             }
         };
@@ -98,7 +111,10 @@ impl Sieve {
         }
         self.text += &piece;
         self.held.push(event);
-        if ends_answer(&self.text, self.has_passed_key) {
+        if ends_answer(&self.text) {
+            if let Some((_, colour)) = self.text.rsplit_once(BACKGROUND) {
+                self.background = Some(colour.trim_end_matches(['\x07', '\x1b', '\\']).to_owned());
+            }
             self.held.clear();
             return self.stop_holding();
         }
@@ -110,7 +126,7 @@ impl Sieve {
         if self.text.contains(START) {
             self.held.clear();
         }
-        self.has_passed_key |= !self.held.is_empty();
+
         self.passed.extend(self.held.drain(..));
         self.text.clear();
         self.holds_until = None;
@@ -129,16 +145,9 @@ fn piece_of_answer(event: &Event) -> Option<String> {
     sent.chars().all(|c| c.is_ascii_hexdigit() || SIGNS.contains(c)).then_some(sent)
 }
 
-/// A colour ends with BEL or `ESC \`. The terminal's attributes follow, as `ESC [ ? 62;4 c`.
-///
-/// People type `4c`, too. The rest of attributes whose start was read with the question comes before any key.
-fn ends_answer(text: &str, is_after_key: bool) -> bool {
-    let is_of_attributes = |c: char| c.is_ascii_digit() || "\x1b[?;".contains(c);
-    let ends_attributes =
-        text.strip_suffix('c').is_some_and(|rest| !rest.is_empty() && rest.chars().all(is_of_attributes));
-    text.ends_with('\x07')
-        || text.ends_with("\x1b\\")
-        || ends_attributes && (!is_after_key || text.contains("\x1b["))
+/// A colour ends with BEL or `ESC \`.
+fn ends_answer(text: &str) -> bool {
+    text.ends_with('\x07') || text.ends_with("\x1b\\")
 }
 
 #[cfg(test)]
@@ -177,28 +186,15 @@ mod tests {
 
     #[test]
     fn an_answer_is_no_key_however_it_is_cut() {
-        for answer in [
-            "^]10;rgb:0000/0000/0000!^]11;rgb:ffff/ffff/ffff!",
-            "E]11;rgb:1c/1c/1cE\\E[?62;4c",
-            "f/fdfd/f6f6^\\",
-            "E[?62c",
-        ] {
+        for answer in
+            ["^]10;rgb:0000/0000/0000!^]11;rgb:ffff/ffff/ffff!", "E]11;rgb:1c/1c/1cE\\", "f/fdfd/f6f6^\\"]
+        {
             assert_eq!(passed(&format!("3 {answer}rq"), 0), "3rq", "{answer}");
-        }
-        for rest in ["62c", "[?62;4c", "ffff!62c"] {
-            assert_eq!(passed(&format!("{rest}rq"), 0), "rq", "{rest}");
         }
         for seconds_later in [0, 60] {
             assert_eq!(passed("3^]11;rgb:ffff/ffff/ffff^\\r", seconds_later), "3r");
         }
         assert_eq!(passed("3E]11;rgb:ffff/ffff/ffff!r", 0), "3r");
-    }
-
-    #[test]
-    fn typed_text_keeps_digits_before_a_c() {
-        for typed in ["w./tmpX5cY", "2 4c", "wx[1c", "wE2c", "wtrue;c"] {
-            assert_eq!(passed(typed, 0), typed.replace(' ', ""));
-        }
     }
 
     #[test]

@@ -10,7 +10,7 @@ mod suspend;
 mod tmux;
 mod typed_lines;
 
-pub(crate) use background::background;
+pub(crate) use background::has_light_background;
 pub use capabilities::{Colours, colours, columns, is_utf8};
 pub use frame_rate::Pace;
 pub use guard::{Guard, TerminalError, is_alive, is_closed, panicked, watch_panics};
