@@ -25,6 +25,24 @@ pub struct Rebuilt {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_failures: bool,
     pub failing: Vec<FailingSince>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub types: Vec<TypeHour>,
+}
+
+/// The attempts of one type. `stretches` of the whole queue say which times are known.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct TypeHour {
+    pub job_type: String,
+    /// Newest first. Stretches without any are left out.
+    pub ends: Vec<TypeStretch>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TypeStretch {
+    /// The index of the stretch.
+    pub at: usize,
+    pub done: u64,
+    pub failed: u64,
 }
 
 /// Jobs in `Stretch::SECONDS` seconds. `None`: the rows don't say.

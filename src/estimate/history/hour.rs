@@ -1,6 +1,6 @@
 //! What did the last hour look like, before pgwake began to watch?
 //!
-//! 1. The hour is cut into stretches of 5 s. Each end adds a done or a failed job to its stretch, and each due time an arrival.
+//! 1. The hour is cut into stretches of 5 s. Each end adds a done or a failed job to its stretch and its type, and each due time an arrival.
 //! 2. The backlog is counted back from the jobs that wait now.
 //! 3. Failures began where they lead the successes by the most, going back in time.
 //!
@@ -8,13 +8,13 @@
 //!
 //! Example: a job a second arrives, and the workers stopped 50 s ago. So 50 jobs wait now, 25 did 25 s ago, and none before the stop.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use super::jobs::logged_failures;
 use super::recent::start;
 use super::{History, time};
 use crate::model::constants::{FEW_FAILED, LAST_JOBS};
-use crate::model::{FailingSince, Rebuilt, Stretch};
+use crate::model::{FailingSince, Rebuilt, Stretch, TypeHour, TypeStretch};
 use crate::queue::{End, Ends, EndsOfType, LISTED_JOBS, OpenJobs, Outcome};
 
 const HOUR_S: f64 = Stretch::IN_AN_HOUR as f64 * Stretch::SECONDS;
@@ -96,6 +96,7 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
     stretches.truncate(stretches.iter().rposition(has_any).map_or(0, |last| last + 1));
     let better = history.as_ref().and_then(|history| history.ends.gap.clone());
     Rebuilt {
+        types: history.as_ref().map_or_else(Vec::new, History::hours_of_types),
         stretches,
         lacks_failures,
         cut_at_s: (reach_s < HOUR_S).then_some(reach_s),
@@ -112,6 +113,22 @@ impl History {
         let record = self.ends.record;
         let known_s = if record.may_delete { self.oldest_success_s()? } else { HOUR_S };
         record.has_successes.then_some(known_s)
+    }
+
+    fn hours_of_types(&self) -> Vec<TypeHour> {
+        let mut hours = Vec::new();
+        for of in self.ends.types.iter().filter(|of| !of.is_of_other_types()) {
+            let mut ends: BTreeMap<usize, TypeStretch> = BTreeMap::new();
+            for end in self.dated_ends(of) {
+                let at = (self.ago_s(time(end)) / Stretch::SECONDS) as usize;
+                if at < Stretch::IN_AN_HOUR {
+                    let stretch = ends.entry(at).or_insert(TypeStretch { at, done: 0, failed: 0 });
+                    *(if end.has_failed() { &mut stretch.failed } else { &mut stretch.done }) += 1;
+                }
+            }
+            hours.push(TypeHour { job_type: of.job_type.clone(), ends: ends.into_values().collect() });
+        }
+        hours
     }
 
     /// The attempts of a type whose ends are known.

@@ -275,3 +275,11 @@ fn the_last_hour_counts_deaths_outside_the_record_and_does_not_deny_undated_ones
     assert_eq!(failures(&[Some(NOW - 90.0), None]), (Some(1), true));
     assert_eq!(failures(&[None]), (None, true));
 }
+
+#[test]
+fn the_hour_has_the_ends_of_each_type_by_their_stretch() {
+    let table = [ends(2, Outcome::Failed, 1.0, 1.0), ends(3, Outcome::Succeeded, 11.0, 1.0)].concat();
+    let types = hour(&table, &OpenJobs::default()).types;
+    let ends = Vec::from_iter(types[0].ends.iter().map(|it| [it.at as u64, it.done, it.failed]));
+    assert_eq!((types.len(), ends), (1, vec![[0, 0, 2], [2, 3, 0]]));
+}
