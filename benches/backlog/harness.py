@@ -30,8 +30,8 @@ SETTINGS = {
 }
 #: The first box.
 BELOW_VERDICT = re.compile("╭")
-# The rates and the forecast, in the pane beside the lists.
-EVIDENCE = re.compile(r"│ (\S+ in, \S+ done|catching up, empty in \S+)")
+# The rates and the forecast, in the evidence below the graphs.
+EVIDENCE = re.compile(r"^ (\S+ in, \S+ done|catching up, empty in \S+)", re.MULTILINE)
 BEGAN = time.monotonic()
 
 Item = TypeVar("Item")

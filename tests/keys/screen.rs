@@ -201,7 +201,7 @@ async fn a_lost_server_is_reported_and_reconnected_and_q_still_quits() {
     });
     server.start_again().unwrap();
     screen.wait_for("● listening");
-    screen.wait("live again", |t| t.contains("NOTIFY 0%") && !t.contains("disconnected"));
+    screen.wait("live again", |t| t.contains("notify buffer 0%") && !t.contains("disconnected"));
     server.stop_only(Halt::Immediate).unwrap();
     screen.wait("the second loss", |t| t.contains("disconnected") && !t.contains("● listening"));
     screen.press("q");
@@ -222,11 +222,11 @@ async fn a_locked_or_missing_table_is_reported_until_it_is_back() {
     let says = |text: &str, word: &str| text.split('╭').next().unwrap().contains(word);
     screen.wait("the lock", |t| says(t, "locked"));
     client.batch_execute("rollback").await.unwrap();
-    screen.wait("live again", |t| t.contains("NOTIFY 0%") && !says(t, "locked"));
+    screen.wait("live again", |t| t.contains("notify buffer 0%") && !says(t, "locked"));
     client.batch_execute("alter table pgwake.jobs rename to jobs_gone").await.unwrap();
     screen.wait_for("missing");
     client.batch_execute("alter table pgwake.jobs_gone rename to jobs").await.unwrap();
-    screen.wait("live again", |t| t.contains("NOTIFY 0%") && !says(t, "missing"));
+    screen.wait("live again", |t| t.contains("notify buffer 0%") && !says(t, "missing"));
 }
 
 /// What a terminal sends for a key.

@@ -56,15 +56,14 @@ fn figure(app: &App, name: &str) -> String {
 }
 
 #[test]
-fn each_figure_has_a_row_at_every_size_and_height_brings_done_jobs_and_events() {
+fn done_leads_and_each_figure_has_a_row_at_every_size() {
     for size in [(60, 18), SMALL, (80, 60), (140, 42), (200, 60)] {
         for app in [connected(setup()), calm(), busy(), lost()] {
             let shown = text(&app, size);
             for name in ["Queue", "Oldest ready", "Leases", "Claims", "Reconnects"] {
                 assert_eq!(shown.matches(&format!("│ {name} ")).count(), 1, "{name}\n{shown}");
             }
-            assert_eq!(shown.contains("│ Done "), size.1 > 24, "{shown}");
-            assert!(shown.contains("╭ Events") || size.0 < 140, "{shown}");
+            assert!(shown.find("│ Done ").is_some_and(|at| Some(at) < shown.find("│ Queue ")), "{shown}");
         }
     }
 }

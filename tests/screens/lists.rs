@@ -94,8 +94,7 @@ fn among_60_types_and_40_holders_the_sick_are_on_top_and_the_rest_hold_still() {
         assert_eq!(types, [57].into_iter().chain(0..57).chain(58..60).map(type_name).collect::<Vec<_>>());
         let names = |app: &App| app.workers().iter().map(|line| line.name.clone()).collect::<Vec<_>>();
         let pools = |all: Vec<u64>| all.iter().map(|n| format!("pool-{n:02}")).collect::<Vec<_>>();
-        let holders = [39].into_iter().chain((0..39).filter(|n| (n + second) % 2 == 0));
-        assert_eq!(names(&app), pools(holders.collect()));
+        assert_eq!(names(&app), pools([39].into_iter().chain(0..39).collect()));
         keys(&mut app, "4");
         assert_eq!(names(&app), pools([39].into_iter().chain(0..39).collect()));
         keys(&mut app, "1");
@@ -109,10 +108,10 @@ fn among_60_types_and_40_holders_the_sick_are_on_top_and_the_rest_hold_still() {
 }
 
 #[test]
-fn an_idle_holder_leaves_after_five_minutes() {
+fn an_idle_holder_leaves_after_a_quarter_of_an_hour() {
     let mut app = watching(library(END, vec![job(END, 1, "pool-1", 0)]));
     keys(&mut app, "4");
-    for (later, listed) in [(290, 1), (310, 0)] {
+    for (later, listed) in [(890, 1), (910, 0)] {
         show(&mut app, END + later, library(END + later, Vec::new()));
         assert_eq!(app.workers().len(), listed);
     }
@@ -139,12 +138,16 @@ fn a_bad_deploy_shows_in_the_row_of_its_type() {
         sample.activity.attempts = Reading::exact(attempts, sample.taken_at);
         show(&mut app, second, sample);
     }
-    assert!(row_with(&app, "type-01").contains(" 0 0.9 ") && row_with(&app, "type-00").contains(" 2.0 0 "));
     keys(&mut app, "2");
-    let shown = rows(&app, (130, 30));
-    let of = |name: &str| shown.iter().find(|row| row.contains(name)).unwrap();
-    assert!(of("type-01").contains('▅') && of("type-01").contains('×'), "{}", of("type-01"));
-    assert!(of("type-00").contains('▅') && !of("type-00").contains('×'), "{}", of("type-00"));
+    let theme = Theme::load("dark").unwrap();
+    let (buf, shown) = (super::view::buffer(&app, &theme, (130, 30)), rows(&app, (130, 30)));
+    let has_red_bars = |name: &str| {
+        let y = shown.iter().position(|row| row.contains(name)).unwrap() as u16;
+        let is_red = |x| Some(buf[(x, y)].fg) == theme.style(pgwake::tui::Role::Failed).fg;
+        assert!(shown[usize::from(y)].contains('▆'), "{}", shown[usize::from(y)]);
+        (0..130).any(|x| is_red(x) && "▂▃▄▅▆".contains(buf[(x, y)].symbol()))
+    };
+    assert!(has_red_bars("type-01") && !has_red_bars("type-00"));
 }
 
 #[test]
@@ -206,7 +209,7 @@ fn the_sort_key_goes_through_the_columns_on_the_screen_and_no_others() {
     let mut app = empty();
     show(&mut app, END, library(END, Vec::new()));
     screenshot::screen(&mut app, SMALL, end(), &Theme::load("dark").unwrap());
-    for head in ["type", "ready", "oldest", "done/s"] {
+    for head in ["type", "ready"] {
         keys(&mut app, "s");
         assert_shows(&app, SMALL, &[&format!("sorted by {head}")]);
     }

@@ -14,6 +14,7 @@ mod estimated;
 mod evidence;
 mod figures;
 mod fixtures;
+mod hard_cases;
 mod health;
 mod help;
 mod incidents;

@@ -21,7 +21,7 @@ fn drawn(app: &App) -> (Vec<String>, Zones) {
 }
 
 fn cursor(rows: &[String]) -> usize {
-    rows.iter().rposition(|r| r.starts_with("│ ▶")).unwrap()
+    rows.iter().rposition(|r| r.starts_with("│ ▶") || r.starts_with("│▶")).unwrap()
 }
 
 #[test]

@@ -92,24 +92,6 @@ fn no_worker_is_marked_dead_while_disconnected() {
 }
 
 #[test]
-fn every_screen_shows_the_same_throughput() {
-    // With a backlog, the headline has both rates.
-    let mut app = calm();
-    let mut sample = app.sample().unwrap().clone();
-    sample.counts.ready = Reading::exact(500, sample.taken_at);
-    send(&mut app, END as f64, Event::Sample(Box::new(sample)));
-    let shown = rows(&app, 120, END as f64).join("\n");
-    let rates = |name: &str| {
-        let words: Vec<&str> = shown.split_whitespace().collect();
-        words.windows(2).filter(|w| w[1] == name && w[0].ends_with("/s")).map(|w| w[0].to_owned()).collect()
-    };
-    let all: [Vec<String>; 2] = [rates("in"), rates("done")];
-    for rates in all {
-        assert!(rates.len() > 1 && rates.iter().all(|r| *r == rates[0]), "{rates:?}");
-    }
-}
-
-#[test]
 fn a_lease_bar_is_full_at_the_longest_lease_of_its_worker() {
     let mut app = connected(setup());
     let mut see = |second: u64, left: i64| {
@@ -163,7 +145,7 @@ fn a_slow_pass_does_not_replace_the_rows_that_a_sample_is_the_sum_of() {
         .insert(JobState::Ready, looked(END, false, &[("mail", 893, None), ("sms", 7, None)]));
     send(&mut app, END as f64, Event::Sample(Box::new(sample)));
     send(&mut app, END as f64, Event::Backlog(Box::new(no_backlog(END))));
-    super::view::assert_shows(&app, (80, 24), &[" 900 ready  NOTIFY", "· 900 ready", " 893 "]);
+    super::view::assert_shows(&app, (80, 24), &[" 900 ready  notify", "· 900 ready", " 893 "]);
     assert_eq!(app.types().iter().filter_map(|line| line.jobs[0]).sum::<u64>(), 900);
 }
 
@@ -179,6 +161,6 @@ fn leases_that_rest_show_their_age_and_do_not_grow_longer_meanwhile() {
     s.holders = Reading::exact(vec![holder], read_at);
     send(&mut app, 10.0, Event::Sample(Box::new(s)));
     let screen = rows(&app, 120, 10.0).join("\n");
-    assert!(screen.contains("1 held  4s old") && screen.contains("Lease holders · 4s old"), "{screen}");
+    assert!(screen.contains("1 held  4s old") && screen.contains(" · 4s old ─"), "{screen}");
     assert!(screen.contains(" 0.3s ") && !screen.contains("4.3s"), "{screen}");
 }

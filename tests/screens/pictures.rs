@@ -99,11 +99,11 @@ fn styles(buf: &Buffer) -> String {
     out
 }
 
-fn dark() -> Theme {
+pub(super) fn dark() -> Theme {
     Theme::load("dark").unwrap()
 }
 
-fn picture(name: &str, app: &App, keys: &str, size: (u16, u16), theme: &Theme) {
+pub(super) fn picture(name: &str, app: &App, keys: &str, size: (u16, u16), theme: &Theme) {
     let buf = buffer(app, keys, size, theme);
     insta::assert_snapshot!(format!("{name}_{}x{}_text", size.0, size.1), text(&buf));
     if size == (80, 24) {

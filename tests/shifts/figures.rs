@@ -31,7 +31,7 @@ impl Figures {
             oldest_s: frame.figure("Oldest ready").first().and_then(|age| seconds(age)),
             held: number(frame.figure("Leases").first()),
             claim_success: number(claims.first().filter(|word| word.ends_with('%'))),
-            has_no_claims: claims.ends_with(&["no", "claims"]),
+            has_no_claims: claims.windows(2).any(|words| words == ["no", "claims"]),
             reconnects: number(frame.figure("Reconnects").first()),
             holders: holders.collect(),
         }

@@ -82,7 +82,10 @@ impl Frame {
 
     /// The lines of the panel with this title.
     pub fn panel(&self, title: &str) -> Vec<&str> {
-        let lines = self.text.lines().skip_while(|line| !line.starts_with(&format!("╭ {title}"))).skip(1);
+        let has_title = |line: &str| {
+            line.strip_prefix(['╭', '├']).is_some_and(|rest| rest.starts_with(&format!(" {title}")))
+        };
+        let lines = self.text.lines().skip_while(|line| !has_title(line)).skip(1);
         lines.map_while(|line| line.strip_prefix('│')?.split('│').next()).collect()
     }
 }

@@ -38,6 +38,8 @@ pub enum Curve {
     NewLeases,
     /// Leases that are held.
     Held,
+    /// The share of claims that got a job. 0 while there are none.
+    ClaimSuccess,
 }
 
 /// The figures of one sample. A figure without a current reading is `None`.
@@ -47,7 +49,7 @@ struct Point {
     at: Duration,
     /// How long this point stays valid if no newer point follows.
     lasts: Duration,
-    values: [Option<f64>; 10],
+    values: [Option<f64>; 11],
     /// The difference of two estimates says nothing about growth.
     is_ready_exact: bool,
     /// Whether the samples just before had jobs and no wake-up. A lone wake-up, such as a health check, doesn't end that.
@@ -151,6 +153,12 @@ impl Series {
         self.past.as_ref().map(|(past, _)| past.as_ref())
     }
 
+    /// The past from the table, and when it was read (monotonic).
+    pub(crate) fn rebuilt_past(&self) -> Option<(&Rebuilt, Duration)> {
+        let (past, at) = self.past.as_ref()?;
+        Some((past.value()?, *at))
+    }
+
     /// Seconds that a chart could fill, from samples and from the table.
     pub(crate) fn known_s(&self, now: Duration) -> f64 {
         let past = self.past.as_ref().and_then(|(past, at)| {
@@ -218,6 +226,8 @@ impl Series {
         // If no job is ready, the age is zero, not unknown.
         let oldest = sample.vitals.oldest_ready.current().map(|o| o.unwrap_or(0.0));
         let claims = self.running.add(sample);
+        let claim_success =
+            sample.vitals.claim_success.current().or(sample.clients.claim_success.current());
         let point = Point {
             follows_silence: self.ends_in_silence(),
             at,
@@ -233,6 +243,7 @@ impl Series {
                 claims.running_growth,
                 claims.new_leases,
                 sample.shown_running().current().map(|jobs| *jobs as f64),
+                claim_success.map(|share| share.unwrap_or(0.0)),
             ],
             is_ready_exact: sample.counts.ready.exact_value().is_some(),
         };

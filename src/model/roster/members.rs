@@ -7,8 +7,8 @@ use chrono::{DateTime, TimeDelta, Utc};
 use super::worker::{Listing, RosterEntry, WorkerRecord};
 use crate::model::{Reading, Sample, Trouble, bounds};
 
-/// A worker with short jobs would otherwise come and go with every sample.
-const HOLDER_KEPT_FOR: TimeDelta = TimeDelta::minutes(5);
+/// A worker with short jobs would otherwise come and go with every sample. The graphs usually go back this far.
+const HOLDER_KEPT_FOR: TimeDelta = TimeDelta::minutes(15);
 const LEAVER_KEPT_FOR: TimeDelta = TimeDelta::hours(1);
 /// Of the workers that the sample doesn't have, the newest stay. Some take a new name for each job.
 pub(super) const MOST_REMEMBERED: usize = 200;

@@ -5,12 +5,12 @@ use super::{events, workers};
 use crate::diagnosis::views::remembered::{UNKNOWN, ended_jobs, time_ago};
 use crate::diagnosis::{Culprit, Schedule, Timing};
 use crate::model::{Backlog, Cause, EndedJobs, Holder, JobRow, JobState, Percentiles, Quality};
-use crate::text::{age, ago, count, counted, fit_apart, millis, pad_left, width};
-use crate::tui::screens::job_list::latest_line;
+use crate::text::{age, ago, count, counted, fit_apart, millis, pad_left};
+
 use crate::tui::screens::job_list::state_cell;
-use crate::tui::state::Screen;
+
 use crate::tui::state::lists::{COUNTED, TypeLine};
-use crate::tui::widgets::reading::{SAME_MOMENT_S, cause_jobs, whole_seconds};
+use crate::tui::widgets::reading::cause_jobs;
 use crate::tui::widgets::rows::field;
 use crate::tui::{Role, Ui};
 
@@ -78,7 +78,7 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         let jobs = pad_left(&cause_jobs(ui, cause), 6);
         vec![ui.piece(jobs, Role::Warn), ui.piece(format!(" {text}"), Role::Text)]
     });
-    list_latest(page);
+
     workers::list_leases(
         page,
         "Running now",
@@ -93,27 +93,6 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         page.text(error, Role::Text);
     }
     "Job type".to_owned()
-}
-
-/// The Jobs screen has a panel for them.
-fn list_latest(page: &mut Page<'_>) {
-    const MOST: usize = 5;
-    let ui = page.ui;
-    let Some(view) = ui.app.latest_jobs().filter(|_| ui.app.shows(Screen::Overview)) else { return };
-    let mut jobs: Vec<&JobRow> =
-        view.list.iter().filter_map(|(list, _)| list.jobs.value()).flatten().collect();
-    JobRow::sort_by_recency(&mut jobs);
-    jobs.truncate(MOST);
-    let id_width = jobs.iter().map(|job| width(&job.id)).max().unwrap_or(0).min(12);
-    let age_s = view
-        .list
-        .as_ref()
-        .map_or(0.0, |(list, _)| (ui.app.server_now(ui.now) - list.taken_at).as_seconds_f64());
-    let title = match age_s > SAME_MOMENT_S * 2.0 {
-        true => format!("Latest jobs, as of {} ago", whole_seconds(age_s)),
-        false => "Latest jobs".to_owned(),
-    };
-    page.list(&title, jobs.into_iter(), MOST, |job| latest_line(ui, job, id_width));
 }
 
 pub(super) fn schedule(page: &mut Page<'_>, of: &Schedule) -> String {

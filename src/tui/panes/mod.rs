@@ -38,7 +38,7 @@ pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
         return left;
     }
     let [lists, charts] = Layout::vertical([Constraint::Min(0), Constraint::Length(rows)]).areas(left);
-    figures::draw(ui, buf, charts);
+    figures::draw(ui, buf, charts, 0);
     lists
 }
 
@@ -71,7 +71,7 @@ fn width(ui: Ui<'_>, columns: u16) -> u16 {
 }
 
 /// Draws the pane on the right of `area`, and returns the rest.
-pub(super) fn draw_beside(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
+fn draw_beside(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     let width = width(ui, area.width);
     draw(ui, buf, Rect { x: area.right() - width, width, ..area });
     Rect { width: area.width - width, ..area }
@@ -92,6 +92,17 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, pane: Rect) {
     }
     let inner = paint::draw_padded_panel(ui, buf, pane, &[ui.piece(title, Role::Title)], Role::Border);
     paint::draw_lines(buf, inner, &rows);
+}
+
+/// The evidence of the selected problem, or else of the worst, without what the verdict says. Empty if there's no problem.
+pub(super) fn evidence(ui: Ui<'_>, cells: u16, lines: u16) -> Rows {
+    let rows = ui.app.problem_rows(ui.now);
+    let selected = ui.app.selected_problem().filter(|_| ui.app.list() == List::Problems);
+    let Some(problem) = selected.or(rows.first()) else { return Rows::new() };
+    let mut page = Page::new(ui, cells.into(), usize::from(lines) * 2);
+    problems::problem(&mut page, problem);
+    page.rows.retain(|row| !row.is_empty());
+    page.rows
 }
 
 /// Draws the verdict of the row that's selected in the table of all queues.
@@ -163,9 +174,6 @@ fn without_row(page: &mut Page<'_>) -> String {
             title
         }
     };
-    // A large Overview has a panel for them.
-    if page.is_in_full() || !app.shows(Screen::Overview) || page.rows.is_empty() {
-        events::list_recent(page);
-    }
+    events::list_recent(page);
     title
 }

@@ -20,8 +20,6 @@ pub(in crate::tui) fn is_crowded(ui: Ui<'_>, width: u16) -> bool {
     let causes = || cuts_text(Cause::COLUMNS, app.table(List::Causes), room);
     let workers = || cuts_text(&workers::columns(ui, room), app.table(List::Workers), room);
     match app.screen() {
-        // A problem fills the pane.
-        Screen::Overview => app.table(List::Problems).total == 0 && (types() || workers()),
         Screen::Jobs if app.jobs_view().is_some() => {
             cuts_text(JobRow::COLUMNS, app.table(List::Jobs), room)
         }
@@ -29,6 +27,6 @@ pub(in crate::tui) fn is_crowded(ui: Ui<'_>, width: u16) -> bool {
         Screen::Leases => cuts_text(Lease::COLUMNS, app.table(List::Leases), room),
         Screen::Workers => workers(),
         Screen::Sessions => cuts_text(SessionLine::COLUMNS, app.table(List::Sessions), room),
-        Screen::WakeUps | Screen::Events => false,
+        Screen::Overview | Screen::WakeUps | Screen::Events => false,
     }
 }

@@ -1,4 +1,4 @@
-//! The log of events, newest first: the whole screen, and a small panel for the overview.
+//! The log of events, newest first: the whole screen, and its latest lines for the Overview.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
@@ -65,9 +65,7 @@ pub(in crate::tui) fn pieces(ui: Ui<'_>, line: &Line, text: &str) -> Vec<Piece> 
     ]
 }
 
-pub(in crate::tui) fn draw_panel(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let title = [ui.piece("Events", Role::Title)];
-    let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
+pub(in crate::tui) fn draw_latest(ui: Ui<'_>, buf: &mut Buffer, inner: Rect) {
     let height = usize::from(inner.height);
     let cells = |line| usize::from(inner.width).saturating_sub(indent(ui, line)).max(8);
     // The verdict has the problems that last.

@@ -180,7 +180,7 @@ pub(super) fn draw_latest(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsV
     }
 }
 
-pub(in crate::tui) fn latest_line(ui: Ui<'_>, job: &JobRow, id_width: usize) -> Vec<Piece> {
+fn latest_line(ui: Ui<'_>, job: &JobRow, id_width: usize) -> Vec<Piece> {
     let (state, style) = state_cell(ui, job, false);
     let now = ui.app.live_server_now(ui.now);
     let when = match (job.state, job.ended, job.due) {

@@ -3,7 +3,6 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
-use crate::diagnosis::series::Curve;
 use crate::diagnosis::views::remembered::{UNKNOWN, ended_jobs, reach, time_ago};
 use crate::model::{Backlog, JobState, Quality, TableFacts, kind_within};
 use crate::text::{age, ago, bytes_count, count, counted, millis, percent, rate, width};
@@ -12,35 +11,30 @@ use crate::tui::state::Screen;
 use crate::tui::state::lists::{COUNTED, ColumnName, List, TypeColumn, TypeLine};
 use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
+use crate::tui::widgets::figures::Axis;
+use crate::tui::widgets::figures::row_graphs::{self, Subject};
 use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
-use crate::tui::widgets::reading::{SAME_MOMENT_S, empty_list, format_cap, row_role, with_quality};
+use crate::tui::widgets::reading::{SAME_MOMENT_S, empty_list, format_cap, with_quality};
 use crate::tui::{Role, Ui};
 
-/// Higher bars would merge with those of the row above.
-const BARS: [&str; 5] = ["▁", "▂", "▃", "▄", "▅"];
-/// Cells that a border needs besides its two texts.
-const BORDER: usize = 8;
 /// The rates are those of a minute, so a few seconds hardly change them.
 const RATES_ARE_STALE_S: f64 = 30.0;
 
 pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let is_current = ui.app.list() == List::Types;
     let border = if is_current { Role::Focus } else { Role::Border };
-    let inner = draw_panel(ui, buf, area, border);
-    let empty = match ui.app.backlog() {
-        None => ("loading: jobs are counted every few seconds".to_owned(), Role::Unknown),
-        Some(b) => empty_list(Some(&b.ready), "no jobs waiting, running or failed"),
-    };
-    let below = u16::from(ui.app.screen() == Screen::Jobs);
-    let [rows, below] = Layout::vertical([Constraint::Min(0), Constraint::Length(below)]).areas(inner);
+    let mut title = vec![ui.piece("Jobs by type", Role::Title)];
+    title.extend(title_notes(ui));
+    let inner = paint::draw_padded_panel(ui, buf, area, &title, border);
+    let [rows, below] = Layout::vertical([Constraint::Min(0), Constraint::Length(1)]).areas(inner);
     let columns = columns(ui, inner.width);
-    let grid = Grid { list: List::Types, columns: &columns, rows: ui.app.types(), empty };
+    let grid = Grid { list: List::Types, columns: &columns, rows: ui.app.types(), empty: without_rows(ui) };
     grid.draw_marked(
         ui,
         buf,
         rows,
         |line| ui.app.type_mark(&line.job_type),
-        |line, w| ui.app.backlog().map_or_else(Vec::new, |backlog| type_row(ui, backlog, line, w)),
+        |line, w| type_row(ui, line, w),
     );
     if below.height > 0
         && let Some(facts) = ui.app.backlog().and_then(|b| b.table.value())
@@ -49,71 +43,27 @@ pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     }
 }
 
+fn without_rows(ui: Ui<'_>) -> (String, Role) {
+    match ui.app.backlog() {
+        None => ("loading: jobs are counted every few seconds".to_owned(), Role::Unknown),
+        Some(b) => empty_list(Some(&b.ready), "no jobs waiting, running or failed"),
+    }
+}
+
 pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<TypeLine>> {
     let mut columns = TypeColumn::columns();
     favour(&mut columns, TypeColumn::Name, room / 3, ui.app.table(List::Types), room);
     // The Overview has the present, so a narrow Jobs screen has what the table remembers.
-    if ui.app.screen() == Screen::Jobs {
-        for (column, name) in columns.iter_mut().zip(TypeColumn::ALL) {
-            column.rank = match name {
-                TypeColumn::LastDone | TypeColumn::RunP50 => 1,
-                TypeColumn::DoneInDay | TypeColumn::FailedInDay => 3,
-                TypeColumn::DoneRate | TypeColumn::FailRate | TypeColumn::WaitP95 | TypeColumn::RunP95 => 4,
-                TypeColumn::Trend => 6,
-                _ => column.rank,
-            };
-        }
+    for (column, name) in columns.iter_mut().zip(TypeColumn::ALL) {
+        column.rank = match name {
+            TypeColumn::LastDone | TypeColumn::RunP50 => 1,
+            TypeColumn::DoneInDay | TypeColumn::FailedInDay => 3,
+            TypeColumn::DoneRate | TypeColumn::FailRate | TypeColumn::WaitP95 | TypeColumn::RunP95 => 4,
+            TypeColumn::Trend => 6,
+            _ => column.rank,
+        };
     }
     columns
-}
-
-/// Draws the frame. On the Overview it has the queue's rates on the right, while a problem takes their place in the verdict.
-fn draw_panel(ui: Ui<'_>, buf: &mut Buffer, area: Rect, border: Role) -> Rect {
-    let title = types_title(ui);
-    let inner = paint::draw_padded_panel(ui, buf, area, &title, border);
-    let has_problem = ui.app.problem_rows(ui.now).first().is_some_and(|worst| !worst.is_quiet());
-    if ui.app.screen() != Screen::Overview || !has_problem || inner.is_empty() {
-        return inner;
-    }
-    let room = usize::from(area.width).saturating_sub(paint::pieces_width(&title) + BORDER);
-    let mut rates = queue_rates(ui);
-    while paint::pieces_width(&rates) > room {
-        rates.pop();
-    }
-    if !rates.is_empty() {
-        rates.push(ui.piece(" ", border));
-        let cells = paint::pieces_width(&rates) as u16;
-        paint::draw_line(buf, area.right() - cells - 2, area.y, cells, &rates);
-    }
-    inner
-}
-
-/// ` 4.0/s in · 3.1/s done · 0.9/s fail`. The figures are padded, so that their labels stay in place.
-fn queue_rates(ui: Ui<'_>) -> Vec<Piece> {
-    let now = ui.app.shown_now(ui.now).mono;
-    let mut pieces = Vec::new();
-    for (curve, name, role) in [
-        (Curve::Arrived, "in", Role::Arrived),
-        (Curve::Done, "done", Role::Done),
-        (Curve::Failed, "fail", Role::Failed),
-    ] {
-        let value = ui.app.series().and_then(|series| series.rate(curve, now));
-        let role = if value > Some(0.0) && !ui.app.is_stale(ui.now) { role } else { Role::Dim };
-        let is_bound = ui.app.sample().is_some_and(|sample| match curve {
-            Curve::Arrived => sample.flow.arrived.is_bound(),
-            Curve::Done => sample.flow.done.is_bound(),
-            _ => sample.flow.failed.is_bound(),
-        });
-        let value = match value {
-            _ if curve == Curve::Failed && value <= Some(0.0) => continue,
-            Some(value) if !is_bound => rate(value),
-            Some(value) if value > 0.0 => format!("≥{}", rate(value)),
-            _ => "—".to_owned(),
-        };
-        let gap = if pieces.is_empty() { "" } else { " ·" };
-        pieces.push(ui.piece(format!("{gap} {value:>5} {name}"), role));
-    }
-    pieces
 }
 
 /// Age of the per-type counts in seconds, and whether they are stale.
@@ -126,10 +76,10 @@ fn backlog_age(ui: Ui<'_>) -> Option<(f64, bool)> {
     Some((seconds, seconds > backlog.interval_ms as f64 / 500.0 + 5.0))
 }
 
-fn types_title(ui: Ui<'_>) -> Vec<Piece> {
+/// What's said beside the list's title: its filter, and what it lacks.
+pub(super) fn title_notes(ui: Ui<'_>) -> Vec<Piece> {
     let is_brief = ui.app.screen() == Screen::Overview;
-    let mut pieces = vec![ui.piece(if is_brief { "Jobs" } else { "Jobs by type" }, Role::Title)];
-    pieces.extend(filter_title(ui, List::Types));
+    let mut pieces = filter_title(ui, List::Types);
     let Some(b) = ui.app.backlog() else { return pieces };
     if let Some(cut) =
         JobState::ALL.iter().filter_map(|state| b.jobs_in(*state).value()).find(|of| of.is_cut)
@@ -216,7 +166,8 @@ fn table_problems(b: &Backlog) -> Vec<String> {
     out
 }
 
-fn type_row(ui: Ui<'_>, b: &Backlog, line: &TypeLine, w: Widths<'_, TypeColumn>) -> Vec<Vec<Piece>> {
+pub(super) fn type_row(ui: Ui<'_>, line: &TypeLine, w: Widths<'_, TypeColumn>) -> Vec<Vec<Piece>> {
+    let Some(b) = ui.app.backlog() else { return Vec::new() };
     let is_old = backlog_age(ui).is_some_and(|(_, is_old)| is_old);
     let role = if is_old { Role::Dim } else { Role::Text };
     let jobs = |state, found, cells| count_cell(ui, b, line, state, found, cells);
@@ -333,21 +284,15 @@ fn rate_cell(ui: Ui<'_>, per_second: Option<f64>, cells: usize, role: Role) -> V
     grid::right_cell(ui, &with_quality(quality, rate(per_second).trim_end_matches("/s")), cells, role)
 }
 
-/// Bars for the jobs that succeeded, on the type's own scale, and `×` where more attempts failed.
+/// The type's graph of the Overview, for the last five minutes.
 fn trend_cell(ui: Ui<'_>, job_type: &str, cells: usize) -> Vec<Piece> {
-    let steps = ui.app.trend_of(job_type, cells);
-    let top = steps.iter().flatten().filter_map(|rates| rates.done).fold(0.0, f64::max);
-    let is_old = row_role(ui, |s| &s.activity.attempts) == Role::Dim;
+    let bars = row_graphs::of_type(ui, Axis::with_span(ui, 300, cells as u16), Subject::One(job_type));
     let mut pieces = Vec::new();
-    for step in steps {
-        let done = step.and_then(|rates| rates.done).unwrap_or(0.0);
-        let (symbol, role) = match step {
-            None => (" ", Role::Dim),
-            Some(rates) if rates.failed > done => ("×", Role::Failed),
-            Some(_) if done == 0.0 => ("·", Role::Dim),
-            Some(_) => (BARS[(done / top * (BARS.len() - 1) as f64).round() as usize], Role::Done),
-        };
-        pieces.push(ui.piece(symbol, if is_old { Role::Dim } else { role }));
+    for bar in bars {
+        let (symbol, style) = bar
+            .and_then(|bar| bar.cell(0, 1, ui.style(Role::Failed)))
+            .unwrap_or((" ", ui.style(Role::Dim)));
+        pieces.push((symbol.to_owned(), style));
     }
     pieces
 }

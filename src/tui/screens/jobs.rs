@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
-pub(super) use super::job_types::draw_types;
+use super::job_types::draw_types;
 use crate::diagnosis::views::why_job_waits::is_growing;
 use crate::model::{Cause, Quality, Reading};
 use crate::text::{ago, count, counted, fit_apart, width};

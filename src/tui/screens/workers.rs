@@ -7,7 +7,7 @@ use super::leases::{NO_LOCK, held_and_expired};
 use crate::model::{BudgetState, Holder, Quality, Roster, Sample, Trouble};
 use crate::text::{count, millis, percent};
 use crate::tui::paint::{self, Piece};
-use crate::tui::state::Screen;
+
 use crate::tui::state::lists::{ColumnName, List, WorkerColumn, WorkerLine};
 use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
@@ -24,9 +24,6 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let empty = match ui.app.sample() {
         None => ("no data yet".to_owned(), Role::Unknown),
         Some(s) if s.row_locks.is_some() => empty_list(Some(s.shown_holders()), NO_LOCK),
-        Some(s) if ui.app.screen() == Screen::Overview => {
-            empty_list(Some(s.shown_holders()), "no job is running")
-        }
         Some(s) if s.library_workers.is_current() => {
             ("the library lists no worker, and no job is running".to_owned(), Role::Warn)
         }
@@ -54,15 +51,11 @@ pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<WorkerLine>> {
 }
 
 fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
-    let name = if ui.app.screen() == Screen::Overview { "Lease holders" } else { "Workers" };
-    let mut pieces = vec![ui.piece(name, Role::Title)];
+    let mut pieces = vec![ui.piece("Workers", Role::Title)];
     pieces.extend(filter_title(ui, List::Workers));
     let Some(s) = ui.app.sample() else { return pieces };
-    let is_overview = ui.app.screen() == Screen::Overview;
-    if ui.app.lacks_heartbeats() || is_overview {
-        if !is_overview {
-            pieces.extend(held_and_expired(ui, s));
-        }
+    if ui.app.lacks_heartbeats() {
+        pieces.extend(held_and_expired(ui, s));
         pieces.extend(title_note(ui, s.shown_holders()));
         if ui.app.names_no_workers() {
             pieces.push(ui.piece(" · the table names no workers", Role::Dim));
@@ -120,9 +113,9 @@ fn held_cell(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Vec<Piece> {
     }
 }
 
-fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerColumn>) -> Vec<Vec<Piece>> {
+pub(super) fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerColumn>) -> Vec<Vec<Piece>> {
     let role = match line.of_library {
-        _ if ui.app.screen() == Screen::Overview && !line.holds_leases() => Role::Dim,
+        _ if line.status.is_missing() && !line.holds_leases() => Role::Dim,
         Some(_) => row_role(ui, |s| &s.library_workers),
         None if line.row.is_none() => row_role(ui, Sample::shown_holders),
         None => row_role(ui, |s| &s.workers),

@@ -30,6 +30,8 @@ pub(super) fn shape(c: char, x: u32, y: u32) -> Option<(Brush, String)> {
         '╯' => (Brush::Stroke, "m0 9.5h.5q4 0 4-4v-5.5"),
         '│' => (Brush::Stroke, "m4.5 0v19"),
         '└' => (Brush::Stroke, "m4.5 0v9.5h4.5"),
+        '├' => (Brush::Stroke, "m4.5 0v19m0-9.5h4.5"),
+        '┤' => (Brush::Stroke, "m4.5 0v19m0-9.5h-4.5"),
         '█' => (Brush::Fill, "h9v19h-9z"),
         '▏' => (Brush::Fill, "h1v19h-1z"),
         '░' => (Brush::Shade(".25"), "h9v19h-9z"),

@@ -9,8 +9,6 @@ use crate::model::{Intent, JobDetail, JobFacts, JobRow, Now};
 
 /// From this many columns, a pane beside each list shows the details of the selected row.
 pub(crate) const PANE_FROM: u16 = 140;
-/// The Overview has that pane from this many columns, because its lists are narrower.
-pub(crate) const DETAILS_BESIDE_FROM: u16 = 120;
 /// From this many rows, such a terminal also has the charts below each list.
 const CHARTS_FROM: u16 = 50;
 /// A request without an answer is given up after this long.

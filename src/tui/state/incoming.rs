@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use super::listing::figure_marks::FigureMarks;
+use super::listing::row_history::Look;
 use super::log::events::Tone;
 use super::log::on_record::log_changes;
 use super::{App, World};
@@ -59,12 +60,16 @@ pub(super) fn on_sample(app: &mut App, sample: &Arc<Sample>, now: Now) -> Option
     let restarts = queue.reconnects.restarts;
 
     queue.seen_states.note(sample);
-    queue.type_trends.note(sample);
+
     queue.scale_expiry_bars(sample);
     let changes = app.world.add_sample(sample.clone(), now.mono);
     let queue = app.world.queue_or_insert(&sample.queue);
     if let Some(assessment) = queue.assessment(&app.setup, now.mono) {
         queue.mark_history.note(FigureMarks::of(&assessment), now.mono);
+        let (roster, backlog) =
+            (queue.roster().clone(), queue.backlog.as_ref().map(|(backlog, _)| backlog.clone()));
+        let look = Look { sample, backlog: backlog.as_deref(), roster: &roster, assessment: &assessment };
+        queue.row_history.note(look, now.mono);
     }
     let alarm = log_alerts(&mut app.world, &sample.queue, &changes, now);
     log_changes(app, before.as_deref(), sample, now);

@@ -19,8 +19,6 @@ pub(super) const LIST_EVERY: Duration = Duration::from_millis(1_500);
 
 /// The same for the latest jobs of the selected type, which a terminal with this many rows shows.
 const LATEST_EVERY: Duration = Duration::from_secs(5);
-/// Nobody has asked for those of the overview, so they must cost less while all is well.
-const LATEST_WHILE_HEALTHY_EVERY: Duration = Duration::from_secs(15);
 const LATEST_FROM: u16 = 36;
 /// A list that took longer to read rests for so many times as long.
 const CHEAP_S: f64 = 0.1;
@@ -146,20 +144,15 @@ pub(super) fn search_jobs(app: &mut App, now: Now) -> Option<Intent> {
 
 /// Requests the latest jobs of the selected type, if there's room for them.
 pub(super) fn read_latest_jobs(app: &mut App, now: Now) -> Option<Intent> {
-    let is_in_pane =
-        app.shows(Screen::Overview) && app.list() == List::Types && app.size.0 >= super::PANE_FROM;
-    let is_shown =
-        (app.shows(Screen::Jobs) && app.jobs.is_none() || is_in_pane) && app.size.1 >= LATEST_FROM;
+    let is_shown = app.shows(Screen::Jobs) && app.jobs.is_none() && app.size.1 >= LATEST_FROM;
     if !is_shown || app.frozen.is_some() || app.world.link_refusal().is_some() {
         return None;
     }
     let (queue, line) = (app.queue()?.name.clone(), app.selected_type()?);
     let (query, title) =
         (JobQuery { is_brief: true, ..JobQuery::of_type(line.key.clone()) }, line.job_type.clone());
-    let is_healthy = app.assessment(now).is_some_and(|it| it.problems.is_empty());
-    let every = if is_in_pane && is_healthy { LATEST_WHILE_HEALTHY_EVERY } else { LATEST_EVERY };
     match &mut app.latest_jobs {
-        Some(view) if view.queue == queue && view.query == query => view.read_again(every, now),
+        Some(view) if view.queue == queue && view.query == query => view.read_again(LATEST_EVERY, now),
         // However fast the cursor moves, only one request is in flight.
         Some(JobsView { asked_at: Some(at), .. }) if now.mono.saturating_sub(*at) < LIST_EVERY => None,
         latest => Some(latest.insert(JobsView::new(queue, query, title, now)).intent()),

@@ -39,7 +39,7 @@ pub(super) fn sort_by(app: &mut App, list: List, column: usize) {
 
 pub(super) fn next_list(app: &mut App) {
     let next = match (app.list(), app.screen) {
-        (List::Types, Screen::Overview) if app.table(List::Workers).most_rows > 0 => List::Workers,
+        (List::Types, Screen::Overview) if app.table(List::Workers).total > 0 => List::Workers,
         (List::Types | List::Workers, Screen::Overview) => List::Tiles,
         (List::Types, _) if !app.schedules.is_empty() => List::Recurring,
         (List::Types | List::Recurring, _) => List::Causes,
@@ -75,7 +75,7 @@ pub(super) fn show_screen(app: &mut App, screen: Screen) {
     arrange_for_screen(app);
 }
 
-/// The Overview has fewer types and workers than their own screens, and fewer columns.
+/// The Overview has fewer types and workers than their own screens.
 pub(super) fn arrange_for_screen(app: &mut App) {
     arrange(app, List::Types);
     arrange(app, List::Workers);

@@ -8,9 +8,9 @@ use std::time::Duration;
 use super::listing::figure_marks::MarkHistory;
 use super::listing::seen_causes::SeenCauses;
 
+use super::listing::row_history::RowHistory;
 use super::listing::seen_states::SeenStates;
 use super::listing::seen_types::SeenTypes;
-use super::listing::type_trends::TypeTrends;
 use super::log::events::Log;
 use super::setup::Setup;
 use super::timeline::Steps;
@@ -29,7 +29,7 @@ pub struct QueueView {
 
     pub(super) seen_causes: SeenCauses,
 
-    pub(super) type_trends: TypeTrends,
+    pub(crate) row_history: RowHistory,
     pub(super) seen_types: SeenTypes,
     pub(super) seen_states: SeenStates,
     pub(crate) mark_history: MarkHistory,

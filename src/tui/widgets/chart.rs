@@ -4,8 +4,6 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
 
-use crate::tui::paint;
-
 /// The next round number at or above `v`: 1, 2, 3, 4, 6 or 8 times a power of ten, at least 1.
 fn round_up(v: f64) -> f64 {
     if !v.is_finite() || v <= 1.0 {
@@ -27,21 +25,62 @@ pub(in crate::tui) fn scale(columns: &[Option<f64>]) -> f64 {
 
 const BLOCKS: [&str; 8] = ["▁", "▂", "▃", "▄", "▅", "▆", "▇", "█"];
 
-/// Draws a bar that fills `share` of its column, but stays clear of the line above. Zero is the lowest bar, and any
-/// other value is higher. In a tall column, a bar beyond the scale ends in an arrow.
-pub(in crate::tui) fn draw_bar(buf: &mut Buffer, column: Rect, share: f64, style: Style) {
-    let most = usize::from(column.height) * BLOCKS.len() - 2;
-    let least = if share > 0.0 { 2 } else { 1 };
-    let mut eighths = ((share * most as f64).round() as usize).clamp(least, most);
-    for y in (column.top()..column.bottom()).rev() {
-        let own = eighths.min(BLOCKS.len());
-        if own > 0 {
-            paint::draw_text(buf, column.x, y, 1, BLOCKS[own - 1], style);
-        }
-        eighths -= own;
+/// One column of a graph.
+#[derive(Clone, Copy)]
+pub(in crate::tui) struct Bar {
+    /// Its height as a share of the scale, with the failures on top.
+    pub share: f64,
+    /// The share of the bar that has failed.
+    pub failed: f64,
+    pub style: Style,
+}
+
+/// Failures where there's no colour.
+const FAILED_BLOCK: &str = "▒";
+
+impl Bar {
+    /// The bar's cell in one line of a graph, counted from below. `None` above the bar.
+    ///
+    /// A bar stays clear of the line above. Zero is the lowest bar, and any other value is higher. A cell has only two colours,
+    /// so where the successes and the failures both end in it, it takes the look that's nearest to the truth.
+    pub(in crate::tui) fn cell(
+        self,
+        line: u16,
+        lines: u16,
+        failure: Style,
+    ) -> Option<(&'static str, Style)> {
+        let full = BLOCKS.len();
+        let most = usize::from(lines) * full - 2;
+        let eighths =
+            ((self.share * most as f64).round() as usize).clamp(if self.share > 0.0 { 2 } else { 1 }, most);
+        let below = usize::from(line) * full;
+        let own = eighths.checked_sub(below).filter(|own| *own > 0)?.min(full);
+        let good = (eighths as f64 * (1.0 - self.failed) - below as f64).clamp(0.0, own as f64);
+        let (bad, empty) = (own as f64 - good, (full - own) as f64);
+        let rounded = good.round() as usize;
+        Some(match failure.fg {
+            Some(red) if (1..own).contains(&rounded) && empty < good.min(bad) => {
+                (BLOCKS[rounded - 1], self.style.bg(red))
+            }
+            Some(_) if bad > good => (BLOCKS[own - 1], failure),
+            None if bad > good => (FAILED_BLOCK, failure),
+            _ => (BLOCKS[own - 1], self.style),
+        })
     }
-    if share > 1.0 && column.height > 1 {
-        paint::draw_text(buf, column.x, column.y, 1, "↑", style);
+}
+
+/// Draws a bar in each column of `area`. A column without one stays blank. In a tall graph, a bar beyond the scale ends in an arrow.
+pub(in crate::tui) fn draw_bars(buf: &mut Buffer, area: Rect, bars: &[Option<Bar>], failure: Style) {
+    let area = area.intersection(buf.area);
+    for (x, bar) in (area.left()..area.right()).zip(bars) {
+        let Some(bar) = bar else { continue };
+        for line in 0..area.height {
+            let Some((symbol, style)) = bar.cell(line, area.height, failure) else { break };
+            buf[(x, area.bottom() - 1 - line)].set_symbol(symbol).set_style(style);
+        }
+        if bar.share > 1.0 && area.height > 1 {
+            buf[(x, area.y)].set_symbol("↑");
+        }
     }
 }
 
@@ -53,6 +92,8 @@ pub(in crate::tui) fn spark(columns: &[Option<f64>], full: f64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use ratatui::style::Color;
+
     use super::*;
 
     #[test]
@@ -79,5 +120,32 @@ mod tests {
     #[test]
     fn a_gap_is_empty_and_a_zero_is_not() {
         assert_eq!(spark(&[Some(0.0), None, Some(5.0), Some(10.0)], 10.0), "▁ ▄▇");
+    }
+
+    /// The eighths of a full bar that look red.
+    fn red_eighths(failed: f64, lines: u16) -> usize {
+        let bar = Bar { share: 1.0, failed, style: Style::new().fg(Color::Green) };
+        let mut red = 0;
+        for (symbol, style) in
+            (0..lines).filter_map(|line| bar.cell(line, lines, Style::new().fg(Color::Red)))
+        {
+            let height = BLOCKS.iter().position(|block| *block == symbol).unwrap() + 1;
+            red += if style.fg == Some(Color::Red) { height } else { 0 };
+            red += if style.bg == Some(Color::Red) { 8 - height } else { 0 };
+        }
+        red
+    }
+
+    #[test]
+    fn failures_are_drawn_to_scale() {
+        // Four lines have 30 eighths.
+        assert_eq!([0.0, 0.01, 0.3, 0.5, 1.0].map(|failed| red_eighths(failed, 4)), [0, 0, 9, 15, 30]);
+        assert_eq!([0.01, 0.2, 0.9].map(|failed| red_eighths(failed, 1)), [0, 0, 6]);
+    }
+
+    #[test]
+    fn without_colour_failures_have_their_own_character() {
+        let bar = Bar { share: 1.0, failed: 0.5, style: Style::new() };
+        assert_eq!([0, 1].map(|line| bar.cell(line, 2, Style::new()).unwrap().0), ["█", FAILED_BLOCK]);
     }
 }

@@ -26,7 +26,10 @@ pub(in crate::tui) struct Widths<'a, C> {
     names: PhantomData<C>,
 }
 
-impl<C: ColumnName> Widths<'_, C> {
+impl<'a, C: ColumnName> Widths<'a, C> {
+    pub(in crate::tui) fn new(cells: &'a [usize]) -> Self {
+        Self { cells, names: PhantomData }
+    }
     /// 0 for a hidden column.
     pub(in crate::tui) fn of(self, column: C) -> usize {
         self.cells.get(column.index()).copied().unwrap_or(0)
@@ -173,7 +176,7 @@ impl<R: Row> Grid<'_, R> {
                 paint::draw_text(buf, body.x, y, 1, Badge::of_mark(level).symbol, style);
             }
             let mut x = body.x + CURSOR;
-            let cells = cells(row, Widths { cells: &widths, names: PhantomData });
+            let cells = cells(row, Widths::new(&widths));
             // a single cell spans all columns
             let whole = [usize::from(inner.width)];
             for (at, (cell, w)) in

@@ -139,8 +139,8 @@ fn describe_screen(ui: Ui<'_>) -> &'static str {
              15 s after a key. Enter opens a queue's dashboard, and Esc returns from there."
         }
         Screen::Overview => {
-            "Is work getting done, and if not, why? The five figures share one time axis. Tab moves the cursor \
-             to them, and Enter explains one."
+            "Is work getting done, and if not, why? All rows share one time axis, and failures are red. Tab moves the \
+             cursor to the workers and the figures, and Enter explains a row."
         }
         Screen::Jobs if ui.app.jobs_view().is_some() => {
             "Jobs as they were when the list was read. Enter opens a job. Its payload stays hidden until you press the \

@@ -17,7 +17,7 @@ pub struct Frame {
 pub struct Panel {
     pub heads: String,
     pub rows: Vec<String>,
-    /// Whether it has no scrollbar.
+    /// Whether each row has a line.
     pub is_whole: bool,
 }
 
@@ -79,15 +79,11 @@ impl Frame {
     }
 
     pub fn panel(&self, title: &str) -> Option<Panel> {
-        let [y, x] = *self.places(&format!("╭ {title} ")).first()?;
-        let width = self.lines[y].chars().skip(x).position(|c| c == '╮')?;
-        let inside = |line: &String| line.chars().skip(x + 1).take(width - 1).collect::<String>();
-        let lines = self.lines[y + 1..].iter().take_while(|line| line.chars().nth(x) == Some('│'));
-        let is_whole = lines.clone().all(|line| line.chars().nth(x + width) == Some('│'));
-        let mut rows: Vec<String> = lines.map(inside).collect();
-        let heads = rows.remove(0);
-        rows.retain(|row| !row.trim().is_empty());
-        Some(Panel { heads, rows, is_whole })
+        let [y, _] = *self.places(&format!("├ {title} ")).first()?;
+        let lines = self.lines[y + 1..].iter().take_while(|line| line.starts_with('│'));
+        let (others, rows): (Vec<String>, Vec<String>) =
+            lines.cloned().partition(|row| row.contains(" others"));
+        Some(Panel { heads: self.lines[y].clone(), rows, is_whole: others.is_empty() })
     }
 }
 

@@ -11,6 +11,8 @@ use std::sync::LazyLock;
 use frame::{Frame, frames, phrases};
 
 const RECORDINGS: [&str; 5] = ["graphile-worker", "pg-boss", "laravel", "outbox", "demo"];
+/// Those whose rows name their worker.
+const WITH_NAMES: [&str; 2] = ["graphile-worker", "demo"];
 const FIGURES: [&str; 5] = ["Queue", "Oldest ready", "Leases", "Claims", "Reconnects"];
 
 struct Film {
@@ -102,7 +104,14 @@ fn no_column_is_shown_before_it_has_something_to_say() {
 fn a_panel_appears_with_its_first_row_and_then_stays() {
     for film in FILMS.iter() {
         for (title, head) in [("Lease holders", "holds"), ("Jobs", "ready")] {
-            let first = film.frames.iter().position(|frame| frame.panel(title).is_some()).unwrap();
+            let Some(first) = film.frames.iter().position(|frame| frame.panel(title).is_some()) else {
+                assert!(
+                    title == "Lease holders" && !WITH_NAMES.contains(&film.name),
+                    "{} has no {title}",
+                    film.name
+                );
+                continue;
+            };
             let cells = film.frames[first].panel(title).unwrap().column(head);
             assert!(cells.first().is_some_and(|cell| number(cell).is_some()), "\n{}", film.frames[first]);
             for frame in &film.frames[first..] {
@@ -113,23 +122,49 @@ fn a_panel_appears_with_its_first_row_and_then_stays() {
 }
 
 #[test]
-fn lease_holders_hold_leases_or_are_alive() {
+fn the_lease_holders_hold_all_running_jobs() {
+    let mut compared = 0;
     for frame in all_frames() {
-        let holders = frame.panel("Lease holders");
-        let holds = holders.as_ref().map(|it| it.column("holds")).unwrap_or_default();
-        let holds: Vec<u64> = holds.iter().filter_map(|cell| number(cell)).collect();
-        assert_eq!(frame.running > Some(0), holds.first() > Some(&0), "\n{frame}");
-        assert!(holds.is_sorted_by_key(|jobs| *jobs == 0), "\n{frame}");
-        for (row, jobs) in holders.iter().flat_map(|it| &it.rows).zip(holds) {
-            assert!(jobs > 0 || row.contains("alive"), "{row}\n{frame}");
+        if let Some(holders) =
+            frame.panel("Lease holders").filter(|it| it.is_whole && frame.running.is_some())
+        {
+            assert_eq!(sum(&holders.column("holds")), frame.running, "\n{frame}");
+            compared += 1;
         }
+    }
+    assert!(compared > 200, "{compared}");
+}
+
+#[test]
+fn lease_holders_keep_their_order_and_their_lines_while_short_jobs_come_and_go() {
+    for film in FILMS.iter().filter(|film| WITH_NAMES.contains(&film.name)) {
+        let mut changes = 0;
+        for pair in film.frames.windows(2) {
+            let [before, after] = pair else { unreachable!() };
+            let healthy = |frame: &Frame| {
+                let mut holders = frame.panel("Lease holders")?;
+                holders.rows.retain(|row| !row.contains(['○', '▲', '✖']));
+                Some(holders.names())
+            };
+            let (Some(was), Some(is)) = (healthy(before), healthy(after)) else { continue };
+            let stayed = |these: &[String], others: &[String]| {
+                Vec::from_iter(these.iter().filter(|it| others.contains(it)).cloned())
+            };
+            assert_eq!(stayed(&was, &is), stayed(&is, &was), "\n{before}\n{after}");
+            changes += usize::from(was != is);
+        }
+        // The first jobs, a deploy and a fault bring new workers.
+        assert!(changes <= 12, "{} has {changes} changes", film.name);
     }
 }
 
-/// What may move things when it changes: the verdict, the panels, and the types with their marks.
+/// What may move things when it changes: the verdict, the number of workers, and the types with their marks.
 fn news(frame: &Frame) -> Vec<String> {
     let mut news = vec![frame.title(), frame.verdict().len().max(2).to_string()];
-    news.push(frame.panel("Lease holders").is_some().to_string());
+    news.push(format!(
+        "{:?}",
+        frame.panel("Lease holders").map(|holders| (holders.rows.len(), holders.is_whole))
+    ));
     if let Some(jobs) = frame.panel("Jobs") {
         let marks = jobs.rows.iter().map(|row| row.contains(['○', '▲', '✖']));
         news.extend(BTreeSet::from_iter(jobs.names().into_iter().zip(marks).map(|it| format!("{it:?}"))));
@@ -154,7 +189,7 @@ fn nothing_moves_unless_something_happened() {
             let types = |frame: &Frame| frame.panel("Jobs").map(|jobs| jobs.names());
             assert_eq!(types(before), types(after), "\n{before}\n{after}");
         }
-        assert!(changes <= 12, "{} has {changes} changes", film.name);
+        assert!(changes <= 16, "{} has {changes} changes", film.name);
     }
 }
 

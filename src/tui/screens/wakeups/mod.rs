@@ -41,7 +41,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     // A library's workers report no steps, and one line says so.
     if ui.app.facts().is_some_and(|facts| facts.library.is_some()) && top.height >= NO_STEPS + CHART {
         jobs::draw(ui, buf, Rect { height: NO_STEPS, ..top });
-        figures::draw(ui, buf, Rect { y: top.y + NO_STEPS, height: top.height - NO_STEPS, ..top });
+        figures::draw(ui, buf, Rect { y: top.y + NO_STEPS, height: top.height - NO_STEPS, ..top }, 0);
     } else {
         jobs::draw(ui, buf, top);
     }

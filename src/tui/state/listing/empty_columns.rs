@@ -1,11 +1,11 @@
-//! The columns that a list leaves out: those that its queue has never filled, and on the Overview those with details.
+//! The columns that a list leaves out: those that its queue has never filled.
 
 use super::column_names::ColumnName;
 use super::rows::{CauseColumn, JobColumn, LeaseColumn, TypeColumn, WorkerColumn};
 use super::unrecorded::{is_unrecorded, lacks_heartbeats, lacks_reports};
 use crate::model::Holder;
 use crate::model::{JobRow, JobState, Sample};
-use crate::tui::state::{App, Screen};
+use crate::tui::state::App;
 
 const TIMES: [TypeColumn; 4] =
     [TypeColumn::WaitP50, TypeColumn::WaitP95, TypeColumn::RunP50, TypeColumn::RunP95];
@@ -35,14 +35,9 @@ pub(super) fn of_types(app: &App) -> Heads {
     let Some((queue, sample)) = app.queue().zip(app.sample()) else { return Heads::new() };
     let unrecorded = sample.ways.unrecorded;
     let has_times = app.types.iter().any(|line| line.times.wait.p50.or(line.run_ms()).is_some());
-    let is_overview = app.screen == Screen::Overview;
+
     let never_had = |state| queue.seen_states.has_never_had(sample, state);
     heads(&[
-        (is_overview, &TIMES),
-        (
-            is_overview,
-            &[TypeColumn::LastDone, TypeColumn::DoneInDay, TypeColumn::FailedInDay, TypeColumn::Trend],
-        ),
         (never_had(JobState::Running), &[TypeColumn::Running]),
         (never_had(JobState::Failed), &[TypeColumn::Failed]),
         (never_had(JobState::Scheduled), &[TypeColumn::Scheduled]),
@@ -54,9 +49,9 @@ pub(super) fn of_types(app: &App) -> Heads {
         (unrecorded.failed_jobs || is_unrecorded(&sample.counts.failed), &[TypeColumn::Failed]),
         (unrecorded.scheduled_jobs || is_unrecorded(&sample.counts.scheduled), &[TypeColumn::Scheduled]),
         (unrecorded.times && !has_times, &TIMES),
-        (!queue.type_trends.has_successes, &[TypeColumn::DoneRate]),
-        (!queue.type_trends.has_failures, &[TypeColumn::FailRate]),
-        (!queue.type_trends.has_successes && !queue.type_trends.has_failures, &[TypeColumn::Trend]),
+        (!queue.row_history.has_successes, &[TypeColumn::DoneRate]),
+        (!queue.row_history.has_failures, &[TypeColumn::FailRate]),
+        (!queue.row_history.has_successes && !queue.row_history.has_failures, &[TypeColumn::Trend]),
     ])
 }
 
@@ -107,13 +102,10 @@ pub(super) fn of_workers(app: &App) -> Heads {
         (sample.ways.lacks_lease_ends, &[WorkerColumn::Expiry]),
         (lacks_heartbeats(sample), &[WorkerColumn::Host]),
         (lacks_heartbeats(sample) && !has_missing_worker(app), &[WorkerColumn::State]),
-        (lacks_reports(sample) || app.screen == Screen::Overview, &REPORTED),
-        (app.screen == Screen::Overview, &[WorkerColumn::LastClaim, WorkerColumn::Host]),
+        (lacks_reports(sample), &REPORTED),
     ])
 }
 
-/// Whether a worker on the screen is silent or gone. The Overview has only those with leases.
 fn has_missing_worker(app: &App) -> bool {
-    let mut shown = app.workers.iter().filter(|line| line.holds_leases() || app.screen != Screen::Overview);
-    shown.any(|line| line.status.is_missing() && Holder::is_name(&line.name))
+    app.workers.iter().any(|line| line.status.is_missing() && Holder::is_name(&line.name))
 }

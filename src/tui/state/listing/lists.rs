@@ -16,8 +16,8 @@ use super::type_list::shown_types;
 pub use super::type_list::{COUNTED, TypeLine, type_lines};
 pub use super::worker_list::WorkerLine;
 pub(crate) use super::worker_list::holder_title;
-use super::worker_list::{lease_holders, worker_lines};
-use super::{empty_columns, marks};
+use super::worker_list::worker_lines;
+use super::{empty_columns, marks, overview_rows};
 use crate::diagnosis::leases::counts::LeaseCounts;
 use crate::diagnosis::{Facts, Schedule};
 use crate::model::{Backlog, Cause, Holder, JobRow, Lease, Now, Pause, Reading};
@@ -69,8 +69,13 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
         List::Types => {
             app.types = shown_types(app);
             app.lists[at].hidden = empty_columns::of_types(app);
-            let is_overview = app.screen == Screen::Overview;
-            app.lists[at].arrange(app.types.iter(), |line| !(is_overview && line.is_only_remembered));
+            if app.screen == Screen::Overview {
+                let mut table = std::mem::take(&mut app.lists[at]);
+                overview_rows::arrange_types(app, &mut table);
+                app.lists[at] = table;
+            } else {
+                app.lists[at].arrange(app.types.iter(), all);
+            }
         }
         List::Recurring => {
             let assessment = queue.and_then(|q| q.assessment(&app.setup, q.sample.as_ref()?.1));
@@ -110,8 +115,9 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
             app.workers = worker_lines(app);
             app.lists[at].hidden = empty_columns::of_workers(app);
             if app.screen == Screen::Overview {
-                let rows = lease_holders(app, &app.workers);
-                app.lists[at].arrange_indexed(rows);
+                let mut table = std::mem::take(&mut app.lists[at]);
+                overview_rows::arrange_holders(app, &mut table);
+                app.lists[at] = table;
             } else {
                 app.lists[at].arrange(app.workers.iter(), all);
             }
@@ -300,6 +306,9 @@ impl App {
             _ if self.board.is_open => List::Queues,
             Screen::Overview if !self.has_left_problems && !self.problem_lines.is_empty() => List::Problems,
             Screen::Overview if matches!(self.focus, List::Recurring | List::Causes) => List::Types,
+            Screen::Overview if self.focus == List::Workers && self.table(List::Workers).total == 0 => {
+                List::Types
+            }
             Screen::Overview => self.focus,
             Screen::Jobs if self.jobs.is_some() => List::Jobs,
             Screen::Jobs if self.focus == List::Causes => List::Causes,

@@ -11,13 +11,17 @@ pub(super) mod queue_lines;
 pub(super) mod rows;
 pub(super) mod seen_causes;
 
+pub(super) mod overview_rows;
+mod ranking;
+pub(super) mod row_history;
 pub(super) mod seen_states;
 pub(super) mod seen_types;
 pub mod selection;
 pub mod sessions;
 pub mod table;
 pub(super) mod tiles;
+pub(super) mod tracks;
 mod type_list;
-pub(super) mod type_trends;
+mod type_rates;
 mod unrecorded;
 mod worker_list;

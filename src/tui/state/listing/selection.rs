@@ -99,6 +99,13 @@ impl Selection {
         *self = Self { key: Some(key), held: true, ..Self::default() };
     }
 
+    /// Puts the cursor on this row, unless a person has put it somewhere.
+    pub(super) fn rest_on(&mut self, row: usize, key: RowKey) {
+        if !self.is_on_purpose() {
+            *self = Self { key: Some(key), row, present: true, ..Self::default() };
+        }
+    }
+
     /// Whether the cursor is on this item, or waits for it to be listed.
     pub(crate) fn is_on(&self, key: &RowKey) -> bool {
         self.key.as_ref() == Some(key)

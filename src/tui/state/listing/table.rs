@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use super::ranking::Ranking;
 use super::selection::{RowKey, Selection};
 use crate::text::width;
 
@@ -104,6 +105,8 @@ pub struct Table {
     pub(crate) most_rows: usize,
     /// Indexes of the columns that the last frame left out.
     pub(crate) undrawn: Vec<usize>,
+    /// Only for the lists of the Overview.
+    pub(crate) ranking: Ranking,
 }
 
 impl Table {

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use super::type_trends::TypeRates;
+use super::type_rates::TypeRates;
 use crate::model::{Backlog, JobState, JobTimes, TypeRecord};
 use crate::tui::state::App;
 
@@ -120,13 +120,5 @@ impl TypeLine {
     /// The median of the newest runs, or the mean of the last ones on record.
     pub(crate) fn run_ms(&self) -> Option<f64> {
         self.times.run.p50.or(self.record.as_ref().and_then(|record| Some(record.run_s? * 1e3)))
-    }
-}
-
-impl App {
-    /// The rates of a type in the last five minutes, in at most `cells` steps.
-    pub(crate) fn trend_of(&self, job_type: &str, cells: usize) -> Vec<Option<TypeRates>> {
-        let Some((queue, sample)) = self.queue().zip(self.sample()) else { return Vec::new() };
-        queue.type_trends.steps(job_type, sample.taken_at, cells)
     }
 }

@@ -9,7 +9,7 @@ use super::unrecorded::lacks_heartbeats;
 use crate::model::{
     Holder, Lease, LibraryWorker, RosterEntry, Sample, WorkerEvidence, WorkerRow, WorkerStatus,
 };
-use crate::tui::state::App;
+use crate::tui::state::{App, Screen};
 
 /// A worker that reports to `pgwake.workers` or to its library's table, or one known only by its leases.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -38,10 +38,12 @@ pub struct WorkerLine {
 /// A worker without leases is listed for this many seconds after its last report, or after its library's limit has passed.
 const LISTED_FOR_S: f64 = 300.0;
 
-fn is_listed_without_leases(worker: &RosterEntry, now: DateTime<Utc>) -> bool {
+/// The Overview also has those that signed off, because their graphs show when.
+fn is_listed_without_leases(worker: &RosterEntry, now: DateTime<Utc>, screen: Screen) -> bool {
     let limit_s = worker.of_library().map_or(0.0, |row| row.dead_after_s);
     let is_recent = worker.silent_s(now) <= limit_s + LISTED_FOR_S;
-    worker.is_known_by_leases() || is_recent && worker.status.evidence != WorkerEvidence::SignedOff
+    let has_signed_off = worker.status.evidence == WorkerEvidence::SignedOff;
+    worker.is_known_by_leases() || is_recent && (!has_signed_off || screen == Screen::Overview)
 }
 
 /// A worker's name. A profile's description of a holder is put so that nobody takes it for one.
@@ -69,7 +71,7 @@ pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
     for worker in &queue.roster().workers {
         let name = worker.name.as_str();
         let holder = holders.get(name).copied();
-        if holder.is_none() && !is_listed_without_leases(worker, sample.taken_at) {
+        if holder.is_none() && !is_listed_without_leases(worker, sample.taken_at, app.screen) {
             continue;
         }
         let oldest = oldest_leases.get(name);
@@ -104,27 +106,6 @@ pub(super) fn worker_lines(app: &App) -> Vec<WorkerLine> {
         )
     });
     lines
-}
-
-/// The rows of the Overview, with their indexes: those who hold a lease, the longest first, and then the live workers.
-pub(super) fn lease_holders<'a>(app: &App, lines: &'a [WorkerLine]) -> Vec<(usize, &'a WorkerLine)> {
-    let mut rows = Vec::new();
-    for (at, line) in lines.iter().enumerate() {
-        // A read that has failed takes no row away.
-        let is_alive = line.counts_as_alive || line.status.evidence == WorkerEvidence::Unread;
-        if line.holds_leases() || is_alive && line.other_role().is_none() {
-            rows.push((at, line));
-        }
-    }
-    rows.sort_by_cached_key(|(_, line)| {
-        (
-            Reverse(app.worker_mark(&line.name)),
-            !line.holds_leases(),
-            line.holds_since.is_none(),
-            line.holds_since,
-        )
-    });
-    rows
 }
 
 /// Each holder's oldest lease. Empty if only some of the leases were read.

@@ -162,7 +162,7 @@ pub(in crate::tui::state) fn next_chart_span(app: &mut App, now: Now) {
         None => (Some(60), "the last minute"),
         Some(60) => (Some(600), "the last 10 minutes"),
         Some(600) => (Some(3600), "the last hour"),
-        Some(_) => (None, "the time that pgwake has watched, up to an hour"),
+        Some(_) => (None, "up to 15 minutes, or the time since the problem began"),
     };
     app.chart_span = span;
     notice(app, format!("the graphs show {text}"), now);

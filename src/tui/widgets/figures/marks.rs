@@ -3,7 +3,7 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::graphs::Axis;
+use super::axis::Axis;
 use crate::tui::screens::events::tone_style;
 use crate::tui::state::events::Tone;
 use crate::tui::{Ui, paint};

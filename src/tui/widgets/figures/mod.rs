@@ -1,7 +1,9 @@
-//! The five figures as the rows of one panel, with their graphs above one time axis.
+//! The done jobs and the five figures as the rows of one panel, with their graphs above one time axis.
 
+mod axis;
 mod graphs;
 mod marks;
+pub(in crate::tui) mod row_graphs;
 mod texts;
 mod time_axis;
 
@@ -13,27 +15,47 @@ use crate::text::{pad_left, width};
 use crate::tui::state::lists::List;
 use crate::tui::state::{Msg, Screen, Tile};
 use crate::tui::{Role, Ui, paint};
-use graphs::Axis;
+pub(in crate::tui) use axis::Axis;
 use texts::Texts;
 pub(in crate::tui) use texts::{claimed, named_holders, paused_jobs};
 
-/// The height with one line for each figure.
-pub(in crate::tui) const SMALLEST: u16 = 7;
-/// With more lines, this many graphs share them: all but that of the reconnects, and one for the done jobs.
-const TALL_GRAPHS: u16 = 5;
+/// The height of the frame, and of one line for the done jobs and each figure.
+pub(in crate::tui) const SMALLEST: u16 = 8;
+/// The graphs that get each further line, in turn. `None` is that of the done jobs.
+const GROWTH: [Option<Tile>; 12] = {
+    use Tile::{Leases, Oldest, Queue};
+    [
+        None,
+        None,
+        Some(Queue),
+        None,
+        None,
+        Some(Queue),
+        Some(Oldest),
+        Some(Leases),
+        None,
+        Some(Queue),
+        None,
+        Some(Oldest),
+    ]
+};
 const NAME: u16 = 12;
 const FIGURE: u16 = 13;
 const GAP: u16 = 2;
 
-/// The height in which each tall graph has this many lines.
-pub(in crate::tui) fn height_for(lines: u16) -> u16 {
-    3 + TALL_GRAPHS * lines
+/// What other rows of the panel need to stand on the same axis.
+#[derive(Clone, Copy)]
+pub(in crate::tui) struct Picture {
+    /// The lines below the figures, without the graphs.
+    pub texts: Rect,
+    /// The same lines, with only the graphs.
+    pub graphs: Rect,
+    pub axis: Axis,
 }
 
-pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    if area.height < SMALLEST {
-        return;
-    }
+/// Draws the panel. Its last `lines_below` lines stay free. `None` if it doesn't fit.
+pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, lines_below: u16) -> Option<Picture> {
+    let spare = area.height.checked_sub(SMALLEST + lines_below)?;
     let border = if ui.app.selected_tile().is_some() { Role::Focus } else { Role::Border };
     let title = ui
         .app
@@ -41,32 +63,28 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         .filter(|_| ui.app.is_stale(ui.now))
         .map(|sample| ui.piece(format!("as of {}", ui.clock(sample.taken_at)), Role::Warn));
     let inner = paint::draw_padded_panel(ui, buf, area, title.as_slice(), border);
-    let note = (inner.width / 4).saturating_sub(4).clamp(12, 27);
-    let text = (NAME + FIGURE + GAP + note + 1).min(inner.width);
-    let plot = Rect { x: inner.x + text, width: inner.width - text, ..inner };
+    let note = (inner.width / 4).saturating_sub(4).clamp(12, 44);
+    let text = Rect { width: (NAME + FIGURE + GAP + note).min(inner.width.saturating_sub(1)), ..inner };
+    let plot = Rect { x: text.right() + 1, width: inner.width.saturating_sub(text.width + 1), ..inner };
     let axis = Axis::new(ui, plot.width);
-    let has_done_row = area.height > SMALLEST;
-    let mut spare = inner.height.saturating_sub(TALL_GRAPHS + 1);
-    let mut graphs_left = TALL_GRAPHS;
-    let mut y = inner.y;
+    let height_of =
+        |tile| 1 + GROWTH.iter().cycle().take(spare.into()).filter(|it| **it == tile).count() as u16;
     let mut is_rebuilt = vec![false; plot.width.into()];
-    let figures = Tile::ALL.into_iter().map(Some).chain(has_done_row.then_some(None));
-    for (row, tile) in figures.enumerate() {
-        let mut height = 1;
-        if tile != Some(Tile::Reconnects) {
-            let more = spare.div_ceil(graphs_left);
-            (height, spare, graphs_left) = (1 + more, spare - more, graphs_left - 1);
-        }
-        let line = Rect { y: y + height - 1, height: 1, width: text.saturating_sub(1), ..inner };
-        let name = tile.map_or("Done", Tile::name);
-        draw_texts(ui, buf, line, name, &tile.map_or_else(|| texts::done(ui), |tile| texts::of(ui, tile)));
+
+    let mut y = inner.y + height_of(None);
+    draw_texts(ui, buf, Rect { y: y - 1, height: 1, ..text }, "Done", &texts::done(ui));
+    graphs::draw_done(ui, buf, Rect { height: height_of(None), ..plot }, axis, &mut is_rebuilt);
+    for (row, tile) in Tile::ALL.into_iter().enumerate() {
+        let height = height_of(Some(tile));
+        let line = Rect { y: y + height - 1, height: 1, ..text };
+        draw_texts(ui, buf, line, tile.name(), &texts::of(ui, tile));
         graphs::draw(ui, buf, Rect { y, height, ..plot }, tile, axis, &mut is_rebuilt);
-        if tile.is_some() && ui.app.shows(Screen::Overview) {
+        if ui.app.shows(Screen::Overview) {
             ui.zones
                 .borrow_mut()
                 .add(Rect { y, height, ..inner }, Msg::Row { list: List::Tiles, row, top: 0 });
         }
-        if tile.is_some() && tile == ui.app.selected_tile() {
+        if ui.app.selected_tile() == Some(tile) {
             paint::draw_text(buf, line.x - 1, line.y, 1, "▶", ui.style(Role::Accent));
             paint::select(ui, buf, line);
         }
@@ -74,6 +92,8 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     }
     marks::draw(ui, buf, Rect { y: area.y, height: 1, ..plot }, axis);
     time_axis::draw(ui, buf, Rect { y: area.bottom() - 1, height: 1, ..plot }, axis.span, &is_rebuilt);
+    let below = |part: Rect| Rect { y, height: lines_below, ..part };
+    Some(Picture { texts: below(text), graphs: below(plot), axis })
 }
 
 fn draw_texts(ui: Ui<'_>, buf: &mut Buffer, line: Rect, name: &str, texts: &Texts) {

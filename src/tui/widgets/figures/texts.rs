@@ -1,9 +1,11 @@
 //! The figure and the note of each row.
 
+use chrono::{DateTime, Utc};
+
 use crate::diagnosis::series::Curve;
 use crate::diagnosis::{Facts, Level, oldest_text};
 use crate::model::{Holder, Quality, Reading, Sample};
-use crate::text::{count, percent, rate, width};
+use crate::text::{ago, count, percent, rate, width};
 use crate::tui::paint::Badge;
 use crate::tui::state::{FigureMarks, Tile};
 use crate::tui::widgets::reading::{
@@ -85,7 +87,8 @@ fn queue(ui: Ui<'_>, sample: &Sample, mark: Option<Level>) -> Texts {
     let show =
         |share: &f64| if mark.is_some() { percent(*share) } else { format!("{:.0}%", share * 100.0) };
     let usage = format_reading(ui, &vitals.queue_usage, show).value;
-    let mut note = Text::new([format!("NOTIFY {usage}"), usage], Role::Dim);
+    let mut note =
+        Text::new([format!("notify buffer {usage}"), format!("notify {usage}"), usage], Role::Dim);
     for more in other_waiting(ui, sample) {
         note.wordings.insert(0, format!("{} · {more}", note.wordings[0]));
     }
@@ -236,12 +239,45 @@ fn reconnects(ui: Ui<'_>, sample: &Sample) -> Texts {
     }
 }
 
+/// The successes of a queue that has too few for a rate per second.
+pub(super) struct RareJobs {
+    in_last_hour: u64,
+    is_bound: bool,
+    last: DateTime<Utc>,
+}
+
+/// `None` unless the table remembers the last hour, it had only a few successes, and none of its jobs has failed in the last minute.
+pub(super) fn rare_jobs(ui: Ui<'_>) -> Option<RareJobs> {
+    const MOST_IN_AN_HOUR: u64 = 60;
+    let activity = &ui.app.sample()?.activity;
+    let mut jobs = RareJobs { in_last_hour: 0, is_bound: false, last: DateTime::<Utc>::MIN_UTC };
+    for record in &activity.past.value()?.types {
+        jobs.in_last_hour += record.last_hour.successes?;
+        jobs.is_bound |= record.last_hour.is_bound;
+        let last = activity.successes.time_of(&record.job_type).max(record.last_success);
+        jobs.last = jobs.last.max(last.unwrap_or(jobs.last));
+    }
+    // The table's past is read seldom, and a queue may have just begun to work.
+    let lately = activity.attempts.value()?.all.last_minute;
+    let is_quiet = lately.failed == 0 && lately.succeeded <= 3;
+    let is_dated = jobs.last > DateTime::<Utc>::MIN_UTC;
+    ((1..=MOST_IN_AN_HOUR).contains(&jobs.in_last_hour) && is_quiet && is_dated).then_some(jobs)
+}
+
 /// The jobs that succeed, and the attempts that fail.
 pub(super) fn done(ui: Ui<'_>) -> Texts {
     let Some((queue, (sample, arrived))) = ui.app.queue().and_then(|it| Some((it, it.sample.as_ref()?)))
     else {
         return Texts { note: Text::none(), ..Texts::unknown() };
     };
+    if let Some(jobs) = rare_jobs(ui) {
+        let last = ago((ui.app.server_now(ui.now) - jobs.last).as_seconds_f64());
+        let figure = Text::new(
+            [format!("{}/h", Quality::of_list(jobs.is_bound).count(jobs.in_last_hour))],
+            Role::Text,
+        );
+        return Texts { figure, note: Text::new([format!("last {last}"), last], Role::Dim) };
+    }
     let now = if ui.app.is_stale(ui.now) { *arrived } else { ui.app.shown_now(ui.now).mono };
     let shown = |reading: &Reading<f64>, value: f64| {
         with_quality(Quality::of_list(reading.is_bound()), &rate(value))
@@ -253,7 +289,7 @@ pub(super) fn done(ui: Ui<'_>) -> Texts {
         None => Texts::unknown(),
     };
     if let Some(failed) = queue.series.rate(Curve::Failed, now).filter(|failed| *failed > 0.0) {
-        texts.note = Text::new([format!("× {} fail", shown(&sample.flow.failed, failed))], Role::Failed);
+        texts.note = Text::new([format!("{} fail", shown(&sample.flow.failed, failed))], Role::Failed);
     }
     texts
 }

@@ -1,0 +1,82 @@
+//! How many lines each part of the Overview gets.
+//!
+//! The done jobs and the five figures always have one each. Then come the sick rows, a few healthy ones, and two lines of
+//! evidence. Then the graphs grow, and then come the events and further rows. No height follows the number of jobs.
+
+use crate::tui::state::FEW_ROWS;
+use crate::tui::widgets::figures;
+
+const EVIDENCE: u16 = 2;
+/// Two more lines for the done jobs, and one for the queue.
+const FIRST_GROWTH: u16 = 3;
+const FEW_EVENTS: u16 = 3;
+
+#[derive(Clone, Copy, Default)]
+pub(super) struct RowCount {
+    pub all: u16,
+    pub sick: u16,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Wants {
+    pub holders: RowCount,
+    pub types: RowCount,
+    pub has_evidence: bool,
+    /// Which list is served first, if only one has room.
+    pub types_first: bool,
+}
+
+/// A list's lines include its heading. The graphs get what's left.
+#[derive(Default)]
+pub(super) struct Budget {
+    pub holders: u16,
+    pub types: u16,
+    pub evidence: u16,
+    pub events: u16,
+    left: u16,
+}
+
+impl Budget {
+    pub(super) fn of(height: u16, wants: Wants) -> Self {
+        let mut budget = Self { left: height.saturating_sub(figures::SMALLEST), ..Self::default() };
+        // One more line sums up the others.
+        budget.grow_lists(wants, |rows| rows.sick + 1);
+        budget.grow_lists(wants, |_| FEW_ROWS as u16);
+        budget.evidence = budget.take(if wants.has_evidence { EVIDENCE } else { 0 });
+        budget.take(FIRST_GROWTH);
+        budget.events = budget.take(FEW_EVENTS);
+        // Of the rest, the graphs keep at least a third.
+        let for_graphs = budget.take(budget.left / 3);
+        budget.grow_lists(wants, |rows| rows.all);
+        budget.left += for_graphs;
+        budget.events += budget.take(budget.left / 4);
+        budget
+    }
+
+    fn take(&mut self, lines: u16) -> u16 {
+        let taken = lines.min(self.left);
+        self.left -= taken;
+        taken
+    }
+
+    /// Gives the lists a line in turn, until each has the rows that `wanted` says. The first row brings the heading.
+    fn grow_lists(&mut self, wants: Wants, wanted: impl Fn(RowCount) -> u16) {
+        let mut lists = [(&mut self.holders, wants.holders), (&mut self.types, wants.types)];
+        if wants.types_first {
+            lists.reverse();
+        }
+        loop {
+            let before = self.left;
+            for (lines, rows) in &mut lists {
+                let cost = if **lines == 0 { 2 } else { 1 };
+                if lines.saturating_sub(1) < wanted(*rows).min(rows.all) && cost <= self.left {
+                    **lines += cost;
+                    self.left -= cost;
+                }
+            }
+            if self.left == before {
+                return;
+            }
+        }
+    }
+}

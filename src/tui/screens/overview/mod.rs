@@ -1,0 +1,49 @@
+//! The first screen. The done jobs, the five figures, each lease holder and each type stand on one time axis. A problem's evidence
+//! and the latest events are below it.
+
+mod budget;
+mod sections;
+
+use ratatui::buffer::Buffer;
+use ratatui::layout::Constraint::{Fill, Length};
+use ratatui::layout::{Layout, Margin, Rect};
+
+use super::events;
+use crate::tui::state::lists::List;
+use crate::tui::widgets::figures::{self, Picture};
+use crate::tui::{Ui, paint, panes};
+use budget::{Budget, Wants};
+
+/// From this many columns, the evidence and the events stand side by side.
+const SIDE_BY_SIDE_FROM: u16 = 120;
+
+pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+    let has_problem = ui.app.problem_rows(ui.now).first().is_some_and(|worst| !worst.is_quiet());
+    let is_wide = area.width >= SIDE_BY_SIDE_FROM;
+    let wants = Wants {
+        holders: sections::rows_of(ui, List::Workers),
+        types: sections::rows_of(ui, List::Types),
+        has_evidence: has_problem && !is_wide,
+        types_first: ui.app.list() != List::Workers,
+    };
+    let budget = Budget::of(area.height, wants);
+    let [frame, below] = Layout::vertical([Fill(1), Length(budget.evidence + budget.events)]).areas(area);
+    if let Some(picture) = figures::draw(ui, buf, frame, budget.holders + budget.types) {
+        let part = |skip: u16, height: u16| {
+            let lines = |all: Rect| Rect { y: all.y + skip, height, ..all };
+            Picture { texts: lines(picture.texts), graphs: lines(picture.graphs), ..picture }
+        };
+        sections::draw_holders(ui, buf, part(0, budget.holders));
+        sections::draw_types(ui, buf, part(budget.holders, budget.types));
+    }
+    let below = below.inner(Margin::new(1, 0));
+    let [evidence, events] = if has_problem && is_wide {
+        Layout::horizontal([Fill(2), Fill(3)]).spacing(3).areas(below)
+    } else {
+        Layout::vertical([Length(budget.evidence), Fill(1)]).areas(below)
+    };
+    if !evidence.is_empty() {
+        paint::draw_lines(buf, evidence, &panes::evidence(ui, evidence.width, evidence.height));
+    }
+    events::draw_latest(ui, buf, events);
+}

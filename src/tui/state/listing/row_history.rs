@@ -1,0 +1,95 @@
+//! What each lease holder and each type had in the last hour, for their graphs.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::tracks::{Load, RowLoad, Tracks};
+use super::type_rates::{TypeRates, fresh_attempts};
+use crate::diagnosis::Assessment;
+use crate::model::{Attempts, Backlog, Holder, Roster, Sample};
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct RowHistory {
+    /// The jobs that each worker held.
+    pub holders: Tracks,
+    /// Attempts per second. Where successes leave no trace, the running jobs take their place.
+    pub types: Tracks,
+    /// Whether the table has ever shown a success, and a failure.
+    pub has_successes: bool,
+    pub(super) has_failures: bool,
+}
+
+/// All that's known at one sample.
+#[derive(Clone, Copy)]
+pub(in crate::tui::state) struct Look<'a> {
+    pub sample: &'a Sample,
+    pub backlog: Option<&'a Backlog>,
+    pub roster: &'a Roster,
+    pub assessment: &'a Assessment,
+}
+
+impl RowHistory {
+    pub(in crate::tui::state) fn note(&mut self, look: Look<'_>, at: Duration) {
+        let lasts_s = Duration::from_millis(look.sample.cost.effective_ms.max(200)).as_secs_f64() * 2.5;
+        if let Some(holders) = look.sample.shown_holders().current() {
+            self.holders.push(&holder_loads(look, holders), at.as_secs_f64(), lasts_s);
+        }
+        let attempts = fresh_attempts(look.sample);
+        if attempts.is_some_and(|attempts| attempts.has_successes) && !self.has_successes {
+            self.has_successes = true;
+            self.types = Tracks::default();
+        }
+        self.has_failures |= attempts.is_some_and(|attempts| attempts.all.just_now.failed > 0);
+        // A type without a row has had nothing.
+        let names: Vec<String> = self.types.names().map(str::to_owned).collect();
+        if let Some(mut loads) = self.type_loads(look, attempts) {
+            for name in &names {
+                loads.entry(name).or_default();
+            }
+            let blamed = &look.assessment.blamed;
+            let row = |(name, load)| RowLoad { name, load, is_sick: blamed.failing_types.contains(name) };
+            self.types.push(&Vec::from_iter(loads.into_iter().map(row)), at.as_secs_f64(), lasts_s);
+        }
+    }
+
+    /// `None` if this sample doesn't say.
+    fn type_loads<'a>(
+        &self,
+        look: Look<'a>,
+        attempts: Option<&'a Attempts>,
+    ) -> Option<BTreeMap<&'a str, Load>> {
+        let mut loads: BTreeMap<&str, Load> = BTreeMap::new();
+        if let Some(attempts) = attempts {
+            for of in &attempts.types {
+                let rates = TypeRates::new(attempts, of);
+                loads.insert(
+                    &of.job_type,
+                    Load { usual: rates.done.unwrap_or(0.0) as f32, bad: rates.failed as f32 },
+                );
+            }
+        }
+        if self.has_successes {
+            return attempts.filter(|attempts| attempts.has_successes).map(|_| loads);
+        }
+        let running = look.backlog.and_then(|backlog| backlog.running.current());
+        for of in running.iter().flat_map(|running| &running.types) {
+            loads.entry(&of.job_type).or_default().usual = of.jobs as f32;
+        }
+        (running.is_some() || attempts.is_some()).then_some(loads)
+    }
+}
+
+/// A worker without jobs has a row until it's silent or gone.
+fn holder_loads<'a>(look: Look<'a>, holders: &'a [Holder]) -> Vec<RowLoad<'a>> {
+    let mut loads: BTreeMap<&str, Load> = BTreeMap::new();
+    for worker in &look.roster.workers {
+        if worker.role().is_none() && !worker.status.is_missing() {
+            loads.insert(&worker.name, Load::default());
+        }
+    }
+    for holder in holders {
+        let is_stuck = look.assessment.stuck_leases.by_holder.contains_key(&holder.name);
+        loads.insert(&holder.name, Load { usual: holder.held as f32, bad: f32::from(is_stuck) });
+    }
+    loads.into_iter().map(|(name, load)| RowLoad { name, load, is_sick: load.bad > 0.0 }).collect()
+}

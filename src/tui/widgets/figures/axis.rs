@@ -1,0 +1,76 @@
+//! The time that all graphs of a screen show.
+
+use std::time::Duration;
+
+use super::texts::rare_jobs;
+use crate::diagnosis::Level;
+use crate::diagnosis::series::{Column, Curve};
+use crate::tui::Ui;
+use crate::tui::state::Columns;
+
+/// Seconds that the axis can show.
+const SPANS: [u64; 11] = [30, 60, 120, 180, 300, 420, 600, 900, 1800, 2700, 3600];
+/// It goes further back only for a problem, or where jobs are rare.
+const USUAL_S: f64 = 900.0;
+/// The start of a problem has this much of its age before it, to compare with.
+const BEFORE_START: f64 = 0.1;
+
+#[derive(Clone, Copy)]
+pub(in crate::tui) struct Axis {
+    pub span: Duration,
+    columns: u16,
+    /// By the monotonic clock.
+    now: Duration,
+}
+
+impl Axis {
+    /// The longest span that the data fill, or the shortest that has the start of the leading problem. A person's choice wins.
+    pub(in crate::tui) fn new(ui: Ui<'_>, columns: u16) -> Self {
+        let now = ui.app.shown_now(ui.now).mono;
+        let known_s = ui.app.series().map_or(0.0, |series| series.known_s(now));
+        let wanted_s = if rare_jobs(ui).is_some() { known_s } else { known_s.min(USUAL_S) };
+        let filled = SPANS.into_iter().rfind(|span| *span as f64 <= wanted_s).unwrap_or(SPANS[0]);
+        let rows = ui.app.problem_rows(ui.now);
+        let start = rows.first().filter(|worst| worst.level() > Level::Ok).and_then(|worst| worst.since);
+        let lasted_s = start.map_or(0.0, |since| (ui.app.server_now(ui.now) - since.at).as_seconds_f64());
+        let needed_s = (lasted_s * (1.0 + BEFORE_START)).min(known_s);
+        let with_start =
+            SPANS.into_iter().find(|span| *span as f64 >= needed_s).unwrap_or(SPANS[SPANS.len() - 1]);
+        Self::with_span(ui, ui.app.chart_span().unwrap_or(filled.max(with_start)), columns)
+    }
+
+    pub(in crate::tui) fn with_span(ui: Ui<'_>, seconds: u64, columns: u16) -> Self {
+        Self { span: Duration::from_secs(seconds), columns, now: ui.app.shown_now(ui.now).mono }
+    }
+
+    fn step(self) -> Duration {
+        self.span / u32::from(self.columns.max(1))
+    }
+
+    fn newest(self) -> f64 {
+        (self.now.as_secs_f64() / self.step().as_secs_f64()).floor()
+    }
+
+    pub(super) fn columns(self) -> Columns {
+        let width_s = self.step().as_secs_f64();
+        let from_s = (self.newest() + 1.0 - f64::from(self.columns)) * width_s;
+        Columns { from_s, width_s, count: self.columns.into(), now_s: self.now.as_secs_f64() }
+    }
+
+    /// `at_s` is by the monotonic clock, and negative before pgwake started.
+    pub(super) fn column_of(self, at_s: f64) -> Option<u16> {
+        let back = self.newest() - (at_s / self.step().as_secs_f64()).floor();
+        (0.0..f64::from(self.columns)).contains(&back).then(|| self.columns - 1 - back as u16)
+    }
+
+    /// `None` before pgwake started.
+    pub(super) fn end_of(self, column: u16) -> Option<Duration> {
+        let steps = self.newest() + 1.0 - f64::from(self.columns - 1 - column);
+        (steps > 0.0).then(|| self.step().mul_f64(steps).min(self.now))
+    }
+
+    pub(super) fn read(self, ui: Ui<'_>, curve: Curve) -> Vec<Column> {
+        let series = ui.app.series();
+        series.map_or_else(Vec::new, |it| it.chart(curve, self.columns.into(), self.step(), self.now))
+    }
+}

@@ -1,0 +1,126 @@
+//! The graph of a lease holder, of a type, or of all those that have no line. Each has its own scale.
+
+use ratatui::style::Style;
+
+use super::axis::Axis;
+use super::graphs::dim;
+use crate::model::{Rebuilt, Stretch, TypeStretch};
+use crate::tui::state::{Columns, Load, QueueState, Track, Tracks};
+use crate::tui::widgets::chart::Bar;
+use crate::tui::{Role, Ui};
+
+/// One job more or less isn't a jump over the whole line.
+const FEW_HELD: f32 = 3.0;
+
+/// The rows that one graph stands for.
+#[derive(Clone, Copy)]
+pub(in crate::tui) enum Subject<'a> {
+    One(&'a str),
+    AllBut(&'a [&'a str]),
+}
+
+type Loads = Vec<Option<Load>>;
+
+/// The jobs that it held, in the warning's colour while one was stuck.
+pub(in crate::tui) fn of_holder(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> Vec<Option<Bar>> {
+    let Some(queue) = ui.app.queue() else { return Vec::new() };
+    let loads = watched(&queue.row_history.holders, axis.columns(), subject);
+    let top = loads.iter().flatten().map(|load| load.usual).fold(FEW_HELD, f32::max);
+    let bar = |load: Load| {
+        let style =
+            if load.bad >= 0.5 { ui.style(Role::Warn) } else { style_of(ui, load.usual, Role::Spark) };
+        Bar { share: f64::from(load.usual / top), failed: 0.0, style }
+    };
+    loads.into_iter().map(|load| load.map(bar)).collect()
+}
+
+/// Its attempts, red where most of them failed. Where successes leave no trace, its running jobs, and red where it had failures.
+pub(in crate::tui) fn of_type(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> Vec<Option<Bar>> {
+    let Some(queue) = ui.app.queue() else { return Vec::new() };
+    let has_successes = queue.row_history.has_successes;
+    let loads = loads_of_type(queue, axis.columns(), subject);
+    let height = |load: &Load| if has_successes { load.usual + load.bad } else { load.usual };
+    let top = loads
+        .iter()
+        .flatten()
+        .map(height)
+        .fold(if has_successes { f32::MIN_POSITIVE } else { FEW_HELD }, f32::max);
+    let most_failures = loads.iter().flatten().map(|load| load.bad).fold(f32::MIN_POSITIVE, f32::max);
+    let bar = |load: Load| {
+        let mut share = height(&load) / top;
+        let is_failing = load.bad > if has_successes { load.usual } else { 0.0 };
+        if is_failing && !has_successes {
+            share = share.max(load.bad / most_failures);
+        }
+        let style = style_of(ui, share, if has_successes { Role::Done } else { Role::Spark });
+        Bar { share: share.into(), failed: is_failing.into(), style }
+    };
+    loads.into_iter().map(|load| load.map(bar)).collect()
+}
+
+/// A zero is a faint line.
+fn style_of(ui: Ui<'_>, height: f32, role: Role) -> Style {
+    if height > 0.0 { dim(ui, role) } else { ui.style(Role::Border) }
+}
+
+fn watched(tracks: &Tracks, columns: Columns, subject: Subject<'_>) -> Loads {
+    let read = |track: Option<&Track>| {
+        track.map_or_else(|| vec![None; columns.count], |track| track.read(columns))
+    };
+    match subject {
+        Subject::One(name) => read(tracks.of(name)),
+        Subject::AllBut(names) => {
+            let mut rest = tracks.total.read(columns);
+            for name in names {
+                for (rest, own) in rest.iter_mut().zip(read(tracks.of(name))) {
+                    *rest = rest.map(|rest| without(rest, own.unwrap_or_default()));
+                }
+            }
+            rest
+        }
+    }
+}
+
+/// Less than a hundredth is left by rounding.
+fn without(all: Load, part: Load) -> Load {
+    let rest = |all: f32, part: f32| if all - part > all / 100.0 { all - part } else { 0.0 };
+    Load { usual: rest(all.usual, part.usual), bad: rest(all.bad, part.bad) }
+}
+
+/// What pgwake has watched, and before that what the table remembers.
+fn loads_of_type(queue: &QueueState, columns: Columns, subject: Subject<'_>) -> Loads {
+    let mut loads = watched(&queue.row_history.types, columns, subject);
+    let Some((past, read_at)) = queue.series.rebuilt_past() else { return loads };
+    // A recording may be older than the past of types.
+    if past.types.is_empty() {
+        return loads;
+    }
+    let is_meant = |name: &str| match subject {
+        Subject::One(own) => own == name,
+        Subject::AllBut(names) => !names.contains(&name),
+    };
+    let ends =
+        Vec::from_iter(past.types.iter().filter(|of| is_meant(&of.job_type)).map(|of| of.ends.as_slice()));
+    for (at, load) in loads.iter_mut().enumerate().filter(|(_, load)| load.is_none()) {
+        let start_ago_s = read_at.as_secs_f64() - columns.from_s - at as f64 * columns.width_s;
+        let first = ((start_ago_s - columns.width_s).max(0.0) / Stretch::SECONDS) as usize;
+        let end = (start_ago_s.max(0.0) / Stretch::SECONDS).ceil() as usize;
+        *load = rebuilt(past, &ends, first..end.min(past.stretches.len()));
+    }
+    loads
+}
+
+/// `None` if the rows of that time show neither all successes nor a failure.
+fn rebuilt(past: &Rebuilt, ends: &[&[TypeStretch]], stretches: std::ops::Range<usize>) -> Option<Load> {
+    let has_successes = past.stretches.get(stretches.clone())?.iter().any(|stretch| stretch.done.is_some());
+    let seconds = stretches.len() as f32 * Stretch::SECONDS as f32;
+    let mut load = Load::default();
+    for of_type in ends {
+        let first = of_type.partition_point(|stretch| stretch.at < stretches.start);
+        for stretch in of_type[first..].iter().take_while(|stretch| stretch.at < stretches.end) {
+            load.usual += stretch.done as f32 / seconds;
+            load.bad += stretch.failed as f32 / seconds;
+        }
+    }
+    (has_successes || load.bad > 0.0).then_some(load)
+}
