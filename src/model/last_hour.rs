@@ -54,6 +54,12 @@ pub struct Stretch {
     pub failed: Option<u64>,
     /// At the end of the stretch.
     pub waiting: Option<u64>,
+    /// The whole seconds for which the oldest of those had waited.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub oldest_s: Option<u64>,
+    /// Jobs that ran at the end of the stretch.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub running: Option<u64>,
 }
 
 impl Stretch {

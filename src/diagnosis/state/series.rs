@@ -195,7 +195,11 @@ impl Series {
         let (first, end) = (stretch_of(to) as usize, stretch_of(from).ceil() as usize);
         let stretches = past.value()?.stretches.iter().take(end).skip(first);
         let of: fn(&Stretch) -> Option<u64> = match curve {
-            Curve::Ready if !self.past_meets_present() => return None,
+            Curve::Ready | Curve::OldestReady if !self.past_meets_present() => return None,
+            Curve::OldestReady => {
+                return stretches.filter_map(|s| s.oldest_s).max().map(|seconds| seconds as f64);
+            }
+            Curve::Held => return stretches.filter_map(|s| s.running).max().map(|jobs| jobs as f64),
             Curve::Ready => return stretches.filter_map(|s| s.waiting).max().map(|jobs| jobs as f64),
             Curve::Arrived => |s| s.arrived,
             Curve::Done => |s| s.done,

@@ -1,7 +1,8 @@
 //! What did the last hour look like, before pgwake began to watch?
 //!
-//! 1. The hour is cut into stretches of 5 s. Each end adds a done or a failed job to its stretch and its type, and each due time an arrival.
-//! 2. The backlog is counted back from the jobs that wait now.
+//! 1. The hour is cut into stretches of 5 s. Each end adds a done or a failed job to its stretch and its type, and each due time
+//!    an arrival.
+//! 2. The backlog and its age are counted back from the jobs that wait now, and the running jobs from their starts and ends.
 //! 3. Failures began where they lead the successes by the most, going back in time.
 //!
 //! What the rows can't show stays unknown.
@@ -47,6 +48,9 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
     let reach_s = history.as_ref().and_then(History::reach_s).map_or(HOUR_S, |seconds| seconds.min(HOUR_S));
     let done_reach_s = history.as_ref().and_then(History::done_reach_s).map(|seconds| seconds.min(reach_s));
     let [mut arrived, mut done, mut failed, mut due, mut started] = [(); 5].map(|()| Counts::new());
+    let (mut run_starts, mut run_ends) = (Counts::new(), Counts::new());
+    // Of the jobs that started in each stretch, how long ago the first became due.
+    let mut first_due_s = vec![0.0_f64; Stretch::IN_AN_HOUR];
     let mut first_seen: HashMap<i64, f64> = HashMap::new();
     let mut note = |job: i64, ago_s: f64| {
         let known_s = first_seen.entry(job).or_insert(ago_s);
@@ -60,17 +64,30 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
             if let Some(at) = due_at.filter(|at| *at <= start(end)) {
                 due.add(history.ago_s(at));
                 started.add(history.ago_s(start(end)));
+                if let Some(due_s) =
+                    first_due_s.get_mut((history.ago_s(start(end)) / Stretch::SECONDS) as usize)
+                {
+                    *due_s = due_s.max(history.ago_s(at));
+                }
+            }
+            if let Some(at) = end.started {
+                run_starts.add(history.ago_s(at));
+                run_ends.add(history.ago_s(time(end)));
             }
         }
     }
     let mut waiting = 0;
     let mut longest_wait_s: f64 = 0.0;
+    // A job that runs now may have started at any time since it became due.
+    let mut unknown_runs_s: f64 = 0.0;
     for job in &open.jobs {
         note(job.job, job.due_s);
         if job.is_ready {
             due.add(job.due_s);
             waiting += 1;
             longest_wait_s = longest_wait_s.max(job.due_s);
+        } else {
+            unknown_runs_s = unknown_runs_s.max(job.due_s);
         }
     }
     for ago_s in first_seen.into_values() {
@@ -80,6 +97,8 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
     let jobs_reach_s = done_reach_s.unwrap_or(0.0).max(longest_wait_s.min(reach_s));
     let lacks_failures = history.as_ref().is_some_and(History::lacks_failures);
     let shows_failures = history.is_some() && (!lacks_failures || failed.0.iter().any(|jobs| *jobs > 0));
+    let has_runs = run_ends.0.iter().any(|jobs| *jobs > 0) && !open.is_cut;
+    let (mut running, mut oldest_due_s) = (0, longest_wait_s);
     let mut stretches = Vec::new();
     for at in 0..Stretch::IN_AN_HOUR {
         let from_s = at as f64 * Stretch::SECONDS;
@@ -89,7 +108,12 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
             done: (Some(from_s) < done_reach_s).then_some(done.0[at]),
             failed: (shows_failures && from_s < reach_s).then_some(failed.0[at]),
             waiting: has_jobs.then_some(waiting),
+            oldest_s: has_jobs.then_some((oldest_due_s - from_s).max(0.0) as u64),
+            running: (has_runs && from_s >= unknown_runs_s && Some(from_s) < done_reach_s)
+                .then_some(running),
         });
+        oldest_due_s = oldest_due_s.max(first_due_s[at]);
+        running = (running + run_ends.0[at]).saturating_sub(run_starts.0[at]);
         waiting = (waiting + started.0[at]).saturating_sub(due.0[at]);
     }
     let has_any = |s: &Stretch| [s.arrived, s.done, s.failed, s.waiting].iter().any(|n| *n > Some(0));

@@ -203,6 +203,7 @@ fn the_example_of_the_hour() {
     let jobs = (0..50).map(|job| OpenJob { job, due_s: job as f64 + 0.5, is_ready: true }).collect();
     let rebuilt = hour(&ends(150, Outcome::Succeeded, 50.5, 1.0), &OpenJobs { jobs, is_cut: false });
     assert_eq!([0, 5, 10, 30].map(|at| rebuilt.stretches[at].waiting.unwrap()), [50, 25, 0, 0]);
+    assert_eq!([0, 5, 10].map(|at| rebuilt.stretches[at].oldest_s.unwrap()), [49, 24, 0]);
     assert_eq!(rebuilt.backlog_since_s(), Some(50.0));
 }
 
@@ -282,4 +283,15 @@ fn the_hour_has_the_ends_of_each_type_by_their_stretch() {
     let types = hour(&table, &OpenJobs::default()).types;
     let ends = Vec::from_iter(types[0].ends.iter().map(|it| [it.at as u64, it.done, it.failed]));
     assert_eq!((types.len(), ends), (1, vec![[0, 0, 2], [2, 3, 0]]));
+}
+
+#[test]
+fn the_running_jobs_of_the_hour_are_unknown_while_one_that_still_runs_may_have_begun() {
+    let mut table = ends(100, Outcome::Succeeded, 0.5, 1.0);
+    for end in &mut table {
+        end.started = end.at.map(|at| at - 3.0);
+    }
+    let jobs = vec![OpenJob { job: 1, due_s: 12.0, is_ready: false }];
+    let stretches = hour(&table, &OpenJobs { jobs, is_cut: false }).stretches;
+    assert_eq!([2, 3, 10].map(|at| stretches[at].running), [None, Some(3), Some(3)]);
 }
