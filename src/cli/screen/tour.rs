@@ -85,7 +85,8 @@ mod tests {
                 // Status line, tabs, verdict and figures. The list of events below tells of the incident.
                 let screen = screenshot::screen(&mut app, (100, 30), now, &Theme::load("dark").unwrap());
                 // The top border of the figures has the marks of past alerts.
-                let lines = screen.content().chunks(100).take(10).filter(|line| line[0].symbol() != "╭");
+                let lines = screen.content().chunks(100).take_while(|line| line[0].symbol() != "╰");
+                let lines = lines.filter(|line| line[0].symbol() != "╭");
                 let top: String = lines.flatten().map(|cell| cell.symbol()).collect();
                 assert!(top.contains("% ok") && !top.contains(['▲', '✖']), "at {second} s: {top}");
             }
