@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use pgwake::config::keys::Key;
 use pgwake::model::{Event, JobState, Link, Now, Quality, Reading, Sample};
 use pgwake::postgres::Error;
 use pgwake::queue::profile::{Profile, builtin};
@@ -176,10 +177,16 @@ impl Watcher {
         for event in [link, Event::Sample(Box::new(sample.clone()))] {
             update(&mut self.app, Msg::Event(Box::new(event)), now);
         }
-        let mut terminal = Terminal::new(TestBackend::new(220, 60)).unwrap();
-        terminal.draw(|frame| draw(frame, &self.app, now, &Theme::load("dark").unwrap())).unwrap();
-        let cells = terminal.backend().buffer();
-        (0..60).map(|y| (0..220).map(|x| cells[(x, y)].symbol()).collect()).collect()
+        // The Overview has the figures, and the Jobs screen has all columns of the types.
+        let mut lines = Vec::new();
+        for screen in ['1', '2'] {
+            update(&mut self.app, Msg::Key(Key::Char(screen)), now);
+            let mut terminal = Terminal::new(TestBackend::new(320, 60)).unwrap();
+            terminal.draw(|frame| draw(frame, &self.app, now, &Theme::load("dark").unwrap())).unwrap();
+            let cells = terminal.backend().buffer();
+            lines.extend((0..60).map(|y| (0..320).map(|x| cells[(x, y)].symbol()).collect()));
+        }
+        lines
     }
 }
 
