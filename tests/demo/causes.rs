@@ -539,6 +539,8 @@ async fn a_worker_sends_heartbeats_and_claims_nothing() {
     queue.shorten(|settings| settings.worker.fallback = SECOND).await;
     demo.inject(Fault::KillWorkers).await.unwrap();
     let client = queue.client().await;
+    // Jobs that the killed workers held would be a problem of their own, which came first and would keep the headline.
+    sql(&client, "delete from pgwake.jobs where status = 'running'").await;
     let pid = backend_pid(&client).await;
     sql(
         &client,
