@@ -100,7 +100,7 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
     let has_runs = run_ends.0.iter().any(|jobs| *jobs > 0) && !open.is_cut;
     let (mut running, mut oldest_due_s) = (0, longest_wait_s);
     let mut stretches = Vec::new();
-    for at in 0..Stretch::IN_AN_HOUR {
+    for (at, first_due_s) in first_due_s.into_iter().enumerate() {
         let from_s = at as f64 * Stretch::SECONDS;
         let has_jobs = from_s < jobs_reach_s && !open.is_cut;
         stretches.push(Stretch {
@@ -112,7 +112,7 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
             running: (has_runs && from_s >= unknown_runs_s && Some(from_s) < done_reach_s)
                 .then_some(running),
         });
-        oldest_due_s = oldest_due_s.max(first_due_s[at]);
+        oldest_due_s = oldest_due_s.max(first_due_s);
         running = (running + run_ends.0[at]).saturating_sub(run_starts.0[at]);
         waiting = (waiting + started.0[at]).saturating_sub(due.0[at]);
     }
