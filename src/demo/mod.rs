@@ -12,6 +12,7 @@ mod faults;
 mod fleet;
 mod folder;
 mod lessons;
+mod past;
 mod process;
 mod producers;
 mod reaper;
@@ -136,6 +137,11 @@ pub struct Demo {
 impl Demo {
     /// Starts a server, creates the queues, and starts producers and workers on the current runtime.
     pub async fn start(options: DemoOptions) -> Result<Self, DemoError> {
+        Self::start_with_past(options, 0.0).await
+    }
+
+    /// Starts a demo whose table has had `past_rate` jobs a second for ten minutes.
+    pub(crate) async fn start_with_past(options: DemoOptions, past_rate: f64) -> Result<Self, DemoError> {
         let profiles = [Profile::find("jobs")?, Profile::find("outbox")?];
         // `Fault::HoldCommit` configures a nonexistent synchronous standby. Only that fault's session may wait for it.
         let mut server = options.server.clone();
@@ -145,6 +151,9 @@ impl Demo {
 
         if options.rate > 0.0 {
             let session = postgres::Session::connect(&conninfo, postgres::Purpose::Command).await?;
+            if past_rate > 0.0 {
+                past::add(&session, past_rate).await?;
+            }
             scheduler::Scheduler::add_past(&session).await?;
         }
 

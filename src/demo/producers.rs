@@ -189,7 +189,7 @@ pub(super) fn committed(jobs: u64, wakeups: u64) -> Event {
 }
 
 #[derive(Debug, Default)]
-struct Flow {
+pub(super) struct Flow {
     jobs: f64,
     messages: f64,
     bursts: u64,
@@ -197,7 +197,7 @@ struct Flow {
 
 impl Flow {
     /// Numbers of jobs and messages to add for the last `dt`.
-    fn advance(&mut self, now: Duration, dt: Duration, rate: f64) -> (usize, usize) {
+    pub(super) fn advance(&mut self, now: Duration, dt: Duration, rate: f64) -> (usize, usize) {
         let (now, dt) = (now.as_secs_f64(), dt.as_secs_f64());
         let wave = 1.0 + WAVE.1 * (now * std::f64::consts::TAU / WAVE.0).sin();
         self.jobs += rate * (1.0 - BURSTS.1) * wave * dt;
@@ -229,12 +229,17 @@ fn new_job(job_type: &str, ms: u32, fail: f64) -> NewJob {
     }
 }
 
+/// A type, and the milliseconds that its job runs.
+pub(super) fn random_run() -> (&'static str, u32) {
+    let pick = fastrand::u32(0..100);
+    let (job_type, _, ms) = JOB_TYPES.iter().find(|(_, end, _)| pick < *end).unwrap_or(&JOB_TYPES[0]);
+    (job_type, fastrand::u32(ms / 2..=ms + ms / 2))
+}
+
 /// While wake-ups are muted, every job is due immediately and succeeds. Retries and scheduled jobs would trigger timed
 /// scans, which would pick up jobs that only the fallback scan should find.
 fn random_job(muted: bool) -> NewJob {
-    let pick = fastrand::u32(0..100);
-    let (job_type, _, ms) = JOB_TYPES.iter().find(|(_, end, _)| pick < *end).unwrap_or(&JOB_TYPES[0]);
-    let ms = fastrand::u32(ms / 2..=ms + ms / 2);
+    let (job_type, ms) = random_run();
     if muted {
         return new_job(job_type, ms, 0.0);
     }

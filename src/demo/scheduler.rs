@@ -9,8 +9,8 @@ use crate::queue::add_earlier_runs;
 /// Types are listed by name, and a busier one should be selected at the start.
 pub(super) const RECURRING_TYPE: &str = "tmp-cleanup";
 const GAP_S: u64 = 10;
-/// Enough minutes to show that it comes like clockwork.
-const EARLIER_RUNS: u64 = 42;
+/// Ten minutes, which show that it comes like clockwork.
+const EARLIER_RUNS: u64 = 62;
 
 #[derive(Debug, Default)]
 pub(super) struct Scheduler {

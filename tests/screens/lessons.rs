@@ -220,21 +220,3 @@ fn an_old_recording_of_a_lesson_has_steps_without_sql() {
     assert!(shown.iter().all(|row| !row.contains("SQL")), "{shown:#?}");
     assert_eq!(played.press(Key::Char('y')), []);
 }
-
-#[test]
-fn the_events_of_the_demo_have_no_time_before_pgwake_started() {
-    let has_past = |app: &mut App, now| {
-        update(app, Msg::Key(Key::Char('7')), now);
-        rows(app, (200, 60), now).iter().any(|row| row.contains("(before pgwake started)"))
-    };
-    // Workers that were there first get such a line.
-    let mut events = events(Lesson::Broadcast);
-    let end = events.last().unwrap().mono_ms;
-    events.retain(|e| !matches!(e.event, Event::Sample(_)) || e.mono_ms + 2500 > end);
-    let mut playback = Playback::new(Setup::new("shop"), events.clone());
-    let mut other = playback.app();
-    playback.go(&mut other, playback.end());
-    assert!(has_past(&mut other, playback.now()));
-    let mut demo = Played::new(events);
-    assert!(!has_past(&mut demo.app, demo.now));
-}

@@ -128,7 +128,9 @@ struct DemoThread {
 impl DemoThread {
     fn start(options: DemoOptions, lesson: Option<Lesson>) -> Result<(Arc<Demo>, Self), Failure> {
         let runtime = runtime()?;
-        let demo = Arc::new(runtime.block_on(Demo::start(options))?);
+        // A lesson begins at once, on its own screen.
+        let past_rate = if lesson.is_some() { 0.0 } else { options.rate };
+        let demo = Arc::new(runtime.block_on(Demo::start_with_past(options, past_rate))?);
         let (stop, mut stopped) = watch::channel(false);
         let (done, ended) = std_mpsc::channel();
         let used = demo.clone();

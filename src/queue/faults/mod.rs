@@ -4,6 +4,7 @@ pub(crate) mod lesson_sql;
 
 use std::time::Duration;
 
+use chrono::{DateTime, Utc};
 use tokio_postgres::types::Type;
 
 use crate::postgres::{DEADLINE, Error, Fields, Param, Session};
@@ -49,6 +50,46 @@ pub(crate) async fn add_earlier_runs(
               lateral (select now() - interval '0.3 s' - turn * interval '{gap_s} s') times(at)"
     );
     session.query(&sql, &[(&job_type, Type::TEXT)]).await.map(drop)
+}
+
+/// A job that has ended. Its times are seconds after some moment.
+pub(crate) struct PastJob {
+    pub job_type: &'static str,
+    pub due_s: f64,
+    pub start_s: f64,
+    pub end_s: f64,
+    /// With one, it has failed for good.
+    pub error: Option<&'static str>,
+}
+
+pub(crate) async fn add_past_jobs(
+    session: &Session,
+    since: DateTime<Utc>,
+    jobs: &[PastJob],
+) -> Result<(), Error> {
+    const AT_ONCE: usize = 2_000;
+    let sql = "insert into pgwake.jobs (job_type, status, last_error, attempts, created_at, run_at, started_at, finished_at)
+               select job_type, case when error is null then 'done' else 'failed' end, error, 1,
+                      $1 + due * second, $1 + due * second, $1 + started * second, $1 + ended * second
+               from unnest($2, $3, $4, $5, $6) jobs(job_type, error, due, started, ended),
+                    (select interval '1 s') units(second)";
+    for part in jobs.chunks(AT_ONCE) {
+        let types = Vec::from_iter(part.iter().map(|job| job.job_type));
+        let errors = Vec::from_iter(part.iter().map(|job| job.error));
+        let dues = Vec::from_iter(part.iter().map(|job| job.due_s));
+        let starts = Vec::from_iter(part.iter().map(|job| job.start_s));
+        let ends = Vec::from_iter(part.iter().map(|job| job.end_s));
+        let values: [Param<'_>; 6] = [
+            (&since, Type::TIMESTAMPTZ),
+            (&types, Type::TEXT_ARRAY),
+            (&errors, Type::TEXT_ARRAY),
+            (&dues, Type::FLOAT8_ARRAY),
+            (&starts, Type::FLOAT8_ARRAY),
+            (&ends, Type::FLOAT8_ARRAY),
+        ];
+        session.query(sql, &values).await?;
+    }
+    session.batch("analyze pgwake.jobs", DEADLINE).await
 }
 
 pub async fn terminate_listeners(session: &Session) -> Result<usize, Error> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 
 use super::events::Tone;
-use crate::config::keys::Scope;
+
 use crate::export::happenings::{
     self, Happening, describe_audited, describe_past, describe_pause, paused_jobs,
 };
@@ -23,11 +23,6 @@ fn moment(at: DateTime<Utc>, server_now: DateTime<Utc>, now: Now) -> Now {
     Now { mono: now.mono.saturating_sub(ago), wall: now.wall - ago }
 }
 
-/// The demo's server starts together with its dashboard.
-fn has_past(app: &App) -> bool {
-    !app.offers(Scope::Demo)
-}
-
 fn log_all(
     app: &mut App,
     queue: &str,
@@ -43,13 +38,11 @@ fn log_all(
 }
 
 pub(in crate::tui::state) fn on_last_hour(app: &mut App, LastHour { queue, rebuilt }: LastHour, now: Now) {
-    if has_past(app) {
-        if let Some(text) = describe_past(&rebuilt) {
-            app.world.log.push(now, Tone::Info, format!("{queue}: {text}"));
-        }
-        let read_at = rebuilt.at().unwrap_or(now.wall);
-        log_all(app, &queue, happenings::turning_points(&rebuilt), FROM_TABLE, read_at, now);
+    if let Some(text) = describe_past(&rebuilt) {
+        app.world.log.push(now, Tone::Info, format!("{queue}: {text}"));
     }
+    let read_at = rebuilt.at().unwrap_or(now.wall);
+    log_all(app, &queue, happenings::turning_points(&rebuilt), FROM_TABLE, read_at, now);
     app.world.add_last_hour(LastHour { queue, rebuilt }, now.mono);
 }
 
@@ -65,11 +58,8 @@ pub(in crate::tui::state) fn log_changes(
         event.change != RosterChange::Started || Some(event.worker.as_str()) != app.world.worker.name()
     });
     let new = happenings::of_workers(events, sample.taken_at);
-    if before.is_some() {
-        log_all(app, &sample.queue, new, "", sample.taken_at, now);
-    } else if has_past(app) {
-        log_all(app, &sample.queue, new, FROM_TABLE, sample.taken_at, now);
-    }
+    let note = if before.is_some() { "" } else { FROM_TABLE };
+    log_all(app, &sample.queue, new, note, sample.taken_at, now);
     log_pauses(app, before, sample, now);
 }
 
