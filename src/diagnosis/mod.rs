@@ -35,6 +35,7 @@ pub(crate) use rule::remedy::Remedy;
 pub use rule::since::Since;
 pub(crate) use rule::summary::StuckJobs;
 pub use state::facts::Facts;
+pub(crate) use state::jobs::rare::RareJobs;
 pub(crate) use state::jobs::schedules::{Schedule, Timing};
 pub use state::series;
 pub use views::check;

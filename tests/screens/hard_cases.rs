@@ -198,7 +198,8 @@ fn five_jobs_an_hour_are_a_rate_per_hour_and_five_ticks() {
         END - 120,
         [120, 250, 380, 510, 640].map(|at| TypeStretch { at, done: 1, failed: 0 }).to_vec(),
     );
-    assert_shows(&app, SMALL, &["5/h  last 12m ago"]);
+    assert_shows(&app, SMALL, &["5/h  last 12m ago", "5/h done", " mail "]);
+    assert!(!text(&app, SMALL).contains("0/s"), "{}", text(&app, SMALL));
 
     assert_eq!(looks(&app, "Done", Role::Done).matches('!').count(), 5);
     picture("hard_rare_jobs", &app, "", SMALL, &dark());

@@ -9,6 +9,7 @@ use crate::diagnosis::rule::finding::{Finding, Judged, Level, Scope, Verdict};
 use crate::diagnosis::rule::policy::{Policy, Reason};
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::{Facts, quantity};
+use crate::diagnosis::state::jobs::rare::RareJobs;
 use crate::diagnosis::views::shown_facts::first_facts;
 use crate::model::constants::{LARGE_BACKLOG, WAITS_S};
 use crate::model::{ErrorDetails, LinkState, Pause, Reading, Sample, Trouble};
@@ -230,6 +231,8 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     if has_backlog {
         parts.extend([rates.clone(), facts.describe_backlog(None, None)]);
         parts.extend(end.clone());
+    } else if let Some(jobs) = RareJobs::of(s) {
+        parts.push(format!("{} done", jobs.rate()));
     } else if done.is_some() {
         parts.push(format!("{} done", facts.done_text(done)));
     }
@@ -263,7 +266,10 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
 
 /// `12/s in · 12/s done · oldest 0.4s`. The number of ready jobs stands in for what isn't known.
 fn three_facts(facts: Facts<'_>) -> String {
-    let mut parts = rate_facts(facts);
+    let mut parts = match RareJobs::of(facts.sample) {
+        Some(jobs) => vec![format!("{} done", jobs.rate())],
+        None => rate_facts(facts),
+    };
     let oldest = oldest_fact(facts.sample);
     if parts.len() < 2 || oldest.is_none() {
         parts.push(format!(

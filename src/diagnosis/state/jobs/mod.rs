@@ -6,6 +6,7 @@ mod deaths;
 pub(in crate::diagnosis) mod failures;
 pub(in crate::diagnosis) mod forecast;
 mod leftovers;
+pub(in crate::diagnosis) mod rare;
 mod row_locks;
 pub(in crate::diagnosis) mod run_count;
 pub(in crate::diagnosis) mod schedules;

@@ -5,11 +5,13 @@ use std::collections::HashMap;
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::type_rates::TypeRates;
+use crate::diagnosis::RareJobs;
 use crate::model::{Backlog, JobState, JobTimes, TypeRecord};
 use crate::tui::state::App;
 
 /// The Overview has a type for this long after its last job.
 const MATTERS_FOR: TimeDelta = TimeDelta::minutes(10);
+const RARE_TYPE_MATTERS_FOR: TimeDelta = TimeDelta::hours(1);
 
 /// Job states in the order of `TypeLine::jobs`.
 pub const COUNTED: [JobState; 4] =
@@ -87,6 +89,7 @@ pub(super) fn shown_types(app: &App) -> Vec<TypeLine> {
             });
             lines[at].record = Some(record.clone());
         }
+        let matters_for = if RareJobs::of(sample).is_some() { RARE_TYPE_MATTERS_FOR } else { MATTERS_FOR };
         for line in &mut lines {
             line.rates = TypeRates::of_type(sample, &line.job_type);
             let seen = sample.activity.successes.time_of(&line.job_type);
@@ -95,7 +98,7 @@ pub(super) fn shown_types(app: &App) -> Vec<TypeLine> {
                 line.jobs.iter().chain([&line.blocked]).any(|jobs| jobs.is_some_and(|jobs| jobs > 0));
             let done_after = line.record.as_ref().and_then(|record| record.succeeded_after);
             let is_over =
-                line.last_success.or(done_after).is_some_and(|at| sample.taken_at - at > MATTERS_FOR);
+                line.last_success.or(done_after).is_some_and(|at| sample.taken_at - at > matters_for);
             let is_marked =
                 app.type_mark(&line.job_type).is_some() || app.pause_of(&line.job_type).is_some();
             line.is_only_remembered = line.record.is_some() && is_over && !has_jobs && !is_marked;

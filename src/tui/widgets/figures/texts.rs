@@ -1,9 +1,7 @@
 //! The figure and the note of each row.
 
-use chrono::{DateTime, Utc};
-
 use crate::diagnosis::series::Curve;
-use crate::diagnosis::{Facts, Level, oldest_text};
+use crate::diagnosis::{Facts, Level, RareJobs, oldest_text};
 use crate::model::{Holder, Quality, Reading, Sample};
 use crate::text::{ago, count, percent, rate, width};
 use crate::tui::paint::Badge;
@@ -195,11 +193,15 @@ fn claims(ui: Ui<'_>, facts: Facts<'_>, mark: Option<Level>) -> Texts {
         if has_stopped { rate(0.0) } else { format_reading(ui, &claimed, |jobs| rate(*jobs)).value };
     let no_claims =
         || Texts { figure: Text::new([rate(0.0)], Role::Text), note: Text::new(["no claims"], Role::Dim) };
+    let is_rare = !has_stopped && rare_jobs(ui).is_some();
     match success.value() {
+        Some(None) | None if is_rare => {
+            Texts { figure: Text::new(["—"], Role::Dim), note: Text::new(["too few jobs"], Role::Dim) }
+        }
         Some(Some(share)) => {
             let share = if is_reported { percent(*share) } else { format!("~{:.0}%", share * 100.0) };
             let figure = Text::new([format!("{share} ok"), share], Role::Text).marked(mark);
-            let note = if claimed.value().is_some() || has_stopped {
+            let note = if claimed.value().is_some() && !is_rare || has_stopped {
                 Text::new([speed], Role::Dim)
             } else {
                 Text::none()
@@ -239,29 +241,8 @@ fn reconnects(ui: Ui<'_>, sample: &Sample) -> Texts {
     }
 }
 
-/// The successes of a queue that has too few for a rate per second.
-pub(super) struct RareJobs {
-    in_last_hour: u64,
-    is_bound: bool,
-    last: DateTime<Utc>,
-}
-
-/// `None` unless the table remembers the last hour, it had only a few successes, and none of its jobs has failed in the last minute.
 pub(super) fn rare_jobs(ui: Ui<'_>) -> Option<RareJobs> {
-    const MOST_IN_AN_HOUR: u64 = 60;
-    let activity = &ui.app.sample()?.activity;
-    let mut jobs = RareJobs { in_last_hour: 0, is_bound: false, last: DateTime::<Utc>::MIN_UTC };
-    for record in &activity.past.value()?.types {
-        jobs.in_last_hour += record.last_hour.successes?;
-        jobs.is_bound |= record.last_hour.is_bound;
-        let last = activity.successes.time_of(&record.job_type).max(record.last_success);
-        jobs.last = jobs.last.max(last.unwrap_or(jobs.last));
-    }
-    // The table's past is read seldom, and a queue may have just begun to work.
-    let lately = activity.attempts.value()?.all.last_minute;
-    let is_quiet = lately.failed == 0 && lately.succeeded <= 3;
-    let is_dated = jobs.last > DateTime::<Utc>::MIN_UTC;
-    ((1..=MOST_IN_AN_HOUR).contains(&jobs.in_last_hour) && is_quiet && is_dated).then_some(jobs)
+    RareJobs::of(ui.app.sample()?)
 }
 
 /// The jobs that succeed, and the attempts that fail.
@@ -271,11 +252,8 @@ pub(super) fn done(ui: Ui<'_>) -> Texts {
         return Texts { note: Text::none(), ..Texts::unknown() };
     };
     if let Some(jobs) = rare_jobs(ui) {
-        let last = ago((ui.app.server_now(ui.now) - jobs.last).as_seconds_f64());
-        let figure = Text::new(
-            [format!("{}/h", Quality::of_list(jobs.is_bound).count(jobs.in_last_hour))],
-            Role::Text,
-        );
+        let last = ago((ui.app.server_now(ui.now) - jobs.last_success).as_seconds_f64());
+        let figure = Text::new([jobs.rate()], Role::Text);
         return Texts { figure, note: Text::new([format!("last {last}"), last], Role::Dim) };
     }
     let now = if ui.app.is_stale(ui.now) { *arrived } else { ui.app.shown_now(ui.now).mono };
