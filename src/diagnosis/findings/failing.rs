@@ -15,7 +15,8 @@ finding! {
     name: "failing",
     title: "jobs fail",
     fires_when: "60 % of the last jobs of a type or of the queue failed, far more fail than before, \
-        a type's last three jobs failed for good, over a third of a type's jobs for 5 minutes, or a fifth of the last hour's jobs of a type or of the queue",
+        a type's last three jobs failed for good, over a third of a type's jobs for 5 minutes, \
+        or a fifth of the last hour's jobs of a type or of the queue",
     gauge: Gauge::None,
     policy: Policy::Warning,
     lasts: Lasts::ConfirmedFact,

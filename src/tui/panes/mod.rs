@@ -102,6 +102,9 @@ pub(super) fn evidence(ui: Ui<'_>, cells: u16, lines: u16) -> Rows {
     let mut page = Page::new(ui, cells.into(), usize::from(lines) * 2);
     problems::problem(&mut page, problem);
     page.rows.retain(|row| !row.is_empty());
+    page.rows.truncate(lines.into());
+    // A heading needs a line below it.
+    page.rows.pop_if(|row| row.iter().all(|(_, style)| *style == ui.style(Role::Title)));
     page.rows
 }
 

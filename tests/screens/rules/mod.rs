@@ -75,6 +75,9 @@ fn two_figures_for_the_same_thing_agree() {
                 BTreeSet::from_iter(said.iter().filter_map(|it| it.strip_suffix(unit)?.rsplit(' ').next()));
             assert!(rates.len() <= 1, "{rates:?}\n{frame}");
         }
+        if let Some(done) = phrases(frame.verdict()[0]).iter().find_map(|it| it.strip_suffix(" done")) {
+            assert!(frame.title() != "healthy" || frame.figure("Done")[0] == done, "\n{frame}");
+        }
         if let Some(oldest) = phrases(frame.verdict()[0]).iter().find_map(|it| it.strip_prefix("oldest ")) {
             assert!(frame.title() != "healthy" || frame.figure("Oldest ready")[0] == oldest, "\n{frame}");
         }
