@@ -4,6 +4,7 @@
 //! |---|---|---|
 //! | `frame` | building one frame of 200×60 with 10,000 leases, every screen | 1 ms |
 //! | `hour` | memory and CPU of the UI alone after an hour of samples, and a replay of that hour | |
+//! | `churn` | memory over three hours with 2,000 types, and 500 workers whose names change | levels off |
 //! | `start` | exec to the first live frame | 100 ms |
 //! | `idle` | memory and CPU of the idle dashboard, 120×36, 1 s, and what it costs the server | 16 MiB, 0.5 % |
 //! | `large` | the figures of `idle`, with 10,000 leases and 500 workers in the queue | |
@@ -20,6 +21,7 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+mod churn;
 mod estimated;
 mod far;
 #[allow(dead_code, reason = "the benchmark needs only a few scenes")]
@@ -46,6 +48,9 @@ fn main() {
     if let Ok(load) = std::env::var(hour::CHILD) {
         return hour::child(&load);
     }
+    if std::env::var_os(churn::CHILD).is_some() {
+        return churn::child();
+    }
     if program::measure_several() {
         return;
     }
@@ -64,6 +69,9 @@ fn main() {
     }
     if wanted("hour") {
         hour::all();
+    }
+    if wanted("churn") {
+        churn::all();
     }
     if rows.is_empty() {
         rows = vec![100_000, 1_000_000];

@@ -12,7 +12,8 @@ finding! {
     name: "job-repeats",
     title: "a job keeps coming back",
     fires_when: "a job has had 10 attempts, two of its runs ended without a result, or it was handed out \
-        again while an earlier run may still go on, or a worker locks its row again and again. A job that backs off while its type succeeds doesn't count",
+        again while an earlier run may still go on, or a worker locks its row again and again. \
+        A job that backs off while its type succeeds doesn't count",
     gauge: Gauge::None,
     policy: Policy::Warning,
     lasts: Lasts::ConfirmedFact,
