@@ -80,6 +80,12 @@ impl NotifyLock {
     }
 }
 
+impl Session {
+    pub(crate) fn is_listener_of_pgwake(&self) -> bool {
+        self.application.starts_with("pgwake") && self.application.ends_with("/listen")
+    }
+}
+
 /// The name of pgwake's worker, which it appends to the application_name of its sessions.
 pub(crate) fn worker_of_session(application: &str) -> Option<&str> {
     application.split_once("/work ").map(|(_, name)| name)

@@ -118,10 +118,8 @@ fn screen(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     match ui.app.screen() {
         Screen::Overview => screens::overview::draw(ui, buf, body),
         Screen::Jobs => screens::jobs::draw(ui, buf, body),
-        Screen::Workers => screens::workers::draw(ui, buf, body),
-        Screen::Sessions => screens::sessions::draw(ui, buf, body),
+        Screen::Leases | Screen::Workers | Screen::Sessions => screens::workers_page::draw(ui, buf, body),
         Screen::WakeUps => screens::wakeups::draw(ui, buf, body),
-        Screen::Leases => screens::leases::draw(ui, buf, body),
         Screen::Events => screens::events::draw(ui, buf, body),
     }
 }

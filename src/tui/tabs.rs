@@ -4,13 +4,15 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::paint::{self, Piece, level_symbol, pieces_width};
-use super::state::{Msg, Screen};
+use super::state::{Msg, Screen, tab_of};
 use super::{Role, Ui};
 use crate::config::keys::{Action, Key};
 use crate::diagnosis::Level;
 
 struct Tab {
     key: Option<Key>,
+    /// Such as `1`, or `3-5` for a page of several panels.
+    key_label: String,
     name: &'static str,
     short_name: &'static str,
     mark: Option<Level>,
@@ -30,7 +32,6 @@ enum Form {
 impl Tab {
     /// The place of the mark is always there, so that no tab moves when trouble comes.
     fn pieces(&self, ui: Ui<'_>, form: Form) -> Vec<Piece> {
-        let key = self.key.map(|key| key.to_string()).unwrap_or_default();
         let name = match form {
             Form::Roomy => format!(" {} ", self.name),
             Form::Tight => format!(" {}", self.name),
@@ -41,16 +42,15 @@ impl Tab {
             Some(level) => ui.piece(level_symbol(level), Role::for_level(level)),
             None => ui.piece(" ", Role::Text),
         };
-        vec![ui.piece(format!(" {key}"), Role::Key), ui.piece(name, Role::Text), mark]
+        vec![ui.piece(format!(" {}", self.key_label), Role::Key), ui.piece(name, Role::Text), mark]
     }
 }
 
 fn short_name(screen: Screen) -> &'static str {
     match screen {
         Screen::Overview => "Home",
-        Screen::Jobs | Screen::Leases => screen.title(),
-        Screen::Workers => "Work",
-        Screen::Sessions => "Sess",
+        Screen::Jobs => screen.title(),
+        Screen::Leases | Screen::Workers | Screen::Sessions => "Work",
         Screen::WakeUps => "Wake",
         Screen::Events => "Log",
     }
@@ -59,23 +59,38 @@ fn short_name(screen: Screen) -> &'static str {
 fn screen_tabs(ui: Ui<'_>) -> Vec<Tab> {
     let problems = ui.app.problems(ui.now);
     let mut tabs = Vec::new();
-    for binding in ui.app.keys().iter() {
-        let Some(screen) = binding.action.screen() else { continue };
+    for tab in Screen::ALL.into_iter().filter(|screen| tab_of(*screen) == *screen) {
+        let screens = Vec::from_iter(Screen::ALL.into_iter().filter(|screen| tab_of(*screen) == tab));
+        let first_key =
+            |screen: &Screen| ui.app.keys().binding(Action::Show(*screen))?.keys.first().copied();
+        let keys = Vec::from_iter(screens.iter().filter_map(first_key));
         let of_screen = problems
             .iter()
-            .filter(|(finding, _)| finding.actions().find_map(Action::screen) == Some(screen));
+            .filter(|(finding, _)| finding.actions().find_map(Action::screen).map(tab_of) == Some(tab));
         tabs.push(Tab {
-            key: binding.keys.first().copied(),
-            name: screen.title(),
-            short_name: short_name(screen),
+            key: keys.first().copied(),
+            key_label: key_label(&keys),
+            name: if screens.len() > 1 { Screen::Workers.title() } else { tab.title() },
+            short_name: short_name(tab),
             mark: of_screen
                 .map(|(finding, judged)| finding.level_for(judged))
                 .max()
                 .filter(|level| *level > Level::Ok),
-            is_shown: ui.app.shows(screen),
+            is_shown: screens.iter().any(|screen| ui.app.shows(*screen)),
         });
     }
     tabs
+}
+
+fn key_label(keys: &[Key]) -> String {
+    match keys {
+        [Key::Char(first), Key::Char(second), Key::Char(last)]
+            if (*first..=*last).eq([*first, *second, *last]) =>
+        {
+            format!("{first}-{last}")
+        }
+        _ => Vec::from_iter(keys.iter().map(Key::to_string)).join(","),
+    }
 }
 
 /// The tab of the table of all queues, if there is such a table.
@@ -87,7 +102,7 @@ fn queues_tab(ui: Ui<'_>) -> Option<Tab> {
     }
     let key = *app.keys().binding(Action::Queues)?.keys.first()?;
     let name = if app.is_in_fleet() { "Fleet" } else { "Queues" };
-    Some(Tab { key: Some(key), name, short_name: name, mark: None, is_shown })
+    Some(Tab { key: Some(key), key_label: key.to_string(), name, short_name: name, mark: None, is_shown })
 }
 
 pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {

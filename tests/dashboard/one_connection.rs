@@ -31,7 +31,7 @@ async fn figures_actions_and_new_queues_need_no_second_connection() {
     screen.press("2");
     screen.wait("jobs by type", |text| text.contains("mail") && text.contains("export"));
     screen.press("3");
-    screen.wait("the lease", |text| text.contains("Leases · 1 running") && text.contains("  expired "));
+    screen.wait("the lease", |text| text.contains("Leases · 1 held") && text.contains("  expired "));
     screen.press("r");
     screen.wait_for("Enter confirm");
     screen.press("\r");

@@ -290,7 +290,7 @@ async fn the_mouse_is_captured_on_request_and_released_on_exit() {
     let mut screen = Screen::start(&["--mouse", db.conninfo()], &[], (80, 24));
     screen.wait_for("● listening");
     screen.press("3");
-    let text = screen.wait("nine leases", |t| t.matches("mail        worker").count() == 9);
+    let text = screen.wait_for("Leases · 9 held");
     // Click the third row of the list, then copy its id.
     let third = text.lines().position(|l| l.starts_with("│    3 ")).expect("job 3") + 1;
     screen.press(&format!("\u{1b}[<0;10;{third}M\u{1b}[<0;10;{third}m"));

@@ -204,7 +204,7 @@ async fn a_saved_guess_counts_the_jobs_that_the_guess_counted() {
     client.batch_execute(later).await.unwrap();
     save(&mut screen);
     screen.press("3");
-    screen.wait_for("Leases · 3 running");
+    screen.wait_for("Leases · 3 held");
     let saved =
         fs::read_to_string(scene.home.join(".config/pgwake/profiles/background_jobs.toml")).unwrap();
     assert!(saved.contains("running = \"running\""), "{saved}");

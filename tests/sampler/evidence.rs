@@ -390,7 +390,10 @@ async fn a_chain_of_lock_waits_shows_the_blocker_of_each_session() {
     assert_eq!(of(&json, "leaf").unwrap()["lock"]["by"][0], i64::from(middle_pid));
     // The tree lists root first, then middle, then leaf.
     let screen = look.screen("5");
-    let row = |app: &str| screen.lines().position(|l| l.contains(app)).expect("a row");
+    let row = |app: &str| {
+        let mut rows = screen.lines().skip_while(|line| !line.starts_with("╭ 5 Sessions"));
+        rows.position(|l| l.contains(app)).expect("a row")
+    };
     assert!(row("root") < row("middle") && row("middle") < row("leaf"), "{screen}");
     assert!(screen.contains("└"), "{screen}");
     run(&root, "rollback").await;

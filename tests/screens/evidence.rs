@@ -122,8 +122,7 @@ fn on_sessions() -> App {
 #[test]
 fn terminating_a_prepared_transaction_shows_how_to_roll_it_back() {
     let mut app = on_sessions();
-    press(&mut app, Key::Char('G'));
-    press(&mut app, Key::Char('k'));
+    super::view::keys(&mut app, "/order-4711\n");
     assert_eq!(press(&mut app, Key::Char('K')), []);
     let shown = text(&app, END as f64, 120, 36);
     assert!(shown.contains("rollback prepared 'order-4711';"), "{shown}");

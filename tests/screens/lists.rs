@@ -103,7 +103,7 @@ fn among_60_types_and_40_holders_the_sick_are_on_top_and_the_rest_hold_still() {
     keys(&mut app, "4");
     assert!(row_with(&app, "pool-39").contains("▲ pool-39 1 12m00s ≤12m ago"));
     keys(&mut app, "3");
-    assert!(row_with(&app, "pool-39").starts_with("│ ▶▲"));
+    assert!(row_with(&app, "▶▲").contains("pool-39"));
     assert!(!row_with(&app, "pool-0").contains('▲'));
 }
 
@@ -185,7 +185,7 @@ fn a_release_says_how_long_the_job_is_held_and_what_is_usual() {
     let mut app = watching(library(END, vec![job(END, 1, "pool-1", 720)]));
     let preview = preview(asked(&keys(&mut app, "3r")), "the job", None, 1);
     send(&mut app, END as f64, Event::Action(ActionEvent::Preview(Box::new(preview))));
-    assert_shows(&app, SMALL, &["held        for 12m00s, usually up to 12.0s"]);
+    assert_shows(&app, SMALL, &["Held for 12m00s, usually up to 12.0s"]);
 }
 
 #[test]

@@ -43,3 +43,4 @@ mod wake_chain;
 mod wakeups;
 mod wording;
 mod workers;
+mod workers_page;

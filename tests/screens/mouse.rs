@@ -32,10 +32,16 @@ fn a_click_selects_the_row_it_is_on_in_every_list() {
         press(&mut app, Key::Char(screen));
         // A problem or its culprit has the cursor.
         press(&mut app, if screen == '1' { Key::Tab } else { Key::Home });
+        // The newest event has two lines.
+        if screen == '7' {
+            press(&mut app, Key::End);
+            press(&mut app, Key::Up);
+        }
         let (rows, zones) = drawn(&app);
+        let next = app.table(app.list()).selection.row() + 1;
         let below = cursor(&rows) as u16 + 1;
         let msg = zones.click(10, below).unwrap_or_else(|| panic!("screen {screen}: nothing to click"));
-        assert!(matches!(msg, Msg::Row { row: 1, .. }), "screen {screen}: {msg:?}");
+        assert!(matches!(msg, Msg::Row { row, .. } if row == next), "screen {screen}: {msg:?}");
         update(&mut app, msg, end());
         assert_eq!(cursor(&drawn(&app).0) as u16, below, "screen {screen}");
     }

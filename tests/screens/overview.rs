@@ -35,15 +35,15 @@ fn locked() -> App {
 fn a_problem_marks_the_tab_that_fixes_it_and_shows_the_keys() {
     let mut app = locked();
     let shown = rows(&app, 120, END as f64);
-    assert!(shown[1].contains("5 Sessions ▲") && !shown[1].contains("Workers ▲"), "{}", shown[1]);
+    assert!(shown[1].contains("3-5 Workers ▲") && !shown[1].contains("Events ▲"), "{}", shown[1]);
     assert!(shown[2].starts_with("▶▲ ready rows are locked "), "{}", shown[2]);
     assert!(shown[2].ends_with("[5] sessions "), "{}", shown[2]);
     press(&mut app, Key::Char('5'));
     let there = rows(&app, 120, END as f64);
     assert!(there[2].ends_with("K end session "), "{}", there[2]);
-    // In a narrow terminal, the names are short.
+    // The narrowest terminal has all tabs.
     let narrow = &rows(&locked(), 60, END as f64)[1];
-    assert!(narrow.contains("1 Home  2 Jobs▲ 3 Leases  4 Work  5 Sess▲"), "{narrow}");
+    assert!(narrow.contains("2 Jobs ▲ 3-5 Workers ▲ 6 Wake-ups   7 Events"), "{narrow}");
 }
 
 #[test]
@@ -89,23 +89,6 @@ fn no_worker_is_marked_dead_while_disconnected() {
     press(&mut app, Key::Char('6'));
     let shown = rows(&app, 120, END as f64 + 60.0).join("\n");
     assert!(shown.contains("mail-worker-3") && !shown.contains("✖✖"), "{shown}");
-}
-
-#[test]
-fn a_lease_bar_is_full_at_the_longest_lease_of_its_worker() {
-    let mut app = connected(setup());
-    let mut see = |second: u64, left: i64| {
-        let mut s = flowing(second, 3.0, 3.0, 0);
-        hold(&mut s, vec![lease(second, 1, "short", 0, left)], &[]);
-        send(&mut app, second as f64, Event::Sample(Box::new(s)));
-        press(&mut app, Key::Char('3'));
-        let shown = rows(&app, 120, second as f64);
-        let row = shown.iter().find(|row| row.contains("short")).unwrap().clone();
-        row.matches('━').count()
-    };
-    let full = see(END, 10);
-    assert!(full >= 8, "a lease of 10 s is a whole one for this worker");
-    assert_eq!(see(END + 5, 5), full / 2);
 }
 
 #[test]

@@ -20,9 +20,9 @@ fn every_list_has_a_pane_when_the_terminal_has_room_and_a_key_when_it_has_not() 
     for (pressed, title, detail) in [
         ("2", "╭ Job type ─", "p50 200ms"),
         ("f", "╭ Cause ─", "failed      30 jobs"),
-        ("3", "╭ Lease ─", "held since"),
-        ("4/mail-worker-3\n", "╭ Worker ─", "found by"),
-        ("5/admin-psql\n", "╭ Session ─", "open for 95.0s"),
+        ("3", "╭ Lease of job 4700 ─", "held since"),
+        ("4/mail-worker-3\n", "╭ Worker mail-worker-3 ─", "found by"),
+        ("5/admin-psql\n", "╭ Session 4250 ─", "It sits idle"),
         ("7", "╭ Event ─", "│ time   "),
     ] {
         let mut app = busy();
@@ -122,6 +122,6 @@ fn a_cause_shows_its_whole_error_at_every_width() {
 fn a_tall_terminal_keeps_the_figures_below_a_list() {
     let mut app = busy();
     keys(&mut app, "4");
-    assert_shows(&app, (200, 60), &["╭ Workers", "╭ Worker ─", "Oldest ready"]);
+    assert_shows(&app, (200, 60), &["╭ 4 Workers", "╭ Worker mail-", "Oldest ready"]);
     assert!(!text(&app, WIDE).contains("Oldest ready"));
 }

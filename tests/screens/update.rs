@@ -84,7 +84,7 @@ fn screens_change_by_digit_and_by_arrow() {
         assert_eq!(app.screen(), screen);
     }
     keys(&mut app, "1");
-    for screen in Screen::ALL.into_iter().cycle().skip(1).take(7) {
+    for screen in [Screen::Jobs, Screen::Leases, Screen::WakeUps, Screen::Events, Screen::Overview] {
         press(&mut app, Key::Right);
         assert_eq!(app.screen(), screen);
     }

@@ -89,5 +89,5 @@ fn a_text_colour_comes_with_a_background_or_not_at_all() {
 fn the_times_of_a_list_change_to_minutes_together() {
     let mut app = busy();
     keys(&mut app, "3");
-    assert_shows(&app, SIZE, &[" 1m03s", " 1m33s", " 1m52s"]);
+    assert_shows(&app, (120, 60), &[" 1m03s", " 1m33s", " 1m52s"]);
 }

@@ -18,7 +18,7 @@ pub async fn compare(shift: &mut Shift, before: &[String]) {
         };
         // A table may name no workers.
         let has_left = |name: &&String| row_of(frame, name).is_none() || is_missing(name);
-        frame.has("╭ Workers") && !running.iter().any(is_missing) && left.iter().all(has_left)
+        frame.has("╭ 4 Workers") && !running.iter().any(is_missing) && left.iter().all(has_left)
     };
     let what = format!("{running:?} aren't missing, and {left:?} are");
     shift.until(&what, |frame, _| are_states_right(frame)).await;
@@ -40,5 +40,5 @@ pub async fn compare(shift: &mut Shift, before: &[String]) {
 }
 
 fn row_of<'a>(frame: &'a Frame, name: &str) -> Option<&'a str> {
-    frame.panel("Workers").into_iter().find(|row| row.split_whitespace().take(3).any(|word| word == name))
+    frame.panel("4 Workers").into_iter().find(|row| row.split_whitespace().take(3).any(|word| word == name))
 }

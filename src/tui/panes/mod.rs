@@ -14,7 +14,7 @@ use ratatui::layout::{Constraint, Layout, Rect};
 
 use super::screens::crowding::is_crowded;
 use super::state::lists::List;
-use super::state::{PANE_FROM, Screen};
+use super::state::{PANE_FROM, WORKERS_PAGE, details_height};
 use super::widgets::figures;
 use super::widgets::rows::Rows;
 use super::{Role, Ui, paint};
@@ -42,24 +42,13 @@ pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
     lists
 }
 
-/// Draws the pane in the lines that a short list of leases, workers or sessions has never needed. Returns the rest.
+/// Draws the pane below the page of the workers, if the terminal is high enough. Returns the rest.
 fn draw_below(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
-    const LEAST_PANE: u16 = 6;
-    let has_footnote = ui.app.holds_by_lock()
-        || ui.app.sample().is_some_and(|sample| sample.ways.lease_assumption.is_some());
-    // The frame, the heads, and what else the screen has.
-    let chrome = match ui.app.screen() {
-        Screen::Leases if has_footnote => 5,
-        Screen::Leases | Screen::Workers => 3,
-        Screen::Sessions => 8,
-        _ => return area,
-    };
-    let rows = ui.app.table(ui.app.list()).most_rows.min(1_000) as u16;
-    let height = (chrome + rows).max(area.height / 2);
-    if rows == 0 || area.height < height + LEAST_PANE {
+    let height = details_height(area.height);
+    if height == 0 || !WORKERS_PAGE.contains(&ui.app.screen()) {
         return area;
     }
-    let [list, pane] = Layout::vertical([Constraint::Length(height), Constraint::Min(0)]).areas(area);
+    let [list, pane] = Layout::vertical([Constraint::Min(0), Constraint::Length(height)]).areas(area);
     draw(ui, buf, pane);
     list
 }

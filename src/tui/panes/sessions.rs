@@ -4,13 +4,14 @@ use super::page::Page;
 use crate::diagnosis::Culprit;
 use crate::model::{Session, session_name};
 use crate::tui::Role;
-use crate::tui::screens::sessions::waits_for;
+use crate::tui::screens::workers_page::sessions::waits_for;
 use crate::tui::state::sessions::{Held, SessionLine};
-use crate::tui::widgets::session::facts;
+use crate::tui::widgets::session::{facts, further_facts};
 
 pub(super) fn session(page: &mut Page<'_>, line: &SessionLine) -> String {
     let ui = page.ui;
-    page.rows.extend(facts(ui, line, page.cells));
+    let known = if page.is_in_full() { facts } else { further_facts };
+    page.rows.extend(known(ui, line, page.cells));
     let (pid, name) = match &line.held {
         Held::Session(session) => (Some(session.pid), None),
         Held::VacuumBlocker(blocker) => (blocker.pid, Some(&blocker.name)),
@@ -31,5 +32,5 @@ pub(super) fn session(page: &mut Page<'_>, line: &SessionLine) -> String {
         let wait = ui.piece(format!("  {}", waits_for(other)), Role::Dim);
         vec![ui.piece(session_name(all, other.pid), Role::Text), wait]
     });
-    "Session".to_owned()
+    pid.map_or_else(|| "Session".to_owned(), |pid| format!("Session {pid}"))
 }

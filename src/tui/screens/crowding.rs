@@ -1,6 +1,7 @@
 //! Whether the lists of a screen need room that the pane beside them has.
 
-use super::{job_types, workers};
+use super::job_types;
+use super::workers_page::workers;
 use crate::model::{Cause, JobRow, Lease};
 use crate::tui::Ui;
 use crate::tui::state::Screen;
@@ -24,9 +25,11 @@ pub(in crate::tui) fn is_crowded(ui: Ui<'_>, width: u16) -> bool {
             cuts_text(JobRow::COLUMNS, app.table(List::Jobs), room)
         }
         Screen::Jobs => types() || causes(),
-        Screen::Leases => cuts_text(Lease::COLUMNS, app.table(List::Leases), room),
-        Screen::Workers => workers(),
-        Screen::Sessions => cuts_text(SessionLine::COLUMNS, app.table(List::Sessions), room),
+        Screen::Leases | Screen::Workers | Screen::Sessions => {
+            cuts_text(Lease::COLUMNS, app.table(List::Leases), room)
+                || workers()
+                || cuts_text(SessionLine::COLUMNS, app.table(List::Sessions), room)
+        }
         Screen::Overview | Screen::WakeUps | Screen::Events => false,
     }
 }

@@ -29,6 +29,7 @@ mod setup;
 pub mod timeline;
 mod update;
 mod work_choices;
+mod workers_page;
 mod world;
 
 pub(super) use culprit::aim_of;
@@ -57,6 +58,7 @@ pub use past::time::Past;
 pub use past::{history, playback};
 pub use setup::{FleetPart, Setup, WorkerSetup};
 pub use update::update;
+pub(super) use workers_page::{WORKERS_PAGE, details_height, side_panel_height, tab_of};
 pub use world::{QueueState, World};
 
 pub use crate::model::Screen;

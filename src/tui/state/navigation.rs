@@ -6,6 +6,7 @@ use super::listing::board;
 use super::listing::lists::{List, arrange};
 use super::listing::selection::Selection;
 use super::listing::table::Table;
+use super::workers_page::{WORKERS_PAGE, details_height, side_panel_height, tab_of};
 use super::{App, LIST_CHROME, Screen, arrange_lists, change_filter, notice};
 use crate::config::keys::Action;
 use crate::diagnosis::find;
@@ -41,6 +42,9 @@ pub(super) fn next_list(app: &mut App) {
     let next = match (app.list(), app.screen) {
         (List::Types, Screen::Overview) if app.table(List::Workers).total > 0 => List::Workers,
         (List::Types | List::Workers, Screen::Overview) => List::Tiles,
+        (List::Leases, _) => List::Workers,
+        (List::Workers, Screen::Workers) => List::Sessions,
+        (List::Sessions, _) => List::Leases,
         (List::Types, _) if !app.schedules.is_empty() => List::Recurring,
         (List::Types | List::Recurring, _) => List::Causes,
         (List::Tiles, _) => List::Problems,
@@ -52,6 +56,14 @@ pub(super) fn next_list(app: &mut App) {
 
 /// While there are no problems, the types stand in for them.
 fn focus_on(app: &mut App, list: List) {
+    if WORKERS_PAGE.contains(&app.screen) && list != List::Problems {
+        app.screen = match list {
+            List::Leases => Screen::Leases,
+            List::Sessions => Screen::Sessions,
+            _ => Screen::Workers,
+        };
+        return;
+    }
     if list == List::Problems {
         app.screen = Screen::Overview;
     }
@@ -81,17 +93,26 @@ pub(super) fn arrange_for_screen(app: &mut App) {
     arrange(app, List::Workers);
 }
 
-pub(super) fn switch_screen(app: &mut App, by: usize) {
+pub(super) fn switch_screen(app: &mut App, by: isize) {
     if std::mem::take(&mut app.board.is_open) {
         return;
     }
-    let at = Screen::ALL.iter().position(|s| *s == app.screen).unwrap_or(0);
-    app.screen = Screen::ALL[(at + by) % Screen::ALL.len()];
+    let tabs = Vec::from_iter(Screen::ALL.into_iter().filter(|screen| tab_of(*screen) == *screen));
+    let at = tabs.iter().position(|tab| *tab == tab_of(app.screen)).unwrap_or(0);
+    app.screen = tabs[(at + tabs.len()).saturating_add_signed(by) % tabs.len()];
 }
 
 pub(super) fn page_height(app: &App) -> isize {
-    let taken = LIST_CHROME + app.rows_below_list(app.size);
-    isize::try_from(app.size.1.saturating_sub(taken).max(1)).unwrap_or(1)
+    /// A list's frame and heads.
+    const FRAME: u16 = 3;
+    let mut rows = app.size.1.saturating_sub(LIST_CHROME + app.rows_below_list(app.size));
+    if WORKERS_PAGE.iter().any(|screen| app.shows(*screen)) {
+        if !app.has_pane(app.size.0) {
+            rows -= details_height(rows + FRAME);
+        }
+        rows = rows.saturating_sub(2 * side_panel_height(rows + FRAME));
+    }
+    isize::try_from(rows.max(1)).unwrap_or(1)
 }
 
 pub(super) fn move_cursor(app: &mut App, by: isize) {

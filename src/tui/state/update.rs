@@ -466,7 +466,7 @@ fn on_action_key(app: &mut App, action: Action, now: Now) -> Option<Intent> {
             return on_action_key(app, action, now);
         }
         Action::NextScreen => switch_screen(app, 1),
-        Action::PreviousScreen => switch_screen(app, Screen::ALL.len() - 1),
+        Action::PreviousScreen => switch_screen(app, -1),
         Action::Up if app.shows_lesson() => story::move_cursor(app, -1, now),
         Action::Down if app.shows_lesson() => story::move_cursor(app, 1, now),
         Action::PageUp | Action::Top if app.shows_lesson() => story::move_cursor(app, isize::MIN, now),

@@ -24,7 +24,7 @@ pub type QueueState = QueueWatch<QueueView>;
 #[derive(Clone, Debug, Default)]
 pub struct QueueView {
     pub steps: Steps,
-    /// The 100% value of each worker's expiry bar: the most seconds until its next lease expiry seen so far.
+    /// The length of each worker's leases: the most seconds until its next expiry that were seen.
     pub longest_leases: HashMap<String, f64>,
 
     pub(super) seen_causes: SeenCauses,

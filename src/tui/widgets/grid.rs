@@ -124,7 +124,7 @@ impl<R: Row> Grid<'_, R> {
         Look { mark: mark_of, wrapped }: Look<'_, R>,
         cells: impl Fn(&R, Widths<'_, C>) -> Vec<Vec<Piece>>,
     ) {
-        if inner.height < 2 || inner.width < 4 {
+        if inner.height == 0 || inner.width < 4 {
             return;
         }
         let table = ui.app.table(self.list);
@@ -133,22 +133,26 @@ impl<R: Row> Grid<'_, R> {
         let Layout { widths, gap } = lay_out(self.columns, table, body.width.into());
         let undrawn = (0..R::COLUMNS.len()).filter(|at| widths.get(*at).is_none_or(|cells| *cells == 0));
         ui.zones.borrow_mut().undrawn.push((self.list, undrawn.collect()));
-        self.draw_heads(ui, buf, body, &widths, gap);
+        // A single line is for a row. An empty list needs no heads either.
+        let heads = u16::from(inner.height > 1 && (!self.rows.is_empty() || ui.app.list() == self.list));
+        if heads > 0 {
+            self.draw_heads(ui, buf, body, &widths, gap);
+        }
         if self.rows.is_empty() {
             let (text, role) = match ui.app.table(self.list).filter.as_str() {
                 "" => self.empty,
                 filter => (format!("no row matches /{filter}"), Role::Dim),
             };
             let cells = body.width.saturating_sub(CURSOR);
-            paint::draw_text(buf, body.x + CURSOR, inner.y + 1, cells, &text, ui.style(role));
+            paint::draw_text(buf, body.x + CURSOR, inner.y + heads, cells, &text, ui.style(role));
             return;
         }
         // only one list of a screen has the cursor
         let is_current = ui.app.list() == self.list;
         let selection = if is_current { &ui.app.table(self.list).selection } else { &Selection::default() };
-        let (len, rows) = (self.rows.len(), usize::from(inner.height - 1));
+        let (len, rows) = (self.rows.len(), usize::from(inner.height - heads));
         let top = selection.top(len, rows);
-        let area = Rect { y: inner.y + 1, height: inner.height - 1, ..inner };
+        let area = Rect { y: inner.y + heads, height: inner.height - heads, ..inner };
         ui.zones.borrow_mut().add_list(self.list, area, top, len);
         if len > rows {
             let bar = Scrollbar::new(ScrollbarOrientation::VerticalRight).symbols(SCROLLBAR);

@@ -150,7 +150,10 @@ fn describe_screen(ui: Ui<'_>) -> &'static str {
             "Jobs by type, read every 2 s, and why jobs failed, every 15 s. ≥ marks a count that stopped early. Enter lists the \
              jobs. To search, type / and some words: 4711, order=4711, or failed mail yesterday 3:00-3:15."
         }
-        Screen::Leases => "All leases, stuck ones first. Enter opens the job, r releases its lease.",
+        Screen::Leases => {
+            "All leases, stuck ones first. A bar shows how long each has been held, against what's usual. Enter opens \
+             the job, r releases its lease, and Tab moves to the next panel."
+        }
         Screen::Workers => {
             "Workers that report, and others known only by their leases. Dead workers with jobs come first. \
              A throttled worker waits because the server is busy. Enter opens a worker."

@@ -6,19 +6,32 @@ use crate::diagnosis::{Facts, Level};
 use crate::model::{Death, Holder, Lease, Sample, WorkerEvidence, WorkerStatus};
 use crate::text::{age, ago};
 use crate::tui::paint::Piece;
-use crate::tui::state::lists::{EXPIRY, WorkerLine};
+use crate::tui::state::lists::WorkerLine;
 use crate::tui::widgets::grid::marked_role;
 use crate::tui::widgets::reading::{is_old, whole_seconds};
 use crate::tui::{Role, Ui};
 
-/// Width of the bar, without the time left.
-const BAR: usize = EXPIRY - 8;
+/// The bar of a lease is full after this many times its usual run.
+const FULL_AT_RUNS: f64 = 4.0;
 
-/// A bar that drains until `worker`'s lease expires. After that, shows the time since expiry. If the data is stale, the
-/// lease isn't marked as expired, because it may have been renewed.
-pub(in crate::tui) fn expiry_bar(
+/// A bar for how long a lease has been held, against its type's usual run. Where that isn't known, it's against the lease's length.
+pub(in crate::tui) fn held_bar(ui: Ui<'_>, lease: &Lease, mark: Option<Level>, cells: usize) -> Vec<Piece> {
+    let usual_s = ui.app.finding_facts(ui.now).and_then(|facts| facts.usual_run(&lease.job_type));
+    let length_s = || ui.app.queue()?.longest_leases.get(&lease.holder).copied();
+    let full_s = usual_s.map(|seconds| seconds.max(1.0) * FULL_AT_RUNS).or_else(length_s);
+    let share = match lease.known_run_s(sampled_at(ui)).zip(full_s) {
+        _ if mark > Some(Level::Ok) => 1.0,
+        Some((held_s, full_s)) => held_s / full_s.max(1.0),
+        None => return Vec::new(),
+    };
+    let filled = ((share * cells as f64).round() as usize).max(1).min(cells);
+    let role = if is_old(ui, Sample::shown_holders) { Role::Dim } else { marked_role(ui, mark, Role::Ok) };
+    vec![ui.piece("━".repeat(filled), role)]
+}
+
+/// The time until a lease expires, or since it has. If the data is stale, the lease may have been renewed.
+pub(in crate::tui) fn expiry(
     ui: Ui<'_>,
-    worker: &str,
     expires: Option<DateTime<Utc>>,
     mark: Option<Level>,
 ) -> Vec<Piece> {
@@ -44,15 +57,7 @@ pub(in crate::tui) fn expiry_bar(
             style(marked_role(ui, mark, Role::Warn)),
         )];
     }
-    let longest = ui.app.queue().and_then(|q| q.longest_leases.get(worker)).copied();
-    let share = (left / longest.unwrap_or(left).max(1.0)).clamp(0.0, 1.0);
-    let full = ((share * BAR as f64).round() as usize).clamp(usize::from(share > 0.0), BAR);
-    let role = marked_role(ui, mark, if share < 0.2 { Role::Warn } else { Role::Ok });
-    vec![
-        ("━".repeat(full), style(role)),
-        ui.piece("─".repeat(BAR - full), Role::Border),
-        (format!(" {}", whole_seconds(left)), style(Role::Text)),
-    ]
+    vec![(whole_seconds(left), style(Role::Text))]
 }
 
 /// The time at which the verdict has measured how long leases are held. A row says the same.

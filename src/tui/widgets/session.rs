@@ -4,7 +4,7 @@ use super::rows::{Rows, field, fields, key_hints, no_longer_listed, push_wrapped
 use crate::config::keys::Action;
 use crate::model::{Session, SessionMark, VacuumBlocker, VacuumBlockerKind, session_name};
 use crate::text::{age, bytes_count, counted, quote_literal};
-use crate::tui::screens::sessions;
+use crate::tui::screens::workers_page::sessions;
 use crate::tui::state::sessions::{Held, SessionLine};
 use crate::tui::{Role, Ui};
 
@@ -71,17 +71,26 @@ pub(in crate::tui) fn facts(ui: Ui<'_>, line: &SessionLine, cells: usize) -> Row
     let (why, role) = sessions::reason(ui, line);
     let mut rows = vec![field(ui, "why", vec![ui.piece(why, role)])];
     match &line.held {
+        Held::Session(s) => rows.extend(session_facts(ui, s, cells)),
+        Held::VacuumBlocker(p) => rows.extend(pin_facts(ui, p, cells)),
+    }
+    rows.push(Vec::new());
+    rows.extend(further_facts(ui, line, cells));
+    rows
+}
+
+/// A session's statement, and how it harms the queue.
+pub(in crate::tui) fn further_facts(ui: Ui<'_>, line: &SessionLine, cells: usize) -> Rows {
+    let mut rows = Rows::new();
+    match &line.held {
         Held::Session(s) => {
-            rows.extend(session_facts(ui, s, cells));
-            rows.push(Vec::new());
+            push_wrapped(ui, &mut rows, &s.query.clone().unwrap_or_else(hidden), Role::Text, cells);
             for (_, text) in MEANING.into_iter().filter(|(mark, _)| s.marks.contains(mark)) {
                 push_wrapped(ui, &mut rows, text, Role::Dim, cells);
             }
         }
         Held::VacuumBlocker(p) => {
-            rows.extend(pin_facts(ui, p, cells));
-            rows.push(Vec::new());
-            push_wrapped(ui, &mut rows, &describe_vacuum_blocker(p), Role::Dim, cells);
+            push_wrapped(ui, &mut rows, &describe_vacuum_blocker(p), Role::Dim, cells)
         }
     }
     rows
@@ -112,10 +121,7 @@ fn session_facts(ui: Ui<'_>, s: &Session, cells: usize) -> Rows {
         ("blocked by", blockers),
         ("transaction", transaction),
     ];
-    let mut rows = fields(ui, all, cells);
-    rows.push(Vec::new());
-    push_wrapped(ui, &mut rows, &s.query.clone().unwrap_or_else(hidden), Role::Text, cells);
-    rows
+    fields(ui, all, cells)
 }
 
 fn pin_facts(ui: Ui<'_>, p: &VacuumBlocker, cells: usize) -> Rows {

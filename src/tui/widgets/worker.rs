@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 
 use super::grid::marked_role;
-use super::lease::{expiry_bar, held_text, last_claim_text, sampled_at, worker_state};
+use super::lease::{expiry, held_text, last_claim_text, sampled_at, worker_state};
 use super::rows::{Rows, field, field_text, fields, key_hints, no_longer_listed, plain_text, push_wrapped};
 use crate::model::{BudgetState, Holder, LibraryWorker, Percentiles, ScanReason, WorkerRow};
 use crate::text::{age, ago, count, millis, percent};
@@ -22,7 +22,6 @@ pub(super) fn dialog(ui: Ui<'_>, kept: &WorkerLine, cells: usize) -> Rows {
 }
 
 pub(in crate::tui) fn facts(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Rows {
-    let now = ui.app.server_now(ui.now);
     let mut rows = fields(ui, [("worker", line.title.clone())], cells);
     rows.push(field(ui, "state", vec![worker_state(ui, line)]));
     if let Some(h) = &line.holder {
@@ -36,11 +35,7 @@ pub(in crate::tui) fn facts(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Rows
             held.push(ui.piece(format!(", longest {longest}"), role));
         }
         rows.push(field(ui, "leases", held));
-        rows.push(field(
-            ui,
-            "next expiry",
-            expiry_bar(ui, &line.name, h.next_expiry, ui.app.holder_mark(&line.name)),
-        ));
+        rows.push(field(ui, "next expiry", expiry(ui, h.next_expiry, ui.app.holder_mark(&line.name))));
         if let Some(pid) = h.backend {
             rows.push(field(ui, "backend", plain_text(ui, format!("pid {pid}"))));
         }
@@ -48,12 +43,19 @@ pub(in crate::tui) fn facts(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Rows
     if line.last_claim.is_some() {
         rows.push(field(ui, "last claim", plain_text(ui, last_claim_text(ui, line))));
     }
+    rows.extend(further_facts(ui, line, cells));
+    rows
+}
+
+/// What a worker's row in the list doesn't have.
+pub(in crate::tui) fn further_facts(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Rows {
+    let now = ui.app.server_now(ui.now);
+    let mut rows = Rows::new();
     if let Some(report) = &line.row {
         rows.extend(report_rows(ui, report, now, cells));
     } else if let Some(worker) = &line.of_library {
         rows.extend(library_rows(ui, worker, now, cells));
     } else {
-        rows.push(Vec::new());
         let text = if Holder::is_name(&line.name) {
             "It sends no heartbeats. Only its leases and sessions are known, and short jobs go unseen."
         } else {

@@ -5,13 +5,13 @@ use crate::program::Screen;
 use crate::suite::story::{DECLINED, Job, State};
 use crate::suite::table::Fact;
 
-/// The key of each screen, and a title that the one before lacks.
+/// The key of each screen, and a title that it has.
 const SCREENS: [(&str, &str); 6] = [
     ("2", "╭ Jobs by type"),
-    ("3", "╭ Leases"),
-    ("4", "╭ Workers"),
-    ("5", "╭ Sessions"),
-    ("6", "╭ Live"),
+    ("3", "╭ 3 Leases"),
+    ("4", "╭ 4 Workers"),
+    ("5", "╭ 5 Sessions"),
+    ("6", "How long new jobs wait"),
     ("7", "╭ Events"),
 ];
 

@@ -90,8 +90,7 @@ pub(super) fn of_leases(app: &App) -> Heads {
         (sample.ways.unrecorded.types, &[LeaseColumn::Type]),
         (sample.ways.unrecorded.attempts || app.holds_by_lock(), &[LeaseColumn::Attempts]),
         (sample.ways.lacks_lease_ends, &[LeaseColumn::Expiry]),
-        (app.names_no_workers(), &[LeaseColumn::Worker, LeaseColumn::Heartbeat]),
-        (lacks_heartbeats(sample), &[LeaseColumn::Heartbeat]),
+        (app.names_no_workers(), &[LeaseColumn::Worker]),
         (lacks_reports(sample), &[LeaseColumn::Backend]),
     ])
 }

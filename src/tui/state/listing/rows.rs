@@ -12,8 +12,8 @@ use crate::diagnosis::{Problem, Schedule};
 use crate::model::{Cause, JobRow, JobState, Lease};
 use crate::tui::state::log::events;
 
-/// Width of the lease expiry column: the bar plus the time left.
-pub const EXPIRY: usize = 16;
+/// Width of the column that says when a lease expires.
+pub const EXPIRY: usize = 14;
 
 fn number(n: f64) -> Option<Value> {
     Some(Value::Number(n))
@@ -130,10 +130,10 @@ columns!(LeaseColumn of Lease {
         .fitting(|l: &Lease| l.named_queue.as_deref().unwrap_or(""))
         .by(|l| text(l.named_queue.as_ref()?)),
     Worker => growing("worker", 12, 48, 0).fitting(|l: &Lease| &l.holder).by(|l| text(&l.holder)),
+    Held => fixed("held", 7, true, 0).by(|l| time(l.since?)),
+    Bar => fixed("", 8, false, 1),
     Expiry => fixed("expires in", EXPIRY, false, 0).by(|l| time(l.expires?)),
-    Held => fixed("held", 7, true, 1).by(|l| time(l.since?)),
     Attempts => fixed("attempts", 9, true, 3).by(|l| number(l.attempts? as f64)),
-    Heartbeat => fixed("heartbeat", 12, false, 2),
     Backend => fixed("backend", 8, true, 5),
 });
 

@@ -30,6 +30,14 @@ impl SessionLine {
         }
     }
 
+    /// Whether nothing but its LISTEN has put it on the list.
+    pub(crate) fn only_listens(&self) -> bool {
+        let is_plain = self
+            .session()
+            .is_some_and(|session| session.marks.iter().all(|mark| *mark == SessionMark::ProbableListener));
+        is_plain && self.behind == 0 && !self.is_oldest
+    }
+
     pub fn session(&self) -> Option<&Session> {
         match &self.held {
             Held::Session(s) => Some(s),
@@ -160,7 +168,9 @@ pub(super) fn session_lines(app: &App) -> Vec<SessionLine> {
     let sessions = app.sample().and_then(|s| s.sessions.value()).map_or(&[][..], Vec::as_slice);
     let vacuum_blockers =
         app.backlog().and_then(|b| b.vacuum_blockers.value()).map_or(&[][..], Vec::as_slice);
-    build_tree(sessions, vacuum_blockers)
+    let mut lines = build_tree(sessions, vacuum_blockers);
+    lines.sort_by_key(SessionLine::only_listens);
+    lines
 }
 
 #[cfg(test)]

@@ -3,21 +3,21 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::model::{Lease, RowLocks, Sample, kind_within};
-use crate::text::{count, counted, wrap};
-use crate::tui::paint::{self, Piece, shorten_middle};
+use super::{dim_lines, draw_footnotes, draw_panel};
+use crate::model::{Lease, RowLocks, Sample, Screen, kind_within};
+use crate::text::{count, counted};
+use crate::tui::paint::{Piece, shorten_middle};
 use crate::tui::state::lists::{ColumnName, LeaseColumn, List, holder_title};
 use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
-use crate::tui::widgets::lease::{expiry_bar, held_text, sampled_at, worker_state};
+use crate::tui::widgets::lease::{expiry, held_bar, held_text, sampled_at};
 use crate::tui::widgets::reading::{empty_list, format_count, format_reading, row_role, title_note};
 use crate::tui::{Role, Ui};
 
-/// The heads and two leases.
-const LEAST_LIST_ROWS: u16 = 3;
-pub(super) const NO_LOCK: &str = "no row lock was seen on the first due jobs";
+/// Workers take the first due rows, and none of those is locked.
+pub(super) const NO_LOCK: &str = "none right now";
 
-pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let app = ui.app;
     let list = app.leases();
     let none = if app.holds_by_lock() {
@@ -27,8 +27,10 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     } else {
         "no leases now"
     };
-    let inner = paint::draw_padded_panel(ui, buf, area, &title(ui, list.len()), Role::Focus);
-    let inner = if list.is_empty() { inner } else { draw_assumption(ui, buf, inner) };
+    let mut inner = draw_panel(ui, buf, area, Screen::Leases, title_notes(ui, list.len()));
+    if let Some(text) = assumption(ui).filter(|_| app.shows(Screen::Leases)) {
+        inner = draw_footnotes(buf, inner, &dim_lines(ui, text, inner.width));
+    }
     let mut columns = LeaseColumn::columns();
     favour(&mut columns, LeaseColumn::Type, inner.width / 3, app.table(List::Leases), inner.width);
     let grid = Grid {
@@ -40,26 +42,16 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     grid.draw_marked(ui, buf, inner, |lease| app.lease_mark(lease), |lease, w| row(ui, lease, w));
 }
 
-/// Says at the bottom that the ends of the leases are assumed, or that they're row locks. Returns the room that is left.
-fn draw_assumption(ui: Ui<'_>, buf: &mut Buffer, inner: Rect) -> Rect {
-    let assumption = match ui.app.sample().and_then(|s| s.ways.lease_assumption.as_deref()) {
-        _ if ui.app.holds_by_lock() => RowLocks::LOWER_BOUND,
-        Some(assumption) => assumption,
-        None => return inner,
-    };
-    let lines = wrap(assumption, usize::from(inner.width));
-    let height = inner.height.saturating_sub(lines.len() as u16);
-    if height < LEAST_LIST_ROWS {
-        return inner;
+/// Says that the ends of the leases are assumed, or that they're row locks.
+fn assumption(ui: Ui<'_>) -> Option<&str> {
+    if ui.app.holds_by_lock() {
+        return Some(RowLocks::LOWER_BOUND);
     }
-    for (y, line) in (inner.y + height..).zip(&lines) {
-        paint::draw_text(buf, inner.x, y, inner.width, line, ui.style(Role::Dim));
-    }
-    Rect { height, ..inner }
+    ui.app.sample()?.ways.lease_assumption.as_deref()
 }
 
-fn title(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
-    let mut pieces = vec![ui.piece("Leases", Role::Title)];
+fn title_notes(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
+    let mut pieces = Vec::new();
     let only = ui.app.only_holder();
     if let Some(worker) = only {
         pieces.push(ui.piece(format!(" of {}", shorten_middle(&holder_title(worker), 32)), Role::Title));
@@ -81,8 +73,8 @@ fn title(ui: Ui<'_>, filtered: usize) -> Vec<Piece> {
     pieces
 }
 
-/// ` · 12 running · 2 expired`.
-pub(in crate::tui) fn held_and_expired(ui: Ui<'_>, s: &Sample) -> Vec<Piece> {
+/// ` · 12 held · 2 expired`.
+fn held_and_expired(ui: Ui<'_>, s: &Sample) -> Vec<Piece> {
     let [held, expired] =
         [s.shown_running(), &s.counts.expired].map(|r| format_reading(ui, r, format_count(r)).value);
     if s.row_locks.is_some() {
@@ -93,7 +85,7 @@ pub(in crate::tui) fn held_and_expired(ui: Ui<'_>, s: &Sample) -> Vec<Piece> {
         };
         return vec![ui.piece(text, Role::Dim)];
     }
-    let mut pieces = vec![ui.piece(format!(" · {held} running"), Role::Dim)];
+    let mut pieces = vec![ui.piece(format!(" · {held} held"), Role::Dim)];
     if !s.ways.lacks_lease_ends && s.counts.expired.current() != Some(&0) {
         pieces.push(ui.piece(format!(" · {expired} expired"), Role::Warn));
     }
@@ -108,7 +100,7 @@ fn row(ui: Ui<'_>, lease: &Lease, w: Widths<'_, LeaseColumn>) -> Vec<Vec<Piece>>
     let queue = lease.named_queue.as_deref();
     let kind = kind_within(&lease.job_type, queue.filter(|_| w.of(LeaseColumn::Queue) > 0));
     let held = held_text(lease.known_start(), lease.is_start_known(), now);
-    let reports = holder.filter(|line| line.has_heartbeats());
+
     let backend = match ui.app.sample().and_then(|s| s.locker_of(&lease.id)) {
         Some(locker) => locker.pid,
         None => holder.and_then(|line| line.holder.as_ref()?.backend),
@@ -119,12 +111,10 @@ fn row(ui: Ui<'_>, lease: &Lease, w: Widths<'_, LeaseColumn>) -> Vec<Vec<Piece>>
         LeaseColumn::Type => grid::text_cell(ui, kind, cells, role),
         LeaseColumn::Queue => grid::text_cell(ui, queue.unwrap_or("—"), cells, role),
         LeaseColumn::Worker => grid::text_cell(ui, &holder_title(&lease.holder), cells, role),
-        LeaseColumn::Expiry => expiry_bar(ui, &lease.holder, lease.expires, mark),
+        LeaseColumn::Expiry => expiry(ui, lease.expires, mark),
+        LeaseColumn::Bar => held_bar(ui, lease, mark, cells),
         LeaseColumn::Held => grid::right_cell(ui, &held, cells, role),
         LeaseColumn::Attempts => grid::right_cell(ui, &lease.runs_text(), cells, role),
-        LeaseColumn::Heartbeat => {
-            vec![reports.map_or_else(|| ui.piece("—", Role::Unknown), |line| worker_state(ui, line))]
-        }
         LeaseColumn::Backend => grid::right_cell(ui, &backend, cells, Role::Dim),
     })
 }

@@ -1,26 +1,24 @@
-//! The Workers screen: the embedded worker, other workers that report, and workers known only by their leases.
+//! The panel of the workers: the embedded worker, other workers that report, and workers known only by their leases.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use super::leases::{NO_LOCK, held_and_expired};
-use crate::model::{BudgetState, Holder, Quality, Roster, Sample, Trouble};
+use super::draw_panel;
+use super::leases::NO_LOCK;
+use crate::model::{BudgetState, Holder, Quality, Roster, Sample, Screen, Trouble, WorkerState};
 use crate::text::{count, millis, percent};
-use crate::tui::paint::{self, Piece};
-
+use crate::tui::paint::Piece;
 use crate::tui::state::lists::{ColumnName, List, WorkerColumn, WorkerLine};
 use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
-use crate::tui::widgets::lease::{expiry_bar, held_text, last_claim_text, sampled_at, worker_state};
+use crate::tui::widgets::lease::{expiry, held_text, last_claim_text, sampled_at, worker_state};
 use crate::tui::widgets::reading::{empty_list, row_role, title_note};
 use crate::tui::{Role, Ui};
 
-pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let list = ui.app.workers();
-    let is_current = ui.app.list() == List::Workers;
-    let border = if is_current { Role::Focus } else { Role::Border };
-    let inner = paint::draw_padded_panel(ui, buf, area, &title(ui, &list), border);
+    let inner = draw_panel(ui, buf, area, Screen::Workers, title_notes(ui, &list));
     let empty = match ui.app.sample() {
         None => ("no data yet".to_owned(), Role::Unknown),
         Some(s) if s.row_locks.is_some() => empty_list(Some(s.shown_holders()), NO_LOCK),
@@ -44,18 +42,19 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     grid.draw_marked(ui, buf, inner, |line| ui.app.worker_mark(&line.name), |line, w| row(ui, line, w));
 }
 
-pub(super) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<WorkerLine>> {
+pub(in crate::tui) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<WorkerLine>> {
     let mut columns = WorkerColumn::columns();
     favour(&mut columns, WorkerColumn::Name, room / 5 * 3, ui.app.table(List::Workers), room);
     columns
 }
 
-fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
-    let mut pieces = vec![ui.piece("Workers", Role::Title)];
-    pieces.extend(filter_title(ui, List::Workers));
+fn title_notes(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
+    let mut pieces = filter_title(ui, List::Workers);
     let Some(s) = ui.app.sample() else { return pieces };
     if ui.app.lacks_heartbeats() {
-        pieces.extend(held_and_expired(ui, s));
+        if !ui.app.is_stale(ui.now) {
+            pieces.extend(counts_without_heartbeats(ui, list));
+        }
         pieces.extend(title_note(ui, s.shown_holders()));
         if ui.app.names_no_workers() {
             pieces.push(ui.piece(" · the table names no workers", Role::Dim));
@@ -67,7 +66,7 @@ fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
         pieces.extend(counts_by_state(ui, s, queue.roster()));
     }
     let has_own_table = !s.library_workers.is_unread();
-    pieces.extend(held_and_expired(ui, s));
+
     let silent = list.iter().filter(|w| !w.has_heartbeats() && Holder::is_name(&w.name)).count();
     if silent > 0 {
         pieces.push(ui.piece(format!(" · {silent} without heartbeats"), Role::Dim));
@@ -78,6 +77,30 @@ fn title(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
             pieces.push(ui.piece(" · no table for their reports", Role::Dim));
         }
         false => pieces.extend(title_note(ui, &s.workers)),
+    }
+    pieces
+}
+
+/// ` · 2 active · 1 silent`.
+fn counts_without_heartbeats(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
+    let mut pieces = Vec::new();
+    for (state, word) in [
+        (WorkerState::Active, "active"),
+        (WorkerState::Silent, "silent"),
+        (WorkerState::Gone, "gone"),
+        (WorkerState::Unknown, "seen earlier"),
+    ] {
+        let own = Vec::from_iter(
+            list.iter().filter(|line| Holder::is_name(&line.name) && line.status.state() == state),
+        );
+        let is_sick =
+            own.iter().any(|line| line.status.is_missing() && ui.app.worker_mark(&line.name).is_some());
+        if !own.is_empty() {
+            pieces.push(ui.piece(
+                format!(" · {} {word}", count(own.len() as u64)),
+                if is_sick { Role::Warn } else { Role::Dim },
+            ));
+        }
     }
     pieces
 }
@@ -113,7 +136,7 @@ fn held_cell(ui: Ui<'_>, line: &WorkerLine, cells: usize) -> Vec<Piece> {
     }
 }
 
-pub(super) fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerColumn>) -> Vec<Vec<Piece>> {
+pub(in crate::tui) fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerColumn>) -> Vec<Vec<Piece>> {
     let role = match line.of_library {
         _ if line.status.is_missing() && !line.holds_leases() => Role::Dim,
         Some(_) => row_role(ui, |s| &s.library_workers),
@@ -148,10 +171,9 @@ pub(super) fn row(ui: Ui<'_>, line: &WorkerLine, w: Widths<'_, WorkerColumn>) ->
             (WorkerColumn::Held, _) => held_cell(ui, line, cells),
             (WorkerColumn::Longest, _) => figure(&longest, grid::marked_role(ui, mark, role)),
             (WorkerColumn::LastClaim, _) => figure(&last_claim_text(ui, line), role),
-            (WorkerColumn::Expiry, _) => line
-                .holder
-                .as_ref()
-                .map_or_else(Vec::new, |h| expiry_bar(ui, &line.name, h.next_expiry, mark)),
+            (WorkerColumn::Expiry, _) => {
+                line.holder.as_ref().map_or_else(Vec::new, |h| expiry(ui, h.next_expiry, mark))
+            }
             (WorkerColumn::Host, _) => grid::text_cell(ui, line.host().unwrap_or("—"), cells, Role::Dim),
             (WorkerColumn::Throttled, None) => grid::text_cell(ui, "—", cells, Role::Dim),
             (_, None) => figure("—", Role::Dim),

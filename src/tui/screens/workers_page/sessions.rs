@@ -3,9 +3,12 @@
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
+use super::{draw_footnotes, draw_panel};
 use crate::diagnosis::{Level, Problem, describe_notify_lock};
-use crate::model::{Quality, Sample, Session, SessionMark, Trouble, VacuumBlocker, VacuumBlockerKind};
-use crate::text::{age, bytes_count, count, counted, fit, millis, percent};
+use crate::model::{
+    Quality, Sample, Screen, Session, SessionMark, Trouble, VacuumBlocker, VacuumBlockerKind,
+};
+use crate::text::{age, bytes_count, count, counted, fit, millis};
 use crate::tui::paint::{self, Badge, Piece};
 use crate::tui::state::lists::{List, SessionColumn};
 use crate::tui::state::sessions::{Held, SessionLine};
@@ -14,61 +17,61 @@ use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
 use crate::tui::widgets::reading::{empty_list, format_reading, row_role, title_note};
 use crate::tui::{Role, Ui};
 
-pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let warning = warning_line(ui);
-    let height = if warning.is_some() { 5 } else { 4 };
-    let head = Rect { height: height.min(area.height), ..area };
-    draw_server_panel(ui, buf, head, warning);
-    let rest = Rect { y: head.bottom(), height: area.height - head.height, ..area };
-    let list = ui.app.sessions();
-    let inner = paint::draw_padded_panel(ui, buf, rest, &title(ui, list.len()), Role::Focus);
-    let empty = empty_list(ui.app.sample().map(|s| &s.sessions), empty_text(ui.app.sample()));
-    let grid = Grid { list: List::Sessions, columns: SessionLine::COLUMNS, rows: list, empty };
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+    let mut inner = draw_panel(ui, buf, area, Screen::Sessions, title_notes(ui));
+    let mut rows = ui.app.sessions();
+    let mut empty = empty_list(ui.app.sample().map(|s| &s.sessions), empty_text(ui.app.sample()));
+    if ui.app.shows(Screen::Sessions) {
+        let notes = Vec::from_iter(warning_line(ui).into_iter().chain(server_line(ui)));
+        inner = draw_footnotes(buf, inner, &notes);
+    } else {
+        // The others come first, so a click still finds its row.
+        let listeners = rows.extract_if(.., |line| line.only_listens()).count();
+        if listeners > 0 {
+            let listen = format!(
+                "{} {}.",
+                counted(listeners as u64, "session"),
+                if listeners == 1 { "listens" } else { "listen" }
+            );
+            if rows.len() + 1 < usize::from(inner.height) && !rows.is_empty() {
+                let y = inner.y + rows.len() as u16 + 1;
+                paint::draw_text(
+                    buf,
+                    inner.x + 2,
+                    y,
+                    inner.width.saturating_sub(2),
+                    &listen,
+                    ui.style(Role::Dim),
+                );
+            }
+            empty.0 = format!("{listen} {}", empty.0);
+        }
+    }
+    let grid = Grid { list: List::Sessions, columns: SessionLine::COLUMNS, rows, empty };
     grid.draw(ui, buf, inner, |line, w| row(ui, line, w));
 }
 
-/// Connections, the notification queue and the NOTIFY commit lock, with `warning` below them.
-fn draw_server_panel(ui: Ui<'_>, buf: &mut Buffer, area: Rect, warning: Option<Vec<Piece>>) {
-    let title = [ui.piece("Server", Role::Title)];
-    let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
-    let Some(s) = ui.app.sample() else {
-        paint::draw_text(buf, inner.x, inner.y, inner.width, "— no data yet", ui.style(Role::Unknown));
-        return;
-    };
+/// The NOTIFY commit lock, the notification queue, and what a sample costs.
+fn server_line(ui: Ui<'_>) -> Option<Vec<Piece>> {
+    let s = ui.app.sample()?;
     let is_current = !ui.app.is_stale(ui.now);
-    let used = format_reading(ui, &s.connections, |(used, most)| format!("{used} of {most}"));
-    let full = is_current && s.connections.value().is_some_and(|(used, most)| used * 10 >= most * 9);
-    let usage = format_reading(ui, &s.vitals.queue_usage, |u| percent(*u));
-    let mut first = vec![
-        ui.piece("connections ", Role::Dim),
-        ui.piece(used.value, if full { Role::Critical } else { used.role }),
-        ui.piece("   notification queue ", Role::Dim),
-        ui.piece(usage.value, usage.role),
-    ];
-    let cost = format!(
-        "   sampled every {}, in {}",
-        age(s.cost.effective_ms as f64 / 1e3),
-        millis(Some(s.cost.pass_ms))
-    );
-    let full_in = s.vitals.queue_usage.current().and_then(|u| s.evidence.full_in(*u));
-    if let Some(left) = full_in.filter(|_| is_current) {
-        first.push(ui.piece(format!(", full in {}", age(left)), Role::Warn));
-    }
-    if let Some(note) = used.note.or(usage.note) {
-        first.push(ui.piece(format!("   {note}"), Role::Unknown));
-    }
     let lock = format_reading(ui, &s.notify_lock, describe_notify_lock);
     let blocks = is_current && s.notify_lock.current().is_some_and(|l| l.waiters > 0);
     let name = if lock.role == Role::Unknown { "NOTIFY commit lock " } else { "" };
-    let mut second =
-        vec![ui.piece(name, Role::Dim), ui.piece(lock.value, if blocks { Role::Warn } else { lock.role })];
-    if let Some(note) = lock.note {
-        second.push(ui.piece(format!("   {note}"), Role::Unknown));
+    let mut line =
+        vec![ui.piece(name, Role::Dim), ui.piece(lock.value, if blocks { Role::Warn } else { Role::Dim })];
+    line.extend(lock.note.map(|note| ui.piece(format!(" {note}"), Role::Unknown)));
+    let full_in = s.vitals.queue_usage.current().and_then(|usage| s.evidence.full_in(*usage));
+    if let Some(left) = full_in.filter(|_| is_current) {
+        line.push(ui.piece(format!(" · notification queue full in {}", age(left)), Role::Warn));
     }
-    second.push(ui.piece(cost, Role::Dim));
-    let mut lines = vec![first, second];
-    lines.extend(warning);
-    paint::draw_lines(buf, inner, &lines);
+    let cost = format!(
+        " · sampled every {}, in {}",
+        age(s.cost.effective_ms as f64 / 1e3),
+        millis(Some(s.cost.pass_ms))
+    );
+    line.push(ui.piece(cost, Role::Dim));
+    Some(line)
 }
 
 /// Warns about sessions hidden from this role (with the GRANT to fix it), or else the snapshot that holds back VACUUM.
@@ -99,18 +102,23 @@ fn warning_line(ui: Ui<'_>) -> Option<Vec<Piece>> {
 /// An empty list isn't good news while sessions are hidden.
 fn empty_text(sample: Option<&Sample>) -> &'static str {
     match sample.and_then(|s| s.evidence.hidden.value()) {
-        Some(h) if h.sessions > 0 => "nothing among the sessions this role can see",
-        _ => "no long transactions, listeners or blocked sessions",
+        Some(h) if h.sessions > 0 => "This role can't see all sessions, so one may block.",
+        _ => "None blocks, and none has an old transaction.",
     }
 }
 
-fn title(ui: Ui<'_>, listed: usize) -> Vec<Piece> {
-    let mut pieces = vec![ui.piece("Sessions", Role::Title)];
-    pieces.extend(filter_title(ui, List::Sessions));
+fn title_notes(ui: Ui<'_>) -> Vec<Piece> {
+    let mut pieces = filter_title(ui, List::Sessions);
     let Some(s) = ui.app.sample() else { return pieces };
+    let used = format_reading(ui, &s.connections, |(used, most)| format!("{used} of {most}"));
+    let is_full =
+        !ui.app.is_stale(ui.now) && s.connections.value().is_some_and(|(used, most)| used * 10 >= most * 9);
+    pieces.push(
+        ui.piece(format!(" · {} connections", used.value), if is_full { Role::Warn } else { Role::Dim }),
+    );
     if let Some(all) = s.sessions.value() {
         let long = all.iter().filter(|s| s.marks.contains(&SessionMark::LongTransaction)).count();
-        pieces.push(ui.piece(format!(" · {listed} listed"), Role::Dim));
+
         if long > 0 {
             let limit = age(ui.app.setup().thresholds.long_transaction_s);
             let transactions = Quality::of_list(s.are_sessions_cut()).counted(long as u64, "transaction");
@@ -165,7 +173,7 @@ fn worst_reason(line: &SessionLine) -> (String, Option<Level>) {
         ("suspect: has a lock", None)
     } else if has(SessionMark::HoldsLocks) {
         ("may hold jobs", None)
-    } else if s.application.starts_with("pgwake") && s.application.ends_with("/listen") {
+    } else if s.is_listener_of_pgwake() {
         ("listens", None)
     } else {
         ("probably listens", None)
