@@ -3,7 +3,7 @@
 use ratatui::layout::{Position, Rect};
 
 use super::state::lists::List;
-use super::state::{App, Msg};
+use super::state::{App, Msg, ShownRow};
 
 #[derive(Clone, Debug, Default)]
 pub struct Zones {
@@ -13,6 +13,8 @@ pub struct Zones {
     spots: Vec<(Rect, Msg)>,
     /// Indexes of the columns that each list left out.
     pub(super) undrawn: Vec<(List, Vec<usize>)>,
+    /// The row that had the cursor.
+    pub(super) cursor: Option<ShownRow>,
     /// The open popup's maximum scroll offset, in rows.
     pub last_top: usize,
 }
@@ -33,6 +35,7 @@ impl Zones {
     /// Tells the state what only drawing finds out.
     pub(crate) fn report_to(&self, app: &mut App) {
         app.limit_scrolling(self.last_top);
+        app.note_shown_row(self.cursor.clone());
         for (list, columns) in &self.undrawn {
             app.note_undrawn(*list, columns.clone());
         }

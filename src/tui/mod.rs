@@ -61,10 +61,11 @@ pub fn draw(frame: &mut Frame<'_>, app: &App, now: Now, theme: &Theme) {
 
 /// Draws one frame and returns its clickable areas.
 pub fn draw_zones(frame: &mut Frame<'_>, app: &App, now: Now, theme: &Theme) -> Zones {
-    let zones = RefCell::default();
+    let zones = RefCell::<Zones>::default();
     draw_all(frame, Ui { app, now, theme, zones: &zones });
     // clicks are ignored while a dialog is open, so that nothing is confirmed by accident
-    let zones = zones.into_inner();
+    let mut zones = zones.into_inner();
+    zones.cursor = app.row_at_cursor();
     if app.dialog().is_some() { zones.without_clicks() } else { zones }
 }
 

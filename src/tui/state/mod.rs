@@ -26,6 +26,7 @@ mod past;
 mod problems;
 mod queues;
 mod setup;
+mod shown_row;
 pub mod timeline;
 mod update;
 mod work_choices;
@@ -57,6 +58,7 @@ pub use past::playback::Playing;
 pub use past::time::Past;
 pub use past::{history, playback};
 pub use setup::{FleetPart, Setup, WorkerSetup};
+pub(super) use shown_row::ShownRow;
 pub use update::update;
 pub(super) use workers_page::{WORKERS_PAGE, details_height, side_panel_height, tab_of};
 pub use world::{QueueState, World};
@@ -158,6 +160,8 @@ pub struct App {
     latest_jobs: Option<JobsView>,
     /// The focused list, on screens with several lists.
     focus: List,
+    /// The row that had the cursor in the last frame, unless a key has come since.
+    shown_row: Option<ShownRow>,
     typing: bool,
     /// In the filter that is being typed.
     filter_cursor: Cursor,

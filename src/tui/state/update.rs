@@ -30,7 +30,7 @@ use super::past::time::step_in_time;
 use super::queues::{announce_leases, announce_shown, follow_queues};
 use super::{
     AlertList, App, Cursor, FleetPart, JobsView, Msg, QueueState, Screen, culprit, details, job_sets,
-    long_action, problems,
+    long_action, problems, shown_row,
 };
 use crate::config::keys::{Action, Key, Scope};
 use crate::diagnosis::FINDINGS;
@@ -51,7 +51,8 @@ pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
         Msg::Event(event) => matches!(**event, Event::Sample(_) | Event::Link(_)),
         _ => true,
     };
-    if matches!(msg, Msg::Key(_) | Msg::Scroll(_) | Msg::Row { .. } | Msg::Head(..)) {
+    let is_from_person = matches!(msg, Msg::Key(_) | Msg::Scroll(_) | Msg::Row { .. } | Msg::Head(..));
+    if is_from_person {
         board::note_key(app, now);
     }
     let changes_verdict = match &msg {
@@ -66,6 +67,9 @@ pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
     let was_searching = app.jobs.as_ref().is_some_and(JobsView::is_searching);
     let screen = app.screen;
     let mut intents = handle(app, msg, now);
+    if is_from_person {
+        app.shown_row = None;
+    }
     if (screen == Screen::Overview) != (app.screen == Screen::Overview) {
         arrange_for_screen(app);
     }
@@ -316,6 +320,15 @@ fn on_key(app: &mut App, key: Key, now: Now) -> Option<Intent> {
         return open_first(app, now);
     }
     if action.is_about_a_row() {
+        // A job that has just ended can still be opened.
+        if let Some(gone) = shown_row::restore(app)
+            && action == Action::Open
+            && matches!(gone.list, List::Leases | List::Jobs)
+        {
+            app.table_mut(gone.list).selection.release();
+            let queue = app.queue()?.name.clone();
+            return open_job(app, queue, gone.key.id, false, now);
+        }
         let list = app.list();
         let table = app.table_mut(list);
         if table.selection.key().is_none() && !table.order.is_empty() {
