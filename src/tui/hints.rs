@@ -249,7 +249,9 @@ fn footer_hint<'a>(ui: Ui<'a>, binding: &'a Binding) -> Hint<'a> {
 pub(super) fn draw_footer(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let caption = ui.app.playing().and_then(|playing| playing.caption);
     if let Some(text) = ui.app.notice(ui.now).or(caption) {
-        paint::draw_text(buf, area.x, area.y, area.width, &format!(" ▶ {text}"), ui.style(Role::Accent));
+        let (mark, role) =
+            if ui.app.notes_success(ui.now) { ("✔", Role::Ok) } else { ("▶", Role::Accent) };
+        paint::draw_text(buf, area.x, area.y, area.width, &format!(" {mark} {text}"), ui.style(role));
         return;
     }
     if let Some(target) = ui.app.board().and_then(|board| board.opening.as_ref()) {

@@ -25,6 +25,8 @@ use ratatui::Frame;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::Style;
+use state::dialog::Dialog;
+use state::operation_popup::Phase;
 use state::{App, Screen};
 
 use crate::model::Now;
@@ -79,10 +81,14 @@ fn draw_all(frame: &mut Frame<'_>, ui: Ui<'_>) {
         paint::draw_text(buf, area.x, area.y, area.width, &text, ui.style(Role::Warn));
         return theme.fill_background(buf);
     }
-    screen(ui, buf, area);
+    let below_verdict = screen(ui, buf, area);
     if let Some(dialog) = app.dialog() {
         // The top line keeps its colours, because they may warn of production.
-        paint::dim(ui, buf, Rect { y: area.y + 1, height: area.height - 1, ..area });
+        // A result may stay open for long, so it doesn't grey out a new alarm.
+        let is_result =
+            matches!(dialog, Dialog::Operation(popup) if matches!(popup.phase, Phase::Over { .. }));
+        let top = if is_result { below_verdict } else { 1 };
+        paint::dim(ui, buf, Rect { y: area.y + top, height: area.height - top, ..area });
         widgets::dialog::draw(ui, buf, area, dialog);
         // A tall dialog covers the footer, which says why a key did nothing.
         if app.notice(ui.now).is_some() {
@@ -97,18 +103,21 @@ fn draw_all(frame: &mut Frame<'_>, ui: Ui<'_>) {
     }
 }
 
-fn screen(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+/// Returns the number of lines up to the end of the verdict.
+fn screen(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> u16 {
     let row = |y: u16| Rect::new(area.x, area.y + y, area.width, 1);
     hints::draw_footer(ui, buf, row(area.height - 1));
     let below = |top: u16| Rect::new(area.x, area.y + top, area.width, area.height - top - 1);
     if let Some(board) = ui.app.board().filter(|_| ui.app.is_fleet()) {
         screens::queues::draw_fleet_status(ui, buf, row(0), board);
-        return screens::queues::draw(ui, buf, below(1), board);
+        screens::queues::draw(ui, buf, below(1), board);
+        return 1;
     }
     frame::draw_status(ui, buf, row(0));
     tabs::draw(ui, buf, row(1));
     if let Some(board) = ui.app.board() {
-        return screens::queues::draw(ui, buf, below(2), board);
+        screens::queues::draw(ui, buf, below(2), board);
+        return 1;
     }
     let used = problems::draw(ui, buf, Rect { height: if area.height < 24 { 3 } else { 5 }, ..row(2) });
     // A lesson needs every line of a small terminal.
@@ -123,4 +132,5 @@ fn screen(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         Screen::WakeUps => screens::wakeups::draw(ui, buf, body),
         Screen::Events => screens::events::draw(ui, buf, body),
     }
+    2 + used
 }

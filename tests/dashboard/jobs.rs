@@ -89,7 +89,6 @@ async fn a_and_enter_retry_a_failed_job_and_write_the_audit_log() {
     for part in [r#""how":"retry""#, "job 1 of type mail, failed, attempts 5 of 5", "job 1 retried"] {
         assert!(line.contains(part), "{line}");
     }
-    screen.press("\u{1b}");
     screen.wait("the list shows what was done", |t| !t.contains("Retry job") && t.contains("5 of 6"));
     screen.press("q");
     assert_eq!(screen.end().0, 0);
@@ -105,7 +104,7 @@ async fn u_runs_a_scheduled_job_now_and_x_gives_up_a_ready_one() {
     screen.press("y");
     screen.wait_for("job 3 made due; a wake-up was sent");
     assert_eq!(job(&db, 3).await, "ready|0|5|t");
-    screen.close_dialog("Run job 3 now");
+
     screen.wait("both are ready", |t| t.contains("Jobs of mail") && !t.contains("○ scheduled"));
     screen.press("g");
     screen.press("x");

@@ -79,7 +79,7 @@ async fn actions_of_a_colleague_appear_once_and_so_do_my_own() {
     screen.wait_for("becomes ready");
     screen.press("\r");
     screen.wait_for("job 1001 retried");
-    screen.close_dialog("Retry job 1001");
+
     screen.press("7");
     colleague(&["retry", "1002", "--yes", "--reason", "meanwhile"]);
     colleague(&["pause", "mail", "--yes"]);

@@ -58,7 +58,7 @@ async fn r_and_enter_release_an_expired_lease_and_write_the_audit_log() {
     let got: (String, String, bool) = (row.get(0), row.get(1), row.get(2));
     assert_eq!(got, ("gone".to_owned(), "one".to_owned(), true));
     screen.wait_for("job 1 released; a wake-up was sent");
-    screen.close_dialog("Release job 1");
+
     screen.press("q");
     let (code, took) = screen.end();
     assert_eq!(code, 0);

@@ -83,10 +83,22 @@ fn each_key_previews_its_operation_and_runs_it_exactly_once() {
         assert_eq!(keys(&mut app, "y\n"), [], "it is sent once");
         let again = act(&mut app, ended(true, "done"));
         assert!(matches!(again[..], [Intent::Jobs { .. }]), "the list is read again: {again:?}");
-        assert_eq!(popup(&app).phase, Phase::Over { ok: true, text: "done".into() });
-        press(&mut app, Key::Esc);
         assert!(app.dialog().is_none());
+        assert_shows(&app, (80, 24), &[" ✔ done"]);
     }
+}
+
+#[test]
+fn a_result_with_an_undo_file_stays_open_and_leaves_the_verdict_its_colour() {
+    let mut app = on_job("4800");
+    let colour = |app: &App| super::view::buffer(app, &super::pictures::dark(), (120, 36))[(4, 2)].style();
+    let alarm = colour(&app);
+    ask(&mut app, "x", None, 1);
+    keys(&mut app, "\n");
+    let ActionEvent::Ended(result) = ended(true, "job 4800 given up") else { unreachable!() };
+    act(&mut app, ActionEvent::Ended(Ended { undo: Some("pgwake job undo FILE".into()), ..result }));
+    assert_shows(&app, (120, 36), &["To undo this"]);
+    assert_eq!(colour(&app), alarm);
 }
 
 #[test]

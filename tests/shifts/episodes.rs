@@ -151,12 +151,12 @@ async fn crash(shift: &mut Shift) {
         shift.application.ledger().change(*id, State::Ready, before, None);
     }
     confirm(shift).await;
+    read_result(shift).await;
     shift
         .until("the jobs have run again", |_, ledger| {
             ids.iter().all(|id| *ledger.jobs[id].state() == State::Done)
         })
         .await;
-    close_dialog(shift).await;
     shift.application.start_new_worker().await;
 }
 
@@ -182,7 +182,7 @@ async fn failure(shift: &mut Shift) {
     } else {
         shift.screen.press("a");
         confirm(shift).await;
-        close_dialog(shift).await;
+        read_result(shift).await;
     }
     shift
         .until("the failed jobs are done", |_, ledger| {
@@ -232,8 +232,10 @@ async fn confirm(shift: &mut Shift) {
     shift.screen.press("\r");
 }
 
-async fn close_dialog(shift: &mut Shift) {
-    shift.until("the result", |frame, _| frame.has("│ ✔ ") && frame.has("Esc back")).await;
-    shift.screen.press(ESC);
+async fn read_result(shift: &mut Shift) {
+    let has_line = |frame: &Frame| frame.text.lines().last().is_some_and(|line| line.starts_with(" ✔ "));
+    let result = shift.until("the result", |frame, _| has_line(frame) || frame.has("│ ✔ ")).await;
+    // A dialog stays if other jobs were left alone. Any key ends the line.
+    shift.screen.press(if has_line(&result) { "1" } else { ESC });
     shift.until("the dashboard", |frame, _| frame.is_plain()).await;
 }

@@ -2,7 +2,7 @@
 
 use super::dialogs::dialog::Dialog;
 use super::dialogs::operation_popup::{Phase, Popup};
-use super::{App, notice};
+use super::{App, note_result, notice};
 use crate::config::keys::Action;
 use crate::model::{ActionEvent, Intent, Now, Operation, Preview};
 use crate::text::{count, counted};
@@ -89,10 +89,10 @@ pub(super) fn on_event(app: &mut App, event: &ActionEvent, now: Now) -> bool {
     app.long_actions[at].popup.answer(event);
     if let ActionEvent::Ended(ended) = event {
         let popup = app.long_actions.remove(at).popup;
-        if app.dialog.is_none() && !app.typing {
+        if app.dialog.is_none() && !app.typing && !popup.is_full_success() {
             app.dialog = Some(Dialog::Operation(popup));
         } else {
-            notice(app, ended.text_with_undo(), now);
+            note_result(app, ended, now);
         }
     }
     true

@@ -75,7 +75,7 @@ use crate::config::keys::{Key, Scope};
 use crate::diagnosis::series::Series;
 use crate::diagnosis::{Assessment, Diagnosis};
 use crate::diagnosis::{Finding, FleetView, Judged, Problem};
-use crate::model::{Event, LeaseDetail, LinkState, Now, QueueFacts, Sample, WorkerEvent};
+use crate::model::{Ended, Event, LeaseDetail, LinkState, Now, QueueFacts, Sample, WorkerEvent};
 use dialogs::dialog::Dialog;
 use listing::lists::{List, TypeLine, WorkerLine, arrange};
 use listing::sessions::SessionLine;
@@ -118,6 +118,15 @@ pub enum Msg {
 /// Used to compute the page size.
 pub const LIST_CHROME: u16 = 9;
 
+/// A message in the footer.
+#[derive(Clone, Debug)]
+struct Notice {
+    text: String,
+    /// When it appeared (monotonic).
+    at: Duration,
+    is_success: bool,
+}
+
 /// State of the dashboard. Only [`update()`] changes it.
 #[derive(Clone, Debug, Default)]
 pub struct App {
@@ -146,8 +155,7 @@ pub struct App {
     long_actions: Vec<long_action::LongAction>,
     /// Whether the worker has stopped since the last key.
     pub(in crate::tui) has_worker_just_stopped: bool,
-    /// Message in the footer, and when it appeared (monotonic).
-    notice: Option<(String, Duration)>,
+    notice: Option<Notice>,
     /// Cursor, filter and sort order of each [`List`].
     lists: [Table; List::ALL.len()],
     schedules: Vec<crate::diagnosis::Schedule>,
@@ -281,8 +289,13 @@ impl App {
 
     /// Message for the footer. It disappears after a few seconds.
     pub fn notice(&self, now: Now) -> Option<&str> {
-        let (text, since) = self.notice.as_ref()?;
-        (now.mono.saturating_sub(*since) < Duration::from_secs(6)).then_some(text.as_str())
+        let notice = self.notice.as_ref()?;
+        (now.mono.saturating_sub(notice.at) < Duration::from_secs(6)).then_some(notice.text.as_str())
+    }
+
+    /// Whether the notice is the result of an action that did all that was asked.
+    pub(super) fn notes_success(&self, now: Now) -> bool {
+        self.notice(now).is_some() && self.notice.as_ref().is_some_and(|notice| notice.is_success)
     }
 
     pub fn playing(&self) -> Option<&Playing> {
@@ -461,7 +474,12 @@ impl App {
 }
 
 pub(crate) fn notice(app: &mut App, text: impl Into<String>, now: Now) {
-    app.notice = Some((text.into(), now.mono));
+    app.notice = Some(Notice { text: text.into(), at: now.mono, is_success: false });
+}
+
+/// Shows the result of an action in one line.
+fn note_result(app: &mut App, ended: &Ended, now: Now) {
+    app.notice = Some(Notice { text: ended.text_with_undo(), at: now.mono, is_success: ended.ok });
 }
 
 /// Shows a notice that explains why `action` (a verb phrase, such as "start a worker") isn't possible.

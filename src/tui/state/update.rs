@@ -38,7 +38,7 @@ use crate::model::{
     ActionEvent, Embedded, Ending, Event, Fault, Intent, JobAction, Lesson, Link, Now, Operation,
     TableIntent,
 };
-use crate::tui::state::{arrange_lists, change_filter, notice, refuse};
+use crate::tui::state::{arrange_lists, change_filter, note_result, notice, refuse};
 
 /// With one more character, a search that's too long is refused and not cut.
 const MOST_FILTERED: usize = crate::operations::MAX_SEARCH_CHARS + 1;
@@ -233,7 +233,10 @@ fn on_operation_event(app: &mut App, event: &ActionEvent, now: Now) {
     }
     let is_shown = if let Some(Dialog::Operation(popup)) = &mut app.dialog {
         popup.answer(event);
-        true
+        if popup.is_full_success() {
+            app.dialog = None;
+        }
+        app.dialog.is_some()
     } else {
         false
     };
@@ -249,7 +252,7 @@ fn on_operation_event(app: &mut App, event: &ActionEvent, now: Now) {
                 refuse(app, what, why, now);
             }
         }
-        ActionEvent::Ended(ended) if !is_shown => notice(app, ended.text.clone(), now),
+        ActionEvent::Ended(ended) if !is_shown => note_result(app, ended, now),
         ActionEvent::FaultDone { text } => notice(app, text.clone(), now),
         _ => {}
     }

@@ -129,6 +129,12 @@ impl Popup {
         self.preview.as_ref().is_some_and(|preview| preview.may_try_again)
     }
 
+    /// Whether it did all that was asked, and has nothing else to say.
+    pub(in crate::tui::state) fn is_full_success(&self) -> bool {
+        let is_whole = self.preview.as_ref().is_some_and(|preview| preview.left_out.is_none());
+        matches!(self.phase, Phase::Over { ok: true, .. }) && is_whole && self.undo.is_none()
+    }
+
     /// Whether `/` asks for the times at which the jobs were added.
     pub(in crate::tui) fn can_narrow(&self) -> bool {
         let (Operation::Jobs { which: Which::All(only), .. }, Some(preview)) =
