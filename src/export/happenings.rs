@@ -75,26 +75,30 @@ pub(crate) fn of_workers(mut events: Vec<RosterEvent>, now: DateTime<Utc>) -> Ve
     let mut so_far: HashMap<RosterChange, usize> = HashMap::new();
     let mut all = Vec::new();
     for event in events {
-        let (did, is_bad) = match event.change {
-            RosterChange::Started => ("started", false),
-            RosterChange::SignedOff => ("left", false),
-            RosterChange::Died => ("sent its last heartbeat", true),
-            RosterChange::SessionBegan => ("started: its session began", false),
-            RosterChange::SessionEnded => ("left: its session ended", true),
-            RosterChange::UnclearSessionEnded => {
-                ("left: its session ended, and may have been a worker's", false)
+        let (name, session) = (worker_name(&event.worker), &event.worker);
+        let (one, more) = match event.change {
+            RosterChange::Started => (format!("{name} started"), "more workers started"),
+            RosterChange::SignedOff | RosterChange::SessionEnded => {
+                (format!("{name} left"), "more workers left")
             }
+            RosterChange::Died => (format!("{name} went silent"), "more workers went silent"),
+            RosterChange::SessionBegan => (format!("a worker started ({session})"), "more workers started"),
+            RosterChange::NamelessSessionEnded => {
+                (format!("a worker disconnected ({session})"), "more workers disconnected")
+            }
+            RosterChange::UnclearSessionEnded => (
+                format!("a session ended that may have been a worker's ({session})"),
+                "more sessions ended",
+            ),
         };
         let newer = so_far.entry(event.change).or_default();
-        let text = match (*newer, event.change) {
-            (..NAMED, RosterChange::UnclearSessionEnded) => format!("{} {did}", event.worker),
-            (..NAMED, _) => format!("{} {did}", worker_name(&event.worker)),
-            (NAMED, RosterChange::UnclearSessionEnded) => "more sessions ended".to_owned(),
-            (NAMED, _) => format!("more workers {}", did.replace("its ", "their ")),
+        let text = match *newer {
+            ..NAMED => one,
+            NAMED => more.to_owned(),
             _ => continue,
         };
         *newer += 1;
-        all.push(Happening { at: event.at, is_bad, text });
+        all.push(Happening { at: event.at, is_bad: event.change == RosterChange::Died, text });
     }
     all
 }

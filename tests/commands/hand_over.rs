@@ -68,7 +68,7 @@ async fn dead_workers_are_dated_by_their_last_heartbeat() {
     .await;
     assert_since_deploy(&scene, "no-worker").await;
     let report = scene.run(&["status", "--markdown"]).out;
-    assert!(report.contains("worker box-7 sent its last heartbeat"), "{report}");
+    assert!(report.contains("worker box-7 went silent"), "{report}");
 }
 
 #[tokio::test]

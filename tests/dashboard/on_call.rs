@@ -37,7 +37,7 @@ async fn the_past_is_there_at_the_start_and_two_keys_hand_it_over() {
     });
     screen.press("7");
     screen.wait_for("mail jobs began to fail (before pgwake started)");
-    screen.wait_for("worker box-7 sent its last heartbeat (before pgwake started)");
+    screen.wait_for("worker box-7 went silent (before pgwake started)");
     screen.wait_for("901 done, 300 failed attempts");
 
     screen.press("H");

@@ -45,8 +45,8 @@ fn told(app: &App) -> Vec<(String, u64)> {
 }
 
 const TOLD: [(&str, u64); 2] = [
-    ("jobs: alert oldest-ready is resolved", 20),
-    ("jobs: alert oldest-ready: oldest ready job is late, 75.0s", 2),
+    ("jobs: the oldest ready job is no longer late", 20),
+    ("jobs: oldest ready job is late: 0 ready, the oldest for 75.0s · 0/s in, 0/s done", 2),
 ];
 
 fn is_told(app: &App) {

@@ -127,6 +127,21 @@ fn the_graphs_of_the_rows_say_who_failed_and_who_took_over() {
     assert_eq!(looks(&app, "new", Role::Warn), "_.");
 }
 
+#[test]
+fn the_events_say_in_the_words_of_the_verdict_that_a_type_failed_and_no_longer_does() {
+    let mut app = two_problems();
+    for second in END + 1..END + 150 {
+        let mut sample = flowing(second, 4.0, 4.0, 0);
+        with_types(&mut sample, second, &[("charge", 20, 0)]);
+        sample.activity.last_jobs = Reading::exact(LastJobs::default(), sample.taken_at);
+        send(&mut app, second as f64, Event::Sample(Box::new(sample)));
+    }
+    let events = Vec::from_iter(app.world().log.newest().map(|line| line.text.as_str()));
+    for event in ["jobs: charge jobs fail: card declined", "jobs: charge jobs no longer fail"] {
+        assert!(events.contains(&event), "{events:#?}");
+    }
+}
+
 fn crowd() -> App {
     watched(|sample, second| {
         let names = Vec::from_iter((0..60).map(|n| format!("type-{n:02}")));

@@ -103,7 +103,8 @@ fn a_worker_that_leaves_is_an_event() {
     send(&mut app, END as f64 - 1.0, Event::Sample(Box::new(before)));
     send(&mut app, END as f64, Event::Sample(Box::new(after)));
     update(&mut app, Msg::Key(Key::Char('7')), end());
-    assert_shows(&app, (80, 24), &["worker web-1 left", "worker app on web-2 left"]);
+    assert_shows(&app, (80, 24), &["worker web-1 left", "a worker disconnected (app on web-2)"]);
+    assert!(app.world().log.newest().all(|line| line.tone != pgwake::tui::state::events::Tone::Warn));
 }
 
 #[test]

@@ -26,7 +26,10 @@ pub async fn compare(shift: &mut Shift, before: &[String]) {
     shift.screen.press("7");
     let are_events_right = |frame: &Frame| {
         let has_event = |name: &str, did: &str| {
-            frame.text.lines().any(|line| line.contains(&format!("worker {name} ")) && line.contains(did))
+            frame.text.lines().any(|line| {
+                line.contains(&format!("{name} on ")) && line.contains(did)
+                    || line.contains(&format!("worker {name} ")) && line.contains(did)
+            })
         };
         frame.has("╭ Events")
             && started.iter().all(|name| has_event(name, " started"))

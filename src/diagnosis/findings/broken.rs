@@ -6,6 +6,7 @@ use crate::diagnosis::harm::{Harm, Weight};
 finding! {
     name: "broken",
     title: "nearly all have failed for minutes",
+    when_over: "{subject} jobs no longer fail nearly every time",
     fires_when: "90 % of the last jobs of a type or of the queue failed: at least 20, spread over at least 5 minutes",
     gauge: Gauge::None,
     policy: Policy::Harm(Harm::Broken),

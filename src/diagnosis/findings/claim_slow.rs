@@ -6,6 +6,7 @@ use crate::text::{age, counted, millis};
 finding! {
     name: "claim-slow",
     title: "claims are slow",
+    when_over: "claims are no longer slow",
     fires_when: "1 in 100 claims takes more than 100 ms, or one has run for 20 s while jobs are late",
     gauge: Gauge::Compares(figures::CLAIM_P99),
     policy: Policy::Warning,

@@ -8,6 +8,7 @@ use crate::model::constants::WAITS_S;
 finding! {
     name: "connection-limit",
     title: "connection limit is reached",
+    when_over: "the connection limit is no longer reached",
     fires_when: "work has stalled, and the server, the database or a role that may work on the queue has \
         no connection left",
     gauge: Gauge::None,

@@ -11,6 +11,7 @@ use crate::text::{count, counted};
 finding! {
     name: "job-repeats",
     title: "a job keeps coming back",
+    when_over: "no job keeps coming back any more",
     fires_when: "a job has had 10 attempts, two of its runs ended without a result, or it was handed out \
         again while an earlier run may still go on, or a worker locks its row again and again. \
         A job that backs off while its type succeeds doesn't count",

@@ -11,6 +11,7 @@ use crate::text::age;
 finding! {
     name: "jobs-blocked",
     title: "jobs are blocked",
+    when_over: "jobs are no longer blocked",
     fires_when: "jobs wait for a lock, a key or a serial queue whose holder is dead or takes far too long, or they have \
         waited there for ten times `oldest_ready`",
     gauge: Gauge::None,

@@ -15,6 +15,7 @@ use crate::text::{age, counted};
 finding! {
     name: "leftovers",
     title: "jobs were left behind",
+    when_over: "no jobs are left behind any more",
     fires_when: "later work has overtaken up to ten late jobs, or any number after a week; or a lease is older than a week",
     gauge: Gauge::Explains(figures::OLDEST),
     policy: Policy::Warning,

@@ -14,6 +14,7 @@ use crate::text::{count, counted};
 finding! {
     name: "no-worker",
     title: "no worker alive",
+    when_over: "jobs no longer wait without a worker",
     fires_when: "jobs are due, no worker is alive or probably none is, and work has stopped. At once if the queue never had one",
     gauge: Gauge::YieldsTo(figures::UNATTENDED.name),
     policy: Policy::Cause,

@@ -9,6 +9,7 @@ use crate::text::age;
 finding! {
     name: "nothing-starts",
     title: "no job starts",
+    when_over: "jobs no longer wait without starting",
     fires_when: "jobs are due, none has started for unusually long, and pgwake sees no cause",
     gauge: Gauge::None,
     policy: Policy::Warning,

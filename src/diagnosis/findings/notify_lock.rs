@@ -7,6 +7,7 @@ use crate::text::{age, count};
 finding! {
     name: "notify-lock",
     title: "producers wait to commit",
+    when_over: "producers no longer wait to commit",
     fires_when: "producers wait for each other to commit",
     gauge: Gauge::None,
     policy: Policy::Warning,

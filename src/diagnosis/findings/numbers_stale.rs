@@ -6,6 +6,7 @@ use crate::text::{age, ago};
 finding! {
     name: "numbers-stale",
     title: "numbers are stale",
+    when_over: "numbers are fresh again",
     fires_when: "pgwake gets no new numbers from the database",
     gauge: Gauge::None,
     policy: Policy::Warning,

@@ -5,6 +5,7 @@ use super::{Facts, Judged, finding};
 finding! {
     name: "read-only",
     title: "the server accepts no writes",
+    when_over: "the server accepts writes again",
     fires_when: "the server accepts no writes",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,

@@ -7,6 +7,7 @@ finding! {
     name: "reconnect-slow",
     old_name: "recovery",
     title: "reconnecting is slow",
+    when_over: "reconnecting is no longer slow",
     fires_when: "after losing its LISTEN connection, a worker takes more than 60 s (p95) to reconnect and \
         look for jobs",
     gauge: Gauge::Compares(figures::RECOVERY),

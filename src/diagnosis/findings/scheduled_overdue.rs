@@ -10,6 +10,7 @@ use crate::text::{age, counted};
 finding! {
     name: "scheduled-overdue",
     title: "scheduled jobs are overdue",
+    when_over: "scheduled jobs are no longer overdue",
     fires_when: "scheduled jobs are past their time, because the process that makes them ready hasn't",
     gauge: Gauge::None,
     policy: Policy::Warning,

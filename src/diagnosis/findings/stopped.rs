@@ -10,6 +10,7 @@ use crate::text::{age, count};
 finding! {
     name: "stopped",
     title: "work has stopped",
+    when_over: "work no longer stands still",
     fires_when: "for 5 minutes, or `oldest_ready` if that's longer, jobs have been due, 20 have been stuck or 5 have been stuck again and again, and none has succeeded",
     gauge: Gauge::Harm(figures::OLDEST),
     policy: Policy::Harm(Harm::Stopped),

@@ -9,6 +9,7 @@ use crate::text::age;
 finding! {
     name: "table-locked",
     title: "table locked",
+    when_over: "the table is no longer locked",
     fires_when: "another session has locked the queue's table",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,

@@ -6,6 +6,7 @@ use crate::model::Trouble;
 finding! {
     name: "table-missing",
     title: "table missing",
+    when_over: "the table is back",
     fires_when: "the queue's table, or one of its columns, no longer exists",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,

@@ -9,6 +9,7 @@ use crate::text::age;
 finding! {
     name: "very-late",
     title: "jobs are very late",
+    when_over: "jobs are no longer very late",
     fires_when: "a job has waited ten times `oldest_ready`, and the backlog won't be gone within an hour; \
         or over ten scheduled jobs are that overdue",
     gauge: Gauge::Harm(figures::OLDEST),

@@ -13,6 +13,7 @@ use crate::text::counted;
 finding! {
     name: "worker-gone",
     title: "a dead worker holds jobs",
+    when_over: "no dead worker holds jobs any more",
     fires_when: "a worker that's dead or was restarted still holds leases",
     gauge: Gauge::None,
     policy: Policy::Warning,

@@ -6,6 +6,7 @@ use crate::model::BudgetState;
 finding! {
     name: "workers-throttled",
     title: "throttled by budget",
+    when_over: "no longer throttled by budget",
     fires_when: "jobs wait, because all workers have used up their budget and the database is under load",
     gauge: Gauge::None,
     policy: Policy::Warning,

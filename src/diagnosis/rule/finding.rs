@@ -20,6 +20,8 @@ pub struct Finding {
     pub name: &'static str,
     /// Short title, shown in the headline.
     pub title: &'static str,
+    /// The event for the end of its alert. `{subject}` stands for the type that it was about, if any.
+    pub(in crate::diagnosis) when_over: &'static str,
     /// The level of its alert.
     pub level: Level,
     pub(in crate::diagnosis) policy: Policy,
@@ -54,6 +56,7 @@ macro_rules! finding {
         name: $name:literal,
         $(old_name: $old_name:literal,)?
         title: $title:literal,
+        when_over: $when_over:literal,
         fires_when: $fires_when:literal,
         gauge: $gauge:expr,
         policy: $policy:expr,
@@ -66,6 +69,7 @@ macro_rules! finding {
                 name: $name,
                 old_name: [$(Some($old_name),)? None][0],
                 title: $title,
+                when_over: $when_over,
                 fires_when: $fires_when,
                 gauge: $gauge,
                 figure: $gauge.compared(),
@@ -207,6 +211,11 @@ impl PartialEq for Finding {
 impl Eq for Finding {}
 
 impl Finding {
+    /// Says that it no longer holds. `subject` may be empty.
+    pub(crate) fn describe_end(&self, subject: &str) -> String {
+        self.when_over.replace("{subject}", subject).trim_start().to_owned()
+    }
+
     pub fn judge(&self, facts: Facts<'_>) -> Judged {
         let judged = self.judge_as_queue(facts);
         match &facts.sample.ways.doubt {

@@ -39,16 +39,20 @@ pub(super) fn on_worker(world: &mut World, event: WorkerEvent) {
 pub(super) fn on_silence(app: &mut App, now: Now) -> Vec<Intent> {
     let mut intents = Vec::new();
     for missed in app.world.pass_time(now.mono) {
-        intents.extend(log_alerts(&mut app.world, &missed.queue, &[missed.change], now));
+        intents.extend(log_alerts(app, &missed.queue, &[missed.change], now));
     }
     intents
 }
 
-fn log_alerts(world: &mut World, queue: &str, changes: &[Change], now: Now) -> Option<Intent> {
+fn log_alerts(app: &mut App, queue: &str, changes: &[Change], now: Now) -> Option<Intent> {
+    changes.first()?;
+    let assessment = app.world.queue(queue).and_then(|queue| queue.assessment(&app.setup, now.mono));
+    let problems = assessment.as_ref().map_or(&[][..], |assessment| &assessment.problems);
+    let world = &mut app.world;
     let is_first = world.queues.first().is_some_and(|first| first.name == queue);
     let changes = || changes.iter().filter(|c| is_first || !is_server_wide(c.alert));
     for change in changes() {
-        world.log.push_alert(now, queue, change);
+        world.log.push_alert(now, queue, change, problems);
     }
     changes().any(|c| c.fired).then_some(Intent::Alarm)
 }
@@ -71,7 +75,7 @@ pub(super) fn on_sample(app: &mut App, sample: &Arc<Sample>, now: Now) -> Option
         let look = Look { sample, backlog: backlog.as_deref(), roster: &roster, assessment: &assessment };
         queue.row_history.note(look, now.mono);
     }
-    let alarm = log_alerts(&mut app.world, &sample.queue, &changes, now);
+    let alarm = log_alerts(app, &sample.queue, &changes, now);
     log_changes(app, before.as_deref(), sample, now);
     log_expired(&mut app.world, before.as_deref(), sample, now);
     log_dropped(&mut app.world, sample, now);

@@ -1,11 +1,11 @@
 //! The event log: texts for everything that happens.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 
-use crate::diagnosis::{Change, Level, is_server_wide};
+use crate::diagnosis::{Change, Level, Problem, is_server_wide};
 use crate::export::{event_text, found_text};
 use crate::model::{ActionEvent, BudgetState, Event, Link, Listen, Now, ScanReason, WorkerEvent};
 use crate::text::count;
@@ -62,6 +62,8 @@ pub struct Log {
     has_heard_wake_up: bool,
     lines: VecDeque<Line>,
     next: u64,
+    /// By queue and alert, the type that a firing alert is about.
+    subjects: HashMap<(String, &'static str), String>,
     /// When an action of this dashboard last made progress (monotonic).
     pub(super) last_acted: Option<Duration>,
     /// The operation on jobs that was confirmed and has no result yet.
@@ -87,15 +89,32 @@ impl Log {
         self.add(now, tone, text.into(), None);
     }
 
-    pub(in crate::tui::state) fn push_alert(&mut self, now: Now, queue: &str, change: &Change) {
+    /// Logs an alert in the words of its row among `problems`.
+    pub(in crate::tui::state) fn push_alert(
+        &mut self,
+        now: Now,
+        queue: &str,
+        change: &Change,
+        problems: &[Problem],
+    ) {
         let Change { alert, fired, figure, title, .. } = change;
-        let (tone, text) = match fired {
-            true => {
-                let tone = if alert.level == Level::Critical { Tone::Bad } else { Tone::Warn };
-                (tone, format!("{queue}: alert {}: {title}, {figure}", alert.name))
+        let key = (queue.to_owned(), alert.name);
+        let (tone, text) = if *fired {
+            let rows = Vec::from_iter(
+                problems.iter().flat_map(Problem::with_consequences).filter(|row| row.finding == *alert),
+            );
+            if let [only] = rows[..] {
+                self.subjects.insert(key, only.summary.subject.clone());
             }
-            false => (Tone::Good, format!("{queue}: alert {} is resolved", alert.name)),
+            let text = match rows.first() {
+                Some(row) => format!("{}: {}", row.summary.title, row.sentence()),
+                None => format!("{title}: {figure}"),
+            };
+            (if alert.level == Level::Critical { Tone::Bad } else { Tone::Warn }, text)
+        } else {
+            (Tone::Good, alert.describe_end(&self.subjects.remove(&key).unwrap_or_default()))
         };
+        let text = format!("{queue}: {text}");
         self.add(now, tone, text, None);
         if let Some(line) = self.lines.back_mut() {
             line.alert = Some(alert.name);
