@@ -1,6 +1,5 @@
 //! The status line at the top of every screen.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use chrono::TimeDelta;
@@ -171,27 +170,10 @@ fn version_and_role(ui: Ui<'_>, server: &Server) -> Vec<Piece> {
 
 /// The problems for which alerts fire, with the key that lists the alerts.
 fn alerts(ui: Ui<'_>) -> Option<Vec<Piece>> {
-    let queues = &ui.app.world().queues;
-    // The same cause in several queues is one problem, and so is a cause with its consequences.
-    let mut causes = BTreeSet::new();
-    let mut worst = None;
-    for queue in queues {
-        let firing = queue.alerts.firing();
-        if firing.is_empty() {
-            continue;
-        }
-        let rows = ui.app.problems_of(queue, ui.now);
-        for alert in firing {
-            let row = rows.iter().find(|row| row.with_consequences().any(|it| it.finding == alert));
-            // An alert without a row of its own is about to end, and belongs to the worst problem.
-            causes.insert(row.or(rows.first()).map_or(alert.name, |row| row.finding.name));
-            worst = worst.max(Some(alert.level));
-        }
-    }
-    let level = worst?;
+    let (problems, level) = ui.app.count_alarms(ui.now)?;
     let key = ui.app.keys().key_text(Action::Alerts);
     let key = if key.is_empty() { key } else { format!(" {key}") };
-    let text = format!("{} {}", level_symbol(level), counted(causes.len() as u64, "problem"));
+    let text = format!("{} {}", level_symbol(level), counted(problems as u64, "problem"));
     Some(vec![ui.piece(text, Role::for_level(level)), ui.piece(key, Role::Key)])
 }
 

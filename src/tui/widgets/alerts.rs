@@ -13,6 +13,8 @@ use crate::tui::{Role, Ui};
 
 /// Rows for the evidence of the selected alert. They are always there, so that the frame doesn't jump.
 const EVIDENCE_ROWS: usize = 3;
+/// The place of an alert's mark among the pieces of its line.
+const MARK: usize = 1;
 
 /// Lists the alerts with their state and figure. `at` is the index of the selected alert.
 pub(super) fn list(ui: Ui<'_>, at: usize, cells: usize, room: usize) -> Rows {
@@ -36,7 +38,13 @@ pub(super) fn list(ui: Ui<'_>, at: usize, cells: usize, room: usize) -> Rows {
     let top = order.iter().position(|row| *row == at).map_or(0, |row| (row + 1).saturating_sub(room));
     let (alerts, facts): (Vec<_>, _) = (queue.alerts.all().collect(), ui.app.finding_facts(ui.now));
     rows.extend(order.into_iter().skip(top).take(room).map(|i| match alerts.get(i) {
-        Some((alert, state)) => line(ui, alert, *state, facts.zip(list.judged.get(i)), i == at, cells),
+        Some((alert, state)) => {
+            let mut row = line(ui, alert, *state, facts.zip(list.judged.get(i)), i == at, cells);
+            if list.consequences.contains(&i) {
+                row[MARK] = ui.piece("└ ", Role::Dim);
+            }
+            row
+        }
         None => fold_line(ui, &list, at == FOLD),
     }));
     rows.extend(below);
@@ -60,9 +68,15 @@ fn evidence(ui: Ui<'_>, judged: Option<&Judged>, cells: usize) -> Rows {
 /// The status line counts the alerts of all queues, so this row says where the others are.
 fn other_queues(ui: Ui<'_>, shown: &str, cells: usize) -> Option<Vec<Piece>> {
     let others = ui.app.world().queues.iter().filter(|queue| queue.name != shown);
-    let fires = |queue: &&QueueState| queue.alerts.firing().into_iter().any(|alert| !is_server_wide(alert));
+    let fires = |queue: &&QueueState| {
+        ui.app.alarms_of(queue, ui.now).iter().any(|alarm| !is_server_wide(alarm.cause))
+    };
     let names: Vec<&str> = others.filter(fires).map(|queue| queue.name.as_str()).collect();
-    let text = format!("Other queues have alerts, too: {}", names.join(", "));
+    let own = ui.app.queue().map_or(0, |queue| ui.app.alarms_of(queue, ui.now).len());
+    let text = match ui.app.count_alarms(ui.now).map_or(0, |(all, _)| all - own) {
+        0 => format!("Other queues have these problems, too: {}", names.join(", ")),
+        more => format!("Other queues have {}: {}", counted(more as u64, "more problem"), names.join(", ")),
+    };
     (!names.is_empty()).then(|| vec![ui.piece(fit(&text, cells), Role::Warn)])
 }
 

@@ -12,8 +12,10 @@ pub(crate) const FOLD: usize = usize::MAX;
 /// Indexes of [`FINDINGS`], in the order of the screen.
 #[derive(Default)]
 pub(crate) struct AlertList {
-    /// Firing and pending alerts. The one in the headline is first.
+    /// The alerts of each problem, with those of the headline first. Then the pending ones.
     pub problems: Vec<usize>,
+    /// Those of them that belong to the problem above them.
+    pub consequences: Vec<usize>,
     /// Those that can't be checked, then those that are fine, then those that don't apply.
     pub others: Vec<usize>,
     /// The verdict of each finding. Empty before the first sample.
@@ -31,16 +33,24 @@ impl AlertList {
         let phases: Vec<Phase> = queue.alerts.all().map(|(_, state)| state.phase).collect();
         let (mut problems, mut others): (Vec<usize>, Vec<usize>) = (0..FINDINGS.len())
             .partition(|at| phases[*at] != Phase::Ok || verdict(*at) == Some(&Verdict::Bad));
-        let headline = find(app.diagnosis(now).name).map(|(at, _)| at);
-        problems.sort_by_key(|at| {
-            (Some(*at) != headline, !phases[*at].is_firing(), std::cmp::Reverse(FINDINGS[*at].level))
-        });
+        let headline = app.diagnosis(now).name;
+        let mut alarms = app.alarms_of(queue, now);
+        alarms.sort_by_key(|alarm| (alarm.cause.name != headline, std::cmp::Reverse(alarm.level)));
+        problems.sort_by_key(|at| (FINDINGS[*at].name != headline, std::cmp::Reverse(FINDINGS[*at].level)));
+        let (mut marked, mut consequences) = (Vec::new(), Vec::new());
+        for alarm in alarms {
+            let places = Vec::from_iter(alarm.alerts.iter().filter_map(|alert| Some(find(alert.name)?.0)));
+            consequences.extend(places.iter().skip(1));
+            marked.extend(places);
+        }
+        problems.retain(|at| !marked.contains(at));
+        problems.splice(..0, marked);
         others.sort_by_key(|at| match verdict(*at) {
             None | Some(Verdict::Unknown(_) | Verdict::Skipped(_)) => 0,
             Some(Verdict::NotApplicable(_)) => 2,
             Some(_) => 1,
         });
-        Self { problems, others, judged }
+        Self { problems, consequences, others, judged }
     }
 
     /// The rows while the cursor is at `at`. The others are unfolded while it's on one of them.

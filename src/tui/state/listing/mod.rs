@@ -1,5 +1,6 @@
 //! The lists on the screens: their rows, order, filter and cursor.
 
+mod alarms;
 pub(super) mod alert_list;
 pub(super) mod board;
 mod column_names;
