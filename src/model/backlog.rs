@@ -434,6 +434,11 @@ impl JobFacts {
         own.or_else(|| self.log.value()?.attempts.first()?.error.as_deref())
     }
 
+    /// The error of one of its attempts, unless the job's own error says the same.
+    pub(crate) fn other_error_of<'a>(&self, attempt: Option<&'a str>) -> Option<&'a str> {
+        attempt.filter(|error| self.error.as_ref().is_none_or(|own| !own.contains(error)))
+    }
+
     /// Time from when the job was due until it started. `None` if it has been rescheduled since.
     pub fn waited(&self) -> Option<TimeDelta> {
         let (started, run_at) = (self.started?, self.run_at?);

@@ -185,6 +185,27 @@ fn an_operation_on_many_jobs_goes_on_behind_the_screen_and_can_be_stopped() {
 }
 
 #[test]
+fn a_failed_job_shows_its_error_once() {
+    let mut app = on_job("4400");
+    keys(&mut app, "\n");
+    let mut detail = detail_of("4400", END);
+    let error = "the card was declined";
+    detail.found = detail.found.map(|found| {
+        let mut job = found.clone().unwrap();
+        job.error = Some(format!("{error}\n  at charge (pay.rs:7)"));
+        let attempt = PastAttempt { error: Some(error.to_owned()), ..PastAttempt::default() };
+        job.log = Reading::exact(
+            AttemptLog { attempts: vec![attempt; 2], ..AttemptLog::default() },
+            server_time(END),
+        );
+        Some(job)
+    });
+    send(&mut app, END as f64, Event::Job(Box::new(detail)));
+    let shown = super::view::text(&app, (120, 36));
+    assert!(shown.contains("pay.rs:7") && shown.matches(error).count() == 1, "{shown}");
+}
+
+#[test]
 fn a_wrong_confirmation_says_that_nothing_was_done() {
     let mut app = busy();
     ask(&mut app, "2x", Some(("the number of jobs", "230")), 230);

@@ -235,7 +235,8 @@ async fn show(connect: &Connect, wanted: &str, with_payload: bool, json: bool) -
 fn as_text(detail: &JobDetail, job: &JobFacts, why: &Why, fix: &Fix) -> String {
     let state = job.row.state.map_or(job.status.as_str(), |state| state.word());
     let (queue, name) = (&detail.queue, job_name(&job.row.id, &job.row.job_type));
-    let mut text = format!("{queue}: {name}, {state}\n  {}\n", why.text);
+    let said = why.beside_error(job);
+    let mut text = format!("{queue}: {name}, {state}\n  {}\n", said.reason);
     if let Some(command) = &fix.command {
         text += &format!("  try: {command}\n");
         if let Some(warning) = &fix.warning {
@@ -246,7 +247,7 @@ fn as_text(detail: &JobDetail, job: &JobFacts, why: &Why, fix: &Fix) -> String {
     for (name, value) in history(job, detail, clock) {
         text += &format!("  {name:<9} {value}\n");
     }
-    if let Some(error) = job.error.as_ref().filter(|error| !why.text.ends_with(*error)) {
+    if let Some(error) = said.error {
         text += &format!("  error\n    {}\n", error.replace('\n', "\n    "));
     }
     text + &match (&job.payload.text, job.payload.stored) {

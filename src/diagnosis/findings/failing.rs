@@ -2,6 +2,7 @@
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
 use crate::diagnosis::harm::{Harm, Weight};
+use crate::diagnosis::rule::culprit::fits_pattern;
 use crate::diagnosis::rule::failed_jobs;
 use crate::diagnosis::rule::finding::StartOf;
 use crate::diagnosis::rule::remedy::Remedy;
@@ -62,16 +63,21 @@ fn are_late_jobs_failing(facts: Facts<'_>) -> bool {
     late.peek().is_some() && late.all(|of| facts.keeps_failing_in_line(of))
 }
 
-pub(super) fn blame(facts: Facts<'_>, of: &Failures<'_>) -> Judged {
-    let error = facts.usual_error(of.job_type);
+fn describe(facts: Facts<'_>, of: &Failures<'_>, error: Option<&String>) -> String {
     let mut detail = of.evidence.clone();
-    if let Some(error) = &error {
+    if let Some(error) = error {
         detail += &format!(": {error}");
     }
     let retrying = failed_jobs::retrying(facts, of.job_type);
     if retrying.jobs > 0 {
         detail += &format!(" · {} to be retried", retrying.quality.count(retrying.jobs));
     }
+    detail
+}
+
+pub(super) fn blame(facts: Facts<'_>, of: &Failures<'_>) -> Judged {
+    let error = facts.usual_error(of.job_type);
+    let detail = describe(facts, of, error.as_ref());
     Judged::bad(of.job_type.filter(|name| !name.is_empty()).unwrap_or("all types"))
         .blaming(of.job_type.or(facts.most_failing_type()).map(|name| Culprit::Type(name.to_owned())))
         .blaming([Culprit::Failures { job_type: of.job_type.map(str::to_owned), error }])
@@ -117,9 +123,16 @@ pub(super) fn began(clues: Clues<'_>) -> Option<Since> {
     clues.failing_since(job_type.as_deref())
 }
 
-/// The finding for one type.
-pub(in crate::diagnosis) fn of_type(facts: Facts<'_>, job_type: &str) -> Option<String> {
+/// The finding for one type. `shown` is an error that the reader has already.
+pub(in crate::diagnosis) fn of_type(
+    facts: Facts<'_>,
+    job_type: &str,
+    shown: Option<&str>,
+) -> Option<String> {
     let of_queue = facts.failures().into_iter().filter(|of| of.job_type.is_none());
     let mut found = facts.failures_of(Some(job_type)).into_iter().chain(of_queue);
-    Some(blame(facts, &found.find(|of| of.weight >= Weight::Suspicious)?).detail)
+    let of = found.find(|of| of.weight >= Weight::Suspicious)?;
+    let is_shown =
+        |usual: &String| shown.is_some_and(|shown| shown.contains(usual) || fits_pattern(shown, usual));
+    Some(describe(facts, &of, facts.usual_error(of.job_type).filter(|usual| !is_shown(usual)).as_ref()))
 }

@@ -30,11 +30,29 @@ pub struct Why {
     pub action: Option<JobAction>,
 }
 
+pub(crate) struct ReasonAndError<'a> {
+    pub reason: String,
+    /// `None` if the reason has all of it.
+    pub error: Option<&'a str>,
+}
+
 fn because(cause: &'static str, text: impl Into<String>) -> Why {
     Why { cause, text: text.into(), action: None }
 }
 
 impl Why {
+    /// Divides the text and the job's error, so that a page has that error once.
+    pub(crate) fn beside_error<'a>(&self, job: &'a JobFacts) -> ReasonAndError<'a> {
+        let error = job.error.as_deref().filter(|error| !self.text.contains(&format!(": {error}")));
+        // The line that matters may stand deep in a traceback, so the reason keeps such a one.
+        let reason =
+            match job.last_error().filter(|line| error.is_some_and(|error| error.starts_with(line))) {
+                Some(first_line) => self.text.replacen(&format!(": {first_line}"), "", 1),
+                None => self.text.clone(),
+            };
+        ReasonAndError { reason, error }
+    }
+
     fn helps(self, action: JobAction) -> Self {
         Self { action: Some(action), ..self }
     }
@@ -68,7 +86,9 @@ fn find_reason(job: &JobFacts, facts: Facts<'_>, verdicts: &Verdicts) -> Why {
         job.row.state == Some(JobState::Failed) || is_open && job.row.attempts.is_some_and(|n| n > 0);
     if let Some(text) = repeats(job, facts).filter(|_| is_open) {
         why.text += &format!(" · it {text}");
-    } else if let Some(text) = failing::of_type(facts, &job.row.job_type).filter(|_| has_failed) {
+    } else if let Some(text) =
+        failing::of_type(facts, &job.row.job_type, job.last_error()).filter(|_| has_failed)
+    {
         why.text += &format!(" · {text}");
     }
     for text in &job.unseen {
@@ -424,7 +444,7 @@ fn past_attempts(job: &JobFacts, when: impl Fn(DateTime<Utc>) -> String) -> Vec<
         let outcome = past.outcome.as_ref().map(|outcome| format!(" {outcome}"));
         let at = past.at.map(|at| format!(", {}", when(at)));
         let worker = past.worker.as_ref().map(|worker| format!(", on {worker}"));
-        let error = past.error.as_ref().map(|error| format!(": {error}"));
+        let error = job.other_error_of(past.error.as_deref()).map(|error| format!(": {error}"));
         [Some(number), outcome, at, worker, error].into_iter().flatten().collect()
     });
     let older = log.more.then(|| format!("only the last {} are shown", log.attempts.len()));

@@ -236,8 +236,9 @@ pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
     }
     let past = facts.and_then(|facts| facts.log.value()).into_iter().flat_map(|log| &log.attempts);
     page.list("Attempts, newest first", past, 10, |attempt| {
-        let parts = [&attempt.worker, &attempt.outcome, &attempt.error].into_iter().flatten();
-        let text = parts.map(String::as_str).collect::<Vec<_>>().join(" · ");
+        let error = facts.and_then(|facts| facts.other_error_of(attempt.error.as_deref()));
+        let parts = [attempt.worker.as_deref(), attempt.outcome.as_deref(), error];
+        let text = Vec::from_iter(parts.into_iter().flatten()).join(" · ");
         vec![ui.piece(format!("{:8} ", clock(attempt.at)), Role::Dim), ui.piece(text, Role::Text)]
     });
     workers::add_worker(page, job.holder.as_deref().filter(|_| is_running));

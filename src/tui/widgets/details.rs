@@ -2,7 +2,7 @@
 
 use super::rows::{Rows, field, field_text, key_hints, push_field, push_wrapped, scroll};
 use crate::config::keys::Action;
-use crate::diagnosis::views::why_job_waits::{explain, history};
+use crate::diagnosis::views::why_job_waits::{ReasonAndError, explain, history};
 use crate::model::{Hindrance, JobAction, JobDetail, JobFacts, JobState};
 use crate::text::bytes_count;
 use crate::tui::hints::is_refused;
@@ -38,13 +38,13 @@ pub(super) fn job(ui: Ui<'_>, view: &JobView, cells: usize, room: usize) -> Rows
 fn push_job(ui: Ui<'_>, rows: &mut Rows, view: &JobView, detail: &JobDetail, f: &JobFacts, cells: usize) {
     // Job details are always live, so use live data from the job's own queue, even if the screen is frozen.
     let queue = ui.app.live().queue(&view.queue);
-    let mut why = String::new();
+    let mut said = ReasonAndError { reason: String::new(), error: f.error.as_deref() };
     if let Some(queue) = queue
         && let Some(facts) = queue.facts(ui.app.setup(), ui.now.mono)
     {
-        why = explain(f, facts, &queue.assess(facts, ui.now.mono).verdicts).text;
+        said = explain(f, facts, &queue.assess(facts, ui.now.mono).verdicts).beside_error(f);
     }
-    push_wrapped(ui, rows, &why, Role::Title, cells);
+    push_wrapped(ui, rows, &said.reason, Role::Title, cells);
     rows.push(Vec::new());
     let expired = f.expires.is_some_and(|e| e <= detail.taken_at) && f.row.state == Some(JobState::Running);
     let is_same = f.row.state.is_some_and(|state| state.word().eq_ignore_ascii_case(&f.status));
@@ -55,7 +55,7 @@ fn push_job(ui: Ui<'_>, rows: &mut Rows, view: &JobView, detail: &JobDetail, f: 
     for (name, value) in history(f, detail, |at| ui.clock(at)) {
         push_field(ui, rows, name, &value, Role::Text, cells);
     }
-    if let Some(error) = f.error.as_ref().filter(|error| !why.ends_with(*error)) {
+    if let Some(error) = said.error {
         let name = if f.row.state == Some(JobState::Failed) { "error" } else { "last error" };
         push_field(ui, rows, name, error, Role::Warn, cells);
     }
