@@ -49,9 +49,15 @@ pub(super) fn suggest_command(mut failure: Failure, has_word: bool) -> Failure {
     let is_no_database = failure.is_wrong_place && failure.no_queue_in.is_none() && !failure.wants_password;
     if is_no_database || failure.code == 2 {
         let meant = meant_command(&Vec::<OsString>::from_iter(std::env::args_os()));
-        failure
-            .notes
-            .extend(meant.or((has_word && failure.is_no_such_database).then(|| MAIN_COMMANDS.to_owned())));
+        match meant {
+            // The word was a command, so the server's answer matters less.
+            Some(meant) if failure.is_no_such_database => {
+                failure.notes.insert(0, std::mem::replace(&mut failure.line, meant))
+            }
+            Some(meant) => failure.notes.push(meant),
+            None if has_word && failure.is_no_such_database => failure.notes.push(MAIN_COMMANDS.to_owned()),
+            None => {}
+        }
     }
     failure
 }

@@ -70,9 +70,9 @@ fn recurring_text(watch: &Watch, sample: &Sample) -> String {
             _ = writeln!(out, "  can't see the schedules: {why}; pgwake doctor says what's missing")
         }
         None => match (&sample.ways.lack_of_schedules, rows.len()) {
-            (Some(lack), 1) => _ = writeln!(out, "  no type comes like clockwork\n  {lack}"),
+            (Some(lack), 1) => _ = writeln!(out, "  no recurring jobs were found\n  {lack}"),
             (Some(lack), _) => _ = writeln!(out, "  {lack}"),
-            (None, 1) => out += "  no schedule was found, and no type comes like clockwork\n",
+            (None, 1) => out += "  no recurring jobs\n",
             (None, _) => {}
         },
     }

@@ -170,7 +170,7 @@ async fn a_table_without_any_marker_raises_no_alert_until_it_is_confirmed() {
     let queue = own.queue(&[]);
     assert_eq!(queue["ready"]["value"], 3);
     assert_eq!(queue["diagnosis"]["level"], "unknown", "it may be a log that change data capture reads");
-    assert!(queue["diagnosis"].to_string().contains("no alert until e confirms it"), "{queue}");
+    assert!(queue["diagnosis"].to_string().contains("press e to confirm this"), "{queue}");
 
     let alerts = |options: &[&str]| {
         !matches!(own.queue(options)["diagnosis"]["level"].as_str(), Some("ok" | "unknown"))

@@ -204,7 +204,10 @@ fn withheld(facts: Facts<'_>) -> Option<Diagnosis> {
         let judged = finding.judge_as_queue(facts);
         if judged.verdict == Verdict::Bad {
             let title = finding.title_for(&judged);
-            let detail = format!("{title} · no alert until e confirms it: {why} · {}", facts.waiting());
+            let detail = format!(
+                "{title} · press e to confirm this, and to get alerts: {why} · {}",
+                facts.waiting()
+            );
             return Some(answer("unknown", Reason::LacksEvidence, "maybe a queue", detail));
         }
     }

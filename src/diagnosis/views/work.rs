@@ -30,7 +30,7 @@ fn describe(name: &str, work: &WorkState) -> String {
             let source = work.owed_because.unwrap_or(Owed::DueJob).describe();
             parts.push(format!("{source} for {}, limit {}", age(seconds), age(work.wait_limit_s)));
         }
-        Some(_) => parts.push("no job is due, or only paused ones and leftovers".to_owned()),
+        Some(_) => parts.push("no job is waiting for a worker".to_owned()),
         None => {}
     }
     match (&work.job_type, work.last_success_s) {

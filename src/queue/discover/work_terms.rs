@@ -66,8 +66,10 @@ fn taken_jobs(table: LayoutSql<'_>, is_like_own: bool) -> String {
     if let Some(limit) = layout.attempt_limit.filter(|_| table.at_stated_limit().is_some()) {
         text += &format!(", until {}", counted(limit.into(), "attempt"));
     }
-    if layout.conditions != Default::default() {
-        text += ", but none that [conditions] names";
+    let others = [&layout.conditions.done, &layout.conditions.failed, &layout.conditions.unclear];
+    let others = Vec::from_iter(others.into_iter().flatten().map(|sql| table.shape.readable(sql)));
+    if !others.is_empty() {
+        text += &format!(", but not where {}", others.join(" or "));
     }
     text
 }

@@ -137,9 +137,12 @@ impl Writer<'_> {
         }
         self.in_payload(&Sought::anywhere(&value));
         if singular(word) != word {
-            return format!("{word} is a whole value, or {} is in the type or error", singular(word));
+            return format!(
+                "jobs with {word} in their payload, or {} in their type or error",
+                singular(word)
+            );
         }
-        format!("{word} is the id, a whole value, or in the type or error")
+        format!("jobs with {word} as their id, or in their payload, type or error")
     }
 
     fn label(&mut self, word: &str) -> String {
@@ -152,7 +155,7 @@ impl Writer<'_> {
             return format!("{word} only names the next word");
         }
         self.in_payload(&Sought::start_of_name(word));
-        format!("{word} is a field, a value, or in the type or error")
+        format!("jobs with {word} as a field, or in their payload, type or error")
     }
 
     /// A name that means the same in every table: the facts that it goes by, and how it's compared.

@@ -5,9 +5,22 @@
 use super::layout::{Layout, Role};
 use super::shape::{Column, Kind, Shape};
 use super::stored_form::{ISO_TIME, Stored, TextForm};
-use crate::text::clean;
+use crate::text::{clean, sql_name};
 
 impl Shape {
+    /// A condition as a person would write it: with the bare names of its columns.
+    pub(in crate::queue) fn readable(&self, sql: &str) -> String {
+        let mut text = sql.to_owned();
+        for column in &self.columns {
+            let name = sql_name(&column.name);
+            if column.is_time_as_text() {
+                text = text.replace(&column.sql(), &name);
+            }
+            text = text.replace(&column.stored_sql(), &name);
+        }
+        text
+    }
+
     pub(in crate::queue) fn read_as(&mut self, layout: &Layout) {
         for column in &mut self.columns {
             let form = layout.forms.get(&column.name).and_then(|text| TextForm::parse(text));

@@ -4,7 +4,9 @@ use super::page::Page;
 use super::{events, workers};
 use crate::diagnosis::views::remembered::{UNKNOWN, ended_jobs, time_ago};
 use crate::diagnosis::{Culprit, Schedule, Timing};
-use crate::model::{Backlog, Cause, EndedJobs, Holder, JobRow, JobState, Percentiles, Quality};
+use crate::model::{
+    Backlog, Cause, EndedJobs, Holder, JobRow, JobState, Percentiles, Quality, Reach, TypeRecord,
+};
 use crate::text::{age, ago, count, counted, fit_apart, millis, pad_left};
 
 use crate::tui::screens::job_list::state_cell;
@@ -37,21 +39,18 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
     }
     if let Some(record) = &line.record {
         let now = ui.app.server_now(ui.now);
-        page.fields([
-            (
-                "last failed",
-                record
-                    .last_death
-                    .map(|at| format!("{}, for good", time_ago(Some(at), now)))
-                    .unwrap_or_default(),
-            ),
-            ("last hour", describe_ends(record.last_hour)),
-            ("last day", describe_ends(record.last_day)),
-            (
-                "usual run",
-                record.usual_run_s.map(|seconds| millis(Some(seconds * 1e3))).unwrap_or_default(),
-            ),
-        ]);
+        page.fields([(
+            "last failed",
+            record
+                .last_death
+                .map(|at| format!("{}, for good", time_ago(Some(at), now)))
+                .unwrap_or_default(),
+        )]);
+        add_ends(page, record);
+        page.fields([(
+            "usual run",
+            record.usual_run_s.map(|seconds| millis(Some(seconds * 1e3))).unwrap_or_default(),
+        )]);
     }
     let attempts = ui.app.sample().and_then(|s| s.activity.attempts.current());
     if let Some((all, of)) = attempts.and_then(|all| Some((all, all.of_type(name)?))) {
@@ -243,6 +242,24 @@ pub(super) fn job(page: &mut Page<'_>, job: &JobRow) -> String {
     });
     workers::add_worker(page, job.holder.as_deref().filter(|_| is_running));
     "Job".to_owned()
+}
+
+fn add_ends(page: &mut Page<'_>, record: &TypeRecord) {
+    let (hour, day) = (record.last_hour, record.last_day);
+    if hour != day || !hour.is_bound {
+        return page.fields([("last hour", describe_ends(hour)), ("last day", describe_ends(day))]);
+    }
+    // What's known is less than an hour.
+    let ends = describe_ends(EndedJobs { is_bound: false, ..hour });
+    let app = page.ui.app;
+    let text = match app.sample().and_then(|sample| sample.activity.past.value()).map(|past| past.reach) {
+        _ if ends.is_empty() => return,
+        Some(Reach::Since(at)) => {
+            format!("{ends} since {}", app.short_clock(at, app.server_now(page.ui.now)))
+        }
+        _ => format!("{ends}, and older jobs may be gone"),
+    };
+    page.fields([("ended", text)]);
 }
 
 /// `120 done, 3 failed for good`. A figure that's unknown is left out.

@@ -19,6 +19,8 @@ use crate::tui::{Role, Ui};
 
 /// The rates are those of a minute, so a few seconds hardly change them.
 const RATES_ARE_STALE_S: f64 = 30.0;
+/// In a smaller table, dead rows slow nothing down.
+const LARGE_TABLE_BYTES: u64 = 10_000_000;
 
 pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let is_current = ui.app.list() == List::Types;
@@ -38,6 +40,7 @@ pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     );
     if below.height > 0
         && let Some(facts) = ui.app.backlog().and_then(|b| b.table.value())
+        && facts.table_bytes >= LARGE_TABLE_BYTES
     {
         paint::draw_line(buf, below.x, below.y, below.width, &table_size(ui, facts));
     }

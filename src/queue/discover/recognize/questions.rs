@@ -302,12 +302,7 @@ impl Draft {
 
     /// A condition without the quotes and prefixes that a person wouldn't write.
     pub(super) fn readable(&self, sql: &str) -> String {
-        let plain = |text: String, column: &Column| {
-            let name = sql_name(&column.name);
-            let text = if column.is_time_as_text() { text.replace(&column.sql(), &name) } else { text };
-            text.replace(&column.stored_sql(), &name)
-        };
-        let text = self.shape.columns.iter().fold(sql.to_owned(), plain);
+        let text = self.shape.readable(sql);
         if text == "true" { "every row".to_owned() } else { text }
     }
 
