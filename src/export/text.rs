@@ -8,9 +8,9 @@ use chrono::{DateTime, Utc};
 use super::log::reconnect_text;
 use super::types::table;
 use crate::diagnosis::Diagnosis;
-use crate::diagnosis::figures::{Row, Source, TABLE};
+use crate::diagnosis::figures::{CLAIM_SUCCESS, RECOVERY, Row, Source, TABLE};
 use crate::diagnosis::{ShownFacts, Since, Verdict, Verdicts, Watch, is_server_wide};
-use crate::model::{Lease, Reading, RowLocks, Sample, Server, WorkerRow};
+use crate::model::{Lease, Reading, RowLocks, Sample, Server, Trouble, WorkerRow};
 use crate::text::{age, ago, count, counted, fit, percent, rate};
 
 pub(super) const DATE_AND_TIME: &str = "%Y-%m-%d %H:%M:%S UTC";
@@ -69,15 +69,24 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> String {
         }
         let since = found.since.map(|since| format!(", {}", since_text(since, s.taken_at)));
         let _ = writeln!(out, "  at {}{}", s.taken_at.format(DATE_AND_TIME), since.unwrap_or_default());
-        let figures = TABLE.iter().filter(|row| row.source.applies(s));
-        let figures: Vec<(&str, String)> =
-            figures.filter_map(|row| Some((row.label?, value_text(row, s, tracker)))).collect();
+        let mut figures: Vec<(&str, String)> = Vec::new();
+        let mut lacking = Lacking::default();
+        for row in TABLE.iter().filter(|row| row.source.applies(s)) {
+            let Some(label) = row.label else { continue };
+            match why_unavailable(row, s, tracker) {
+                Some(why) => lacking.add(label, why),
+                None => figures.push((label, value_text(row, s, tracker))),
+            }
+        }
         for line in figures.chunks(2) {
             let Some(((label, value), others)) = line.split_last() else { continue };
             for (label, value) in others {
                 let _ = write!(out, "  {} {}", fit(label, 13), fit(value, 22));
             }
             let _ = writeln!(out, "  {} {value}", fit(label, 13));
+        }
+        if let Some(line) = lacking.line() {
+            let _ = writeln!(out, "  {line}");
         }
         list_clients(&mut out, s);
         if let Some(gap) = s.activity.attempts.current().and_then(|attempts| attempts.gap.as_ref()) {
@@ -94,6 +103,59 @@ pub fn status(server: &Server, samples: &[Sample], tracker: &Watch) -> String {
         out += &super::types::remarks(&tracker.assessment(s).schedules, s);
     }
     out
+}
+
+/// The figures that a queue can't have, by their reason.
+#[derive(Default)]
+struct Lacking(Vec<SameReason>);
+
+struct SameReason {
+    labels: Vec<&'static str>,
+    why: String,
+}
+
+impl Lacking {
+    fn add(&mut self, label: &'static str, why: String) {
+        match self.0.iter_mut().find(|group| group.why == why) {
+            Some(group) => group.labels.push(label),
+            None => self.0.push(SameReason { labels: vec![label], why }),
+        }
+    }
+
+    fn line(&self) -> Option<String> {
+        let groups = Vec::from_iter(
+            self.0.iter().map(|group| format!("{} ({})", group.labels.join(", "), group.why)),
+        );
+        (!groups.is_empty()).then(|| format!("not available: {}", groups.join("; ")))
+    }
+}
+
+/// Why the queue can't have this figure. One whose read has failed keeps its place.
+fn why_unavailable(row: &Row, s: &Sample, tracker: &Watch) -> Option<String> {
+    const ONLY_OWN_WORKERS: &str = "reported only by pgwake's own workers";
+    fn why<T>(reading: &Reading<T>) -> Option<String> {
+        match reading.trouble() {
+            Some(Trouble::NotApplicable(why)) if reading.value().is_none() => Some(why.clone()),
+            _ => None,
+        }
+    }
+    let own = match row.source {
+        Source::Jobs(read) => why(read(s)?),
+        Source::Count(read) => why(&read(s)),
+        Source::Reconnects(read) => why(&read(s))
+            .filter(|_| tracker.queue(&s.queue).is_none_or(|queue| queue.reconnects.total() == 0)),
+        Source::Seconds(read) | Source::Milliseconds(read) | Source::Share(read) => why(&read(s)),
+        Source::Rate(read, _) => why(&read(s)),
+    }?;
+    let estimate = &s.clients.claim_success;
+    match row.key {
+        Some(CLAIM_SUCCESS) if estimate.is_current() => None,
+        Some(CLAIM_SUCCESS) if s.ways.is_foreign => {
+            Some(why(estimate).unwrap_or_else(|| "needs a longer look, as the dashboard has".to_owned()))
+        }
+        Some(RECOVERY) if s.ways.is_foreign => Some(ONLY_OWN_WORKERS.to_owned()),
+        _ => Some(own),
+    }
 }
 
 /// The words of the dashboard, and below them the rest of the evidence.
@@ -155,8 +217,6 @@ fn list_clients(out: &mut String, s: &Sample) {
         let jobs = claims.current().and_then(|c| c.jobs_per_claim);
         let jobs = jobs.map_or_else(|| "-".to_owned(), |jobs| format!("~{jobs:.1}"));
         let _ = writeln!(out, "  claims per second {}  jobs per claim {jobs}", fit(&per_second, 18));
-    } else if s.workers.value().is_none() && !claims.is_unread() {
-        let _ = writeln!(out, "  claims per second {}", figure(claims, |_| String::new()));
     }
     let all = &s.clients.reconnects;
     let left_out = all.len().saturating_sub(RECONNECTS);
@@ -250,7 +310,6 @@ fn lease_row(lease: &Lease, s: &Sample) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::Trouble;
 
     #[test]
     fn figures_show_their_quality() {

@@ -195,7 +195,7 @@ pub fn unknown(status: &Value) -> Vec<String> {
                 "has no sequence",
                 "not read yet",
                 "don't report to pgwake",
-                "known only if workers claim with",
+                "or workers that claim with pgwake",
                 "needs the extension pg_stat_statements",
                 "not reported",
                 "needs PostgreSQL 14",

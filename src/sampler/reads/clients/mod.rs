@@ -34,7 +34,8 @@ use statements::Statements;
 /// The server compares each busy session with this many signs of claims at most.
 const MAX_SIGNS: usize = 8;
 const OWN_SCHEMA: &str = "pgwake";
-const ONLY_OWN_CLAIMS: &str = "known only if workers claim with pgwake work or pgwake.claim()";
+const ONLY_OWN_CLAIMS: &str =
+    "needs pg_stat_statements, or workers that claim with pgwake work or pgwake.claim()";
 const OLD_SCHEMA: &str = "the SQL functions count this after pgwake migrate";
 const POOLER: &str = "a pooler hides the workers' connections";
 
