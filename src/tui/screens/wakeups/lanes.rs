@@ -172,7 +172,7 @@ impl<'a> Lanes<'a> {
         let Some(queue) = self.queue else { return };
         let tall = self.tall(area.height);
         let mut lanes: Vec<Lane> = self.has_commits.then(|| self.commits(queue)).into_iter().collect();
-        lanes.extend(self.sessions().iter().map(|name| self.session(name)));
+        lanes.extend(self.sessions().iter().map(|name| self.session(ui, name)));
         lanes.extend(self.window.is_live.then(|| self.wakeups(queue)));
         let room = usize::from(area.height.saturating_sub(self.rows(0, tall)) / tall).max(1);
         let selected = ui.app.table(List::Workers).selection.row();
@@ -249,8 +249,40 @@ impl<'a> Lanes<'a> {
         Lane { name: name.to_owned(), rows: vec![row], total: counted(jobs.iter().sum(), "job") }
     }
 
+    /// Explains the marks of the workers, on the lower edge of the panel. A lesson's legend has only the marks that it shows.
+    pub(super) fn draw_legend(&self, ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+        use Cell::{Asleep, Debouncing, FoundNothing, Gone, Timer, Woken, Working};
+        let Some(queue) = self.queue else { return };
+        let mut used = Vec::new();
+        for worker in &self.workers {
+            if self.window.is_live {
+                used.extend([Asleep, Woken, Timer, Working, FoundNothing, Debouncing]);
+            } else {
+                used.extend(queue.steps.cells(&Who::Worker(worker.name.clone()), &self.window.edges));
+            }
+            used.extend(worker.is_dead.then_some(Gone));
+        }
+        used.extend(
+            self.actions.iter().any(|action| action.stage == Some(SessionStage::Woken)).then_some(Woken),
+        );
+        let room = area.width.saturating_sub(4);
+        let mut pieces: Vec<Piece> = Vec::new();
+        for cell in [Asleep, Woken, Timer, Working, FoundNothing, Debouncing, Gone]
+            .into_iter()
+            .filter(|cell| used.contains(cell))
+        {
+            let (symbol, role, meaning) = legend_entry(ui, cell);
+            let symbol = if cell == Working { "▂▄▆".to_owned() } else { symbol.to_string() };
+            let entry = [ui.piece(format!(" {symbol} "), role), ui.piece(format!("{meaning} "), Role::Dim)];
+            if paint::pieces_width(&pieces) + paint::pieces_width(&entry) <= usize::from(room) {
+                pieces.extend(entry);
+            }
+        }
+        paint::draw_line(buf, area.x + 2, area.bottom().saturating_sub(1), room, &pieces);
+    }
+
     /// One of a lesson's own sessions. Each stage lasts until the next one begins.
-    fn session(&self, name: &str) -> Lane {
+    fn session(&self, ui: Ui<'_>, name: &str) -> Lane {
         let who = Who::Worker(name.to_owned());
         let columns = self.window.columns();
         let mut row = vec![(' ', Role::Dim); columns];
@@ -274,7 +306,7 @@ impl<'a> Lanes<'a> {
             row.truncate(at);
             row.extend(labelled(text, fill, role, columns - at));
         }
-        let (symbol, role, _) = legend_entry(Cell::Woken);
+        let (symbol, role, _) = legend_entry(ui, Cell::Woken);
         for at in wakeups {
             if let Some(cell) = row.get_mut(at) {
                 *cell = (symbol, role);
@@ -308,7 +340,7 @@ impl<'a> Lanes<'a> {
         let most = running.iter().copied().max().unwrap_or(0);
         // The highest bar leaves a gap to the timeline above.
         let full = if tall > 1 { u64::from(tall - 1) * 8 } else { 6 };
-        let symbol = |level: u16, cell: Cell, jobs: u64| match (cell, legend_entry(cell)) {
+        let symbol = |level: u16, cell: Cell, jobs: u64| match (cell, legend_entry(ui, cell)) {
             (Cell::Working, _) => (bar((jobs.max(1) * full).div_ceil(most.max(3)), level), Role::Ok),
             (_, (symbol, role, _)) if level == 0 => (symbol, role),
             _ => (' ', Role::Ok),
@@ -322,7 +354,7 @@ impl<'a> Lanes<'a> {
             for row in &mut rows {
                 row[..started].fill((' ', Role::Dim));
             }
-            rows[usize::from(tall) - 1].splice(..started, labelled("stopped ", '─', Role::Dim, started));
+            rows[usize::from(tall) - 1].splice(..started, labelled("stopped ", ' ', Role::Dim, started));
         }
         Lane { name, rows, total }
     }
@@ -398,17 +430,17 @@ pub(super) fn draw_live(ui: Ui<'_>, buf: &mut Buffer, area: Rect, lanes: &Lanes<
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
     if inner.height > 0 {
         lanes.draw(ui, buf, inner);
-        if !lanes.workers.is_empty() {
-            draw_legend(ui, buf, area);
-        }
+        lanes.draw_legend(ui, buf, area);
     }
 }
 
 /// Symbol, colour and legend text for a worker's activity.
-fn legend_entry(cell: Cell) -> (char, Role, &'static str) {
+fn legend_entry(ui: Ui<'_>, cell: Cell) -> (char, Role, &'static str) {
     match cell {
         Cell::Unknown => (' ', Role::Dim, ""),
-        Cell::Asleep => ('z', Role::Dim, "asleep"),
+        // In ASCII, a line would look like a bar.
+        Cell::Asleep if ui.theme.is_ascii() => ('z', Role::Dim, "asleep"),
+        Cell::Asleep => ('─', Role::Border, "asleep"),
         Cell::Woken => ('◉', Role::Accent, "woken by NOTIFY"),
         Cell::Debouncing => ('░', Role::Accent, "about to scan"),
         Cell::Timer => ('◷', Role::Warn, "by its timer"),
@@ -416,19 +448,4 @@ fn legend_entry(cell: Cell) -> (char, Role, &'static str) {
         Cell::FoundNothing => ('○', Role::Text, "no job left"),
         Cell::Gone => ('✖', Role::Warn, "dead"),
     }
-}
-
-pub(super) fn draw_legend(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    use Cell::{Asleep, Debouncing, FoundNothing, Gone, Timer, Woken, Working};
-    let room = area.width.saturating_sub(4);
-    let mut pieces: Vec<Piece> = Vec::new();
-    for cell in [Asleep, Woken, Timer, Working, FoundNothing, Debouncing, Gone] {
-        let (symbol, role, meaning) = legend_entry(cell);
-        let symbol = if cell == Working { "▂▄▆".to_owned() } else { symbol.to_string() };
-        let entry = [ui.piece(format!(" {symbol} "), role), ui.piece(format!("{meaning} "), Role::Dim)];
-        if paint::pieces_width(&pieces) + paint::pieces_width(&entry) <= usize::from(room) {
-            pieces.extend(entry);
-        }
-    }
-    paint::draw_line(buf, area.x + 2, area.bottom().saturating_sub(1), room, &pieces);
 }

@@ -5,7 +5,7 @@ use ratatui::layout::Rect;
 
 use super::NAME;
 use super::jobs::{shorten, step};
-use super::lanes::{Lanes, Window, draw_legend};
+use super::lanes::{Lanes, Window};
 use crate::config::keys::Action;
 use crate::model::Lesson;
 use crate::tui::paint::{self, Piece};
@@ -18,7 +18,8 @@ const FEWEST_ROWS: u16 = 2;
 /// The caption gives way to this many steps.
 const STEPS_BEFORE_CAPTION: u16 = 3;
 const SQL_LABEL: &str = "SQL ";
-const MOST_SQL_ROWS: usize = 4;
+/// Tall timelines leave this many rows for the SQL.
+const USUAL_SQL_ROWS: u16 = 4;
 /// Cells for what a step says, if its SQL follows.
 const TEXT: usize = 52;
 /// Cells before that SQL: time, who, mark and text.
@@ -33,19 +34,20 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, story: &Story<'_>) 
     let rows = area.height.saturating_sub(2);
     let sql_cells = usize::from(area.width).saturating_sub(4 + SQL_LABEL.len());
     let sql = story.selected_sql();
-    let sql_rows =
-        if sql.is_empty() { 0 } else { paint::wrap(&sql, sql_cells).len().min(MOST_SQL_ROWS) as u16 };
+    let sql_rows = if sql.is_empty() { 0 } else { paint::wrap(&sql, sql_cells).len() as u16 };
     let mut lane_rows = 0;
     if rows >= lanes.least_rows() + FEWEST_ROWS {
         let wanted =
-            u16::try_from(story.lines.len()).unwrap_or(u16::MAX).saturating_add(MOST_SQL_ROWS as u16 + 2);
+            u16::try_from(story.lines.len()).unwrap_or(u16::MAX).saturating_add(USUAL_SQL_ROWS + 2);
         lane_rows = lanes.rows_within(rows.saturating_sub(wanted).max(lanes.least_rows()));
+        // The selected step and its whole SQL come before the last workers.
+        lane_rows = lane_rows.min(rows.saturating_sub(1 + sql_rows));
         caption.push(scale);
     }
     let inner = paint::draw_padded_panel(ui, buf, area, &title(ui, story), Role::Border);
     if lane_rows > 0 {
         lanes.draw(ui, buf, Rect { height: lane_rows, ..inner });
-        draw_legend(ui, buf, area);
+        lanes.draw_legend(ui, buf, area);
     }
     let below = inner.height.saturating_sub(lane_rows);
     let sql_rows = sql_rows.min(below.saturating_sub(1));
