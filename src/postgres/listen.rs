@@ -7,7 +7,7 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
@@ -19,6 +19,7 @@ use super::conninfo::Conninfo;
 use super::error::{Error, sqlstate};
 use super::outages::{Outage, Outages};
 use super::probe::{describe_difference, share_a_backend};
+use super::resting::read_waiting_wake_ups;
 use super::session::{Purpose, Session};
 use super::session_settings::DISABLE_IDLE_TIMEOUT;
 use super::slots::Slots;
@@ -113,7 +114,10 @@ impl Listener {
         sink: Arc<dyn Sink>,
     ) -> Self {
         let (set_state, state) = watch::channel(ListenState::Starting);
-        let wakes = Wakes { subscribers: broadcast::Sender::new(WAKE_BUFFER), may_gather: Arc::default() };
+        let wakes = Wakes {
+            subscribers: broadcast::Sender::new(WAKE_BUFFER),
+            may_gather: watch::Sender::new(false),
+        };
         let (paused, is_paused) = watch::channel(false);
         let outages = Arc::default();
         let inputs = Inputs { channels, is_paused, slots };
@@ -149,7 +153,7 @@ impl Listener {
 
     /// Lets wake-ups that closely follow another reach the sink together, unless somebody has subscribed. That saves processor time.
     pub(crate) fn gather_wakeups(&self, may_gather: bool) {
-        self.wakes.may_gather.store(may_gather, Ordering::Relaxed);
+        self.wakes.may_gather.send_replace(may_gather);
     }
 }
 
@@ -163,7 +167,7 @@ impl Drop for Listener {
 #[derive(Clone)]
 struct Wakes {
     subscribers: broadcast::Sender<Wake>,
-    may_gather: Arc<AtomicBool>,
+    may_gather: watch::Sender<bool>,
 }
 
 /// What steers the task from outside.
@@ -423,18 +427,23 @@ async fn listen_until_lost(
         }
     };
     tokio::pin!(heartbeat);
+    let mut may_gather = wakes.may_gather.subscribe();
     loop {
         tokio::select! {
             biased;
             loss = session.wait_ended() => return (loss, false),
             () = session.inbox.arrived.notified() => forward_wake_ups(session, sink, wakes),
+            Ok(()) = may_gather.changed() => {
+                forward_wake_ups(session, sink, wakes);
+                read_waiting_wake_ups();
+            }
             lost = &mut heartbeat => return lost,
         }
     }
 }
 
 fn forward_wake_ups(session: &Session, sink: &dyn Sink, wakes: &Wakes) {
-    let may_wait = wakes.may_gather.load(Ordering::Relaxed) && wakes.subscribers.receiver_count() == 0;
+    let may_wait = *wakes.may_gather.borrow() && wakes.subscribers.receiver_count() == 0;
     session.allow_rests(may_wait);
     for wake in session.inbox.take() {
         let shown = Wake { channel: clean(&wake.channel), ..wake.clone() };

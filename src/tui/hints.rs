@@ -152,6 +152,9 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
         Action::Filter | Action::Sort | Action::Details if app.board().is_some() => true,
         // The Wake-ups screen has no list.
         Action::Filter | Action::Sort => app.screen() != Screen::WakeUps,
+        Action::Open | Action::SlowMotion if app.screen() == Screen::WakeUps => {
+            app.has_reported_steps() || app.story(ui.now).is_some()
+        }
         // A wide terminal shows the details anyway.
         Action::Details => app.screen() != Screen::WakeUps && !app.has_pane(columns),
         Action::Pause if app.list() == List::Problems => {

@@ -75,3 +75,33 @@ fn a_commit_is_one_mark_whatever_its_size_and_a_workers_bar_is_as_high_as_its_lo
     let bars = row(&shown, "│ mail-worker-3 ");
     assert!(bars.contains("▆▆▆") && bars.contains("▂▂▂") && !bars.contains('█'), "{bars}");
 }
+
+/// A library's queue, on which wake-ups come at these milliseconds of the last seconds.
+fn heard_at(times_ms: &[u64]) -> App {
+    let mut app = connected(setup());
+    let mut sample = quiet(END - 6);
+    sample.workers = Reading::unknown(Trouble::NotApplicable("not reported".to_owned()));
+    send(&mut app, END as f64 - 6.0, Event::Sample(Box::new(sample)));
+    for ms in times_ms {
+        send(&mut app, END as f64 - 6.0 + *ms as f64 / 1e3, Event::Wake(Wake::new("pgwake_work", 1)));
+    }
+    press(&mut app, Key::Char('6'));
+    app
+}
+
+#[test]
+fn where_no_worker_reports_each_wake_up_stands_at_its_time() {
+    let shown = rows(&heard_at(&[150, 350, 850, 860]), (80, 24), now_at(END as f64 - 3.0));
+    assert!(row(&shown, "│ wake-ups ").contains("·↓·↓····2·"), "{shown:#?}");
+    for gap in ["+200ms", "+500ms", "+10.0ms"] {
+        row(&shown, gap);
+    }
+}
+
+#[test]
+fn wake_ups_that_were_read_late_get_no_time() {
+    let mut app = heard_at(&[150, 350, 850]);
+    app.time_wake_ups_from(now_at(END as f64 - 5.5));
+    let shown = rows(&app, (80, 24), now_at(END as f64 - 3.0));
+    assert_eq!(row(&shown, "│ wake-ups ").matches('↓').count(), 1, "{shown:#?}");
+}

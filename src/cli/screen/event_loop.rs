@@ -436,6 +436,9 @@ impl EventLoop<'_> {
             self.pace.changed();
         }
         for intent in state::update(self.app, msg, now) {
+            if intent == (Intent::Watch { on: true }) && matches!(self.source, Source::Live(_)) {
+                self.app.time_wake_ups_from(now);
+            }
             let is_saving = matches!(intent, Intent::Copy(_) | Intent::Report(_) | Intent::SaveRecording);
             if is_saving || matches!(intent, Intent::Redraw | Intent::Suspend | Intent::Alarm) {
                 self.own_intents.push(intent);

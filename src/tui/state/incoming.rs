@@ -64,7 +64,7 @@ pub(super) fn on_sample(app: &mut App, sample: &Arc<Sample>, now: Now) -> Option
     let restarts = queue.reconnects.restarts;
 
     queue.seen_states.note(sample);
-
+    queue.seen_waits.note(sample);
     queue.scale_expiry_bars(sample);
     let changes = app.world.add_sample(sample.clone(), now.mono);
     let queue = app.world.queue_or_insert(&sample.queue);

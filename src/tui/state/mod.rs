@@ -189,6 +189,8 @@ pub struct App {
     pub theme: usize,
     /// Slow motion on the Wake-ups screen: when it was turned on (monotonic), and the server time it replays from.
     pub slow: Option<(Duration, DateTime<Utc>)>,
+    /// By the server's clock. Earlier wake-ups were read once a second, so their times aren't known.
+    pub(in crate::tui) wake_ups_timed_from: Option<DateTime<Utc>>,
     problem_lines: Arc<[Problem]>,
     /// Whether a person has moved the cursor of the Overview to a list. Until then, the problems have it.
     has_left_problems: bool,

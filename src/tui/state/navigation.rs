@@ -160,6 +160,7 @@ pub(super) fn is_list_empty(app: &App, now: Now) -> bool {
     match app.list() {
         List::Problems | List::Tiles => false,
         _ if app.screen == Screen::WakeUps && app.job_of_path(now).is_some() => false,
+        _ if app.shows(Screen::WakeUps) && !app.has_reported_steps() => true,
         list => app.table(list).selection.key().is_none(),
     }
 }

@@ -14,6 +14,7 @@ use super::listing::seen_types::SeenTypes;
 use super::log::events::Log;
 use super::setup::Setup;
 use super::timeline::Steps;
+use super::timeline::seen_waits::SeenWaits;
 use crate::diagnosis::{Assessment, Facts, QueueWatch, Watch};
 
 use crate::model::{Embedded, Guide, LinkState, Offer, QueueFacts, Role, Sample};
@@ -30,6 +31,7 @@ pub struct QueueView {
     pub(super) seen_causes: SeenCauses,
 
     pub(crate) row_history: RowHistory,
+    pub(crate) seen_waits: SeenWaits,
     pub(super) seen_types: SeenTypes,
     pub(super) seen_states: SeenStates,
     pub(crate) mark_history: MarkHistory,

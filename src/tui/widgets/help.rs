@@ -163,6 +163,10 @@ fn describe_screen(ui: Ui<'_>) -> &'static str {
              idle transactions, listeners, old snapshots, prepared transactions and replication slots. Enter opens \
              a session."
         }
+        Screen::WakeUps if !ui.app.has_reported_steps() => {
+            "Each wake-up (NOTIFY) that pgwake hears while this screen is open, the sessions that listen, and how long new \
+             jobs wait for a worker. A digit stands for several wake-ups at once."
+        }
         Screen::WakeUps => {
             "How a wake-up (NOTIFY) leads to work. All workers hear it, wait a moment for more, and look for jobs. One \
              gets the job, the others find nothing. Without a wake-up, a timer finds it later. Enter opens the job."

@@ -8,7 +8,6 @@ use crate::model::{ScanReason, Step};
 use crate::text::{fit, fit_middle, pad_left};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::timeline::{JOB_EVERY, Line};
-use crate::tui::widgets::reading::empty_list;
 use crate::tui::widgets::rows::{Rows, push_wrapped};
 use crate::tui::{Role, Ui};
 
@@ -36,7 +35,8 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
     let mut rows = Rows::new();
     if paths.is_empty() {
-        push_wrapped(ui, &mut rows, &why_no_steps(ui), Role::Dim, usize::from(inner.width));
+        let text = "No job has finished since this screen was opened. Workers report here within 5 s.";
+        push_wrapped(ui, &mut rows, text, Role::Dim, usize::from(inner.width));
     }
     for path in &paths {
         for line in path {
@@ -129,17 +129,4 @@ fn to_scale(ui: Ui<'_>, path: &[Line], line: &Line, cells_per_ms: f64) -> [Piece
         ui.piece(symbol.repeat(cell(line).saturating_sub(from)), role),
         ui.piece(mark, mark_role),
     ]
-}
-
-/// Shown instead of steps for workers that don't report them.
-fn why_no_steps(ui: Ui<'_>) -> String {
-    if ui.app.workers().iter().any(|w| w.row.is_some()) {
-        return "No job has finished since this screen was opened. Workers report here within 5 s.".into();
-    }
-    if let Some(library) = ui.app.facts().and_then(|f| f.library.as_deref()) {
-        return format!(
-            "Workers of {library} don't report their steps. Below are its wake-ups and waiting jobs."
-        );
-    }
-    empty_list(ui.app.sample().map(|s| &s.workers), "No pgwake worker is reporting on this queue.").0
 }

@@ -120,10 +120,8 @@ impl<'a> Lanes<'a> {
     pub(super) fn live(ui: Ui<'a>, window: Window) -> Self {
         // A worker that was dead all along would be a row of crosses.
         let is_shown = |worker: &&WorkerLine| {
-            let row = worker.row.as_ref();
-            row.is_none_or(|row| {
-                ui.app.is_stale(ui.now) || !worker.is_dead || row.seen_at > window.edges[0]
-            })
+            let is_recent = worker.row.as_ref().is_some_and(|row| row.seen_at > window.edges[0]);
+            worker.reports_steps() && (ui.app.is_stale(ui.now) || !worker.is_dead || is_recent)
         };
         let workers = ui.app.workers().into_iter().filter(is_shown).collect();
         let queue = ui.app.queue();
@@ -173,7 +171,7 @@ impl<'a> Lanes<'a> {
         let tall = self.tall(area.height);
         let mut lanes: Vec<Lane> = self.has_commits.then(|| self.commits(queue)).into_iter().collect();
         lanes.extend(self.sessions().iter().map(|name| self.session(ui, name)));
-        lanes.extend(self.window.is_live.then(|| self.wakeups(queue)));
+        lanes.extend(self.window.is_live.then(|| self.wakeups(ui, queue)));
         let room = usize::from(area.height.saturating_sub(self.rows(0, tall)) / tall).max(1);
         let selected = ui.app.table(List::Workers).selection.row();
         let first = (selected + 1).min(self.workers.len()).saturating_sub(room);
@@ -315,24 +313,29 @@ impl<'a> Lanes<'a> {
         Lane { name: name.to_owned(), rows: vec![row], total: String::new() }
     }
 
-    fn wakeups(&self, queue: &QueueState) -> Lane {
-        let heard = queue.steps.counts(&Who::Dashboard, &self.window.edges);
-        let total = counted(heard.iter().sum(), "wake-up");
-        Lane { name: "wake-ups".to_owned(), rows: vec![marks(&heard, '↓')], total }
+    /// An arrow for each wake-up, and a digit for several in one column.
+    fn wakeups(&self, ui: Ui<'_>, queue: &QueueState) -> Lane {
+        let mut heard = queue.steps.counts(&Who::Dashboard, &self.window.edges);
+        // The demo's dashboard times them all along.
+        let timed_from = ui.app.wake_ups_timed_from.filter(|_| !self.has_commits);
+        let untimed = timed_from
+            .map_or(0, |at| self.window.edges.partition_point(|edge| *edge < at).min(heard.len()));
+        heard[..untimed].fill(0);
+        let mut row = marks(&heard, '↓');
+        for (cell, wakeups) in row.iter_mut().zip(&heard).filter(|(_, wakeups)| **wakeups > 1) {
+            cell.0 = u32::try_from(*wakeups).ok().and_then(|n| char::from_digit(n, 10)).unwrap_or('+');
+        }
+        row[..untimed].fill((' ', Role::Dim));
+        Lane { name: "wake-ups".to_owned(), rows: vec![row], total: counted(heard.iter().sum(), "wake-up") }
     }
 
     /// A worker's bars are as high as the number of jobs that it holds.
     fn worker(&self, ui: Ui<'_>, queue: &QueueState, worker: &WorkerLine, tall: u16) -> Lane {
         let (name, edges) = (worker.name.clone(), &self.window.edges);
-        let Some(row) = &worker.row else {
-            let mut rows = vec![Row::new(); usize::from(tall) - 1];
-            rows.push("its steps are unknown".chars().map(|c| (c, Role::Unknown)).collect());
-            return Lane { name, rows, total: String::new() };
-        };
         let who = Who::Worker(name.clone());
         let mut cells = queue.steps.cells(&who, edges);
         // A stale sample can't prove that a worker is dead.
-        if !ui.app.is_stale(ui.now) && worker.is_dead {
+        if let Some(row) = worker.row.as_ref().filter(|_| !ui.app.is_stale(ui.now) && worker.is_dead) {
             let known = edges.partition_point(|edge| *edge <= row.seen_at).min(cells.len());
             cells[known..].fill(Cell::Gone);
         }

@@ -1,14 +1,16 @@
 //! The Wake-ups screen: a job's steps in milliseconds, a timeline per worker, and how much waiting wake-ups save.
+//! Where no worker reports its steps, it shows what pgwake itself hears.
 
+mod heard;
 mod jobs;
 mod lanes;
 mod lesson;
+mod type_waits;
 mod waits;
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::tui::widgets::figures;
 use crate::tui::{Role, Ui, paint};
 use lanes::{Lanes, Window};
 
@@ -17,13 +19,20 @@ const NAME: usize = 14;
 /// Rows for the steps of one job, with their frame.
 const ONE_JOB: u16 = 5 + 2;
 const FRAME: u16 = 2;
-const NO_STEPS: u16 = FRAME + 2;
-/// The fewest rows for a chart.
-const CHART: u16 = 9;
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if let Some(story) = ui.app.story(ui.now) {
         return lesson::draw(ui, buf, area, &story);
+    }
+    if !ui.app.has_reported_steps() {
+        let rest = match heard::why_nothing(ui) {
+            Some(why) => draw_sentence(ui, buf, area, &why, Role::Text),
+            None => {
+                let area = draw_chain(ui, buf, area);
+                heard::draw(ui, buf, area)
+            }
+        };
+        return type_waits::draw(ui, buf, rest);
     }
     let area = draw_chain(ui, buf, area);
     let lanes = Lanes::live(ui, Window::live(ui, area.width));
@@ -38,13 +47,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let height = (lanes.rows_within((least + spare * 3 / 5).saturating_sub(FRAME)) + FRAME).max(least);
     let top = Rect { height: area.height.saturating_sub(height + value), ..area };
     let middle = Rect { y: top.bottom(), height, ..area }.intersection(area);
-    // A library's workers report no steps, and one line says so.
-    if ui.app.facts().is_some_and(|facts| facts.library.is_some()) && top.height >= NO_STEPS + CHART {
-        jobs::draw(ui, buf, Rect { height: NO_STEPS, ..top });
-        figures::draw(ui, buf, Rect { y: top.y + NO_STEPS, height: top.height - NO_STEPS, ..top }, 0);
-    } else {
-        jobs::draw(ui, buf, top);
-    }
+    jobs::draw(ui, buf, top);
     lanes::draw_live(ui, buf, middle, &lanes);
     waits::draw(ui, buf, Rect { y: middle.bottom(), height: value, ..area });
 }
@@ -57,10 +60,17 @@ fn draw_chain(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
         return area;
     }
     let role = if chain.is_fault { Role::Warn } else { Role::Text };
+    draw_sentence(ui, buf, area, &chain.text, role)
+}
+
+/// Returns the rest of the area.
+fn draw_sentence(ui: Ui<'_>, buf: &mut Buffer, area: Rect, text: &str, role: Role) -> Rect {
+    let lines = paint::wrap(text, usize::from(area.width.saturating_sub(3)));
     paint::draw_lines(
         buf,
-        Rect { height: 1, ..area },
-        &[vec![ui.piece(format!("  {}", chain.text), role)]],
+        area,
+        &Vec::from_iter(lines.iter().map(|line| vec![ui.piece(format!("  {line}"), role)])),
     );
-    Rect { y: area.y + 1, height: area.height - 1, ..area }
+    let used = (lines.len() as u16).min(area.height);
+    Rect { y: area.y + used, height: area.height - used, ..area }
 }

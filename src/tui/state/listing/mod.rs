@@ -25,4 +25,4 @@ pub(super) mod tracks;
 mod type_list;
 mod type_rates;
 mod unrecorded;
-mod worker_list;
+pub(super) mod worker_list;

@@ -132,6 +132,10 @@ impl WorkerLine {
         self.row.is_some() || self.of_library.is_some()
     }
 
+    pub(crate) fn reports_steps(&self) -> bool {
+        self.row.as_ref().is_some_and(|row| !row.uses_sql())
+    }
+
     /// What the process does instead of running jobs.
     pub(crate) fn other_role(&self) -> Option<&str> {
         self.of_library.as_ref()?.role.as_deref()

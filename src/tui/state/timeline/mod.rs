@@ -1,11 +1,13 @@
 //! Individual steps of workers and producers: a job's path from commit to finish, and each worker's activity over time.
 
 mod path;
+pub(in crate::tui) mod seen_waits;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use chrono::{DateTime, TimeDelta, Utc};
 
+use super::listing::worker_list::WorkerLine;
 use super::{App, Screen};
 use crate::model::{Moments, Now, ScanReason, Step, TimedStep, Wake, Who};
 use crate::text::{count, counted};
@@ -247,6 +249,17 @@ impl Steps {
 }
 
 impl App {
+    /// Notes that the listener passes on each wake-up at once from now on. It first reads those that have waited.
+    pub(crate) fn time_wake_ups_from(&mut self, now: Now) {
+        self.wake_ups_timed_from = Some(self.live_server_now(now) + TimeDelta::milliseconds(100));
+    }
+
+    /// Whether any worker of the queue on the screen reports its steps.
+    pub(in crate::tui) fn has_reported_steps(&self) -> bool {
+        let knows_producer = self.queue().is_some_and(|queue| queue.steps.knows(&Who::Producer));
+        knows_producer || self.workers.iter().any(WorkerLine::reports_steps)
+    }
+
     /// Cutoff time for choosing the job that the Wake-ups screen shows. It advances in steps of `JOB_EVERY`.
     pub fn path_until(&self, now: Now) -> DateTime<Utc> {
         let newest = self.steps_until(now);

@@ -69,7 +69,7 @@ impl Axis {
         (steps > 0.0).then(|| self.step().mul_f64(steps).min(self.now))
     }
 
-    pub(super) fn read(self, ui: Ui<'_>, curve: Curve) -> Vec<Column> {
+    pub(in crate::tui) fn read(self, ui: Ui<'_>, curve: Curve) -> Vec<Column> {
         let series = ui.app.series();
         series.map_or_else(Vec::new, |it| it.chart(curve, self.columns.into(), self.step(), self.now))
     }
