@@ -56,6 +56,9 @@ pub(in crate::tui) fn with_quality(quality: Quality, figure: &str) -> String {
     if quality == Quality::AtLeast && matches!(figure, "0" | "0/s" | "<0.1/s" | "0.0s" | "none") {
         return "?".to_owned();
     }
+    if matches!(figure, "0" | "0/s") {
+        return figure.to_owned();
+    }
     format!("{}{figure}", quality.mark_of(figure))
 }
 

@@ -141,7 +141,7 @@ fn leases(ui: Ui<'_>, sample: &Sample, mark: Option<Level>) -> Texts {
     let held = match running.value() {
         None => return Texts::unknown(),
         // Workers take the first due rows, and none of those is locked.
-        Some(0) if sample.row_locks.is_some() => "~0".to_owned(),
+        Some(0) if sample.row_locks.is_some() => "0".to_owned(),
         Some(_) => format_reading(ui, running, format_count(running)).value,
     };
     let figure = Text::new([format!("{held} held"), held], Role::Text);
@@ -227,7 +227,7 @@ fn reconnects(ui: Ui<'_>, sample: &Sample) -> Texts {
         _ if all.uncertain > 0 => format!("~{total}"),
         _ if is_whole => total,
         0 if !sample.watches_reconnects() => return Texts::unknown(),
-        0 => "~0".to_owned(),
+        0 => total,
         _ => format!("≥{total}"),
     };
     let (word, at) = match all.last_at() {
