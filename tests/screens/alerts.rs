@@ -288,3 +288,16 @@ fn a_runbook_describes_its_problem_only_while_the_problem_exists() {
     let shown = text(&app, 2.0, 120, 50);
     assert!(shown.contains(problem), "{shown}");
 }
+
+#[test]
+fn the_top_line_counts_the_problems_that_the_list_marks() {
+    for mut app in [busy(), stuck()] {
+        press(&mut app, Key::Char('!'));
+        let shown = super::view::rows(&app, (120, 36));
+        let marked = shown.iter().filter(|row| {
+            ["│ ▶ ▲", "│   ▲", "│ ▶ ✖", "│   ✖"].iter().any(|mark| row.contains(mark))
+                && row.contains("firing")
+        });
+        assert!(shown[0].contains(&format!(" {} problem", marked.count())), "{shown:#?}");
+    }
+}

@@ -1,8 +1,12 @@
-//! The Overview of a recording after each sample, read as a person would read it.
+//! The screens of a recording after each sample, read as a person would read it.
 
+use std::sync::LazyLock;
+
+use pgwake::config::keys::Key;
+use pgwake::model::Now;
 use pgwake::recording;
 use pgwake::tui::state::playback::Playback;
-use pgwake::tui::state::{Msg, update};
+use pgwake::tui::state::{App, Msg, update};
 use pgwake::tui::{Theme, draw};
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
@@ -11,7 +15,11 @@ pub struct Frame {
     pub lines: Vec<String>,
     /// The jobs that the sample has as running, if it has counted them.
     pub running: Option<u64>,
+    /// Now and then, what the keys of `OTHER_SCREENS` show at this moment, in two sizes.
+    pub others: Vec<Frame>,
 }
+
+pub const OTHER_SCREENS: &str = "234567";
 
 /// A list: the heads of its columns, and its rows.
 pub struct Panel {
@@ -21,6 +29,14 @@ pub struct Panel {
     pub is_whole: bool,
 }
 
+fn lines(app: &App, (width, height): (u16, u16), now: Now) -> Vec<String> {
+    static THEME: LazyLock<Theme> = LazyLock::new(|| Theme::load("dark").unwrap());
+    let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
+    terminal.draw(|frame| draw(frame, app, now, &THEME)).unwrap();
+    let buf = terminal.backend().buffer();
+    (0..height).map(|y| (0..width).map(|x| buf[(x, y)].symbol()).collect()).collect()
+}
+
 pub fn frames(name: &str, (width, height): (u16, u16)) -> Vec<Frame> {
     let bytes =
         std::fs::read(format!("{}/tests/recordings/{name}.jsonl", env!("CARGO_MANIFEST_DIR"))).unwrap();
@@ -28,18 +44,28 @@ pub fn frames(name: &str, (width, height): (u16, u16)) -> Vec<Frame> {
     let mut playback = Playback::new(serde_json::from_value(recorded.about).unwrap(), recorded.events);
     let mut app = playback.app();
     update(&mut app, Msg::Resize(width, height), playback.now());
-    let theme = Theme::load("dark").unwrap();
-    let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
     let mut frames = Vec::new();
     let mut at = playback.begin();
     while let Some(next) = playback.sample_after(at) {
         at = next;
         playback.go(&mut app, at);
-        terminal.draw(|frame| draw(frame, &app, playback.now(), &theme)).unwrap();
-        let buf = terminal.backend().buffer();
-        let lines = (0..height).map(|y| (0..width).map(|x| buf[(x, y)].symbol()).collect()).collect();
         let Some(sample) = app.sample() else { continue };
-        frames.push(Frame { lines, running: sample.shown_running().current().copied() });
+        let running = sample.shown_running().current().copied();
+        let mut others = Vec::new();
+        if width == 80 && frames.len() % 8 == 0 {
+            let mut app = app.clone();
+            for key in OTHER_SCREENS.chars() {
+                update(&mut app, Msg::Key(Key::Char(key)), playback.now());
+                for size in [(80, 24), (120, 36)] {
+                    others.push(Frame {
+                        lines: lines(&app, size, playback.now()),
+                        running,
+                        others: Vec::new(),
+                    });
+                }
+            }
+        }
+        frames.push(Frame { lines: lines(&app, (width, height), playback.now()), running, others });
     }
     assert!(frames.len() > 40, "{name} has {} frames", frames.len());
     frames

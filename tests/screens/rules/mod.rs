@@ -4,6 +4,7 @@
 //! That of the demo is from `pgwake demo --record`, without the steps of the workers and the samples of the outbox.
 
 mod frame;
+mod other_screens;
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
