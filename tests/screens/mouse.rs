@@ -78,8 +78,8 @@ fn a_click_in_another_list_moves_the_cursor_there() {
 fn tabs_and_column_heads_can_be_clicked() {
     let mut app = busy();
     let (rows, zones) = drawn(&app);
-    let (x, y) = find(&rows, "Sessions");
-    assert_eq!(zones.click(x, y), Some(Msg::Key(Key::Char('5'))));
+    let (x, y) = find(&rows, "3-5 Workers");
+    assert_eq!(zones.click(x, y), Some(Msg::Key(Key::Char('3'))));
     let (x, y) = find(&rows, "running  failed");
     let head = zones.click(x, y).unwrap();
     for sorted in [(Some(4), false), (Some(4), true)] {

@@ -194,10 +194,8 @@ fn a_failed_job_shows_its_error_once() {
         let mut job = found.clone().unwrap();
         job.error = Some(format!("{error}\n  at charge (pay.rs:7)"));
         let attempt = PastAttempt { error: Some(error.to_owned()), ..PastAttempt::default() };
-        job.log = Reading::exact(
-            AttemptLog { attempts: vec![attempt; 2], ..AttemptLog::default() },
-            server_time(END),
-        );
+        job.log =
+            Reading::exact(JobLog { attempts: vec![attempt; 2], ..JobLog::default() }, server_time(END));
         Some(job)
     });
     send(&mut app, END as f64, Event::Job(Box::new(detail)));
