@@ -151,10 +151,11 @@ impl Demo {
 
         if options.rate > 0.0 {
             let session = postgres::Session::connect(&conninfo, postgres::Purpose::Command).await?;
+            // Its old runs get the lowest ids, because a dashboard takes the highest for the newest.
+            scheduler::Scheduler::add_past(&session).await?;
             if past_rate > 0.0 {
                 past::add(&session, past_rate).await?;
             }
-            scheduler::Scheduler::add_past(&session).await?;
         }
 
         let controls = Arc::new(Controls { rate: options.rate, ..Controls::default() });

@@ -106,8 +106,11 @@ fn on_screen(connect: &super::Connect, args: &DemoArgs) -> Outcome {
     setup.utc_offset_s = utc_offset_s();
     let screen = settings::screen_options(&found, &args.appearance, start);
     crate::sampler::log_note(events.as_ref(), &format!("to look inside, run: {}", demo.psql_hint()));
+    let mut sampler = sampler::Setup::new(demo.conninfo().clone());
+    // The first picture needs all rows of the past, on a busy machine too.
+    sampler.sampling.be_patient();
     let network = Network {
-        sampler: sampler::Setup::new(demo.conninfo().clone()),
+        sampler,
         handler: Some(Practice::Simulate { pace: 100 }.into()),
         worker: config::WorkerSettings { fallback, ..config::WorkerSettings::default() },
         demo: Some(demo),
