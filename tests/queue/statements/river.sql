@@ -1578,7 +1578,7 @@ with pgwake_found as materialized (
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
 ), freed as (
-  update "public"."river_job" t set state = 'available', scheduled_at = now(), finalized_at = null,
+  update "public"."river_job" t set state = 'available', scheduled_at = now(), finalized_at = null, metadata = t.metadata - 'cancel_attempted_at',
 max_attempts = case when t.attempt = t.max_attempts then t.max_attempts + 1 else t.max_attempts end
   from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
   returning g.pgwake_id as id
@@ -1609,7 +1609,7 @@ with pgwake_found as materialized (
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
 ), freed as (
-  update "public"."river_job" t set state = 'available', scheduled_at = now(), finalized_at = null,
+  update "public"."river_job" t set state = 'available', scheduled_at = now(), finalized_at = null, metadata = t.metadata - 'cancel_attempted_at',
 max_attempts = case when t.attempt = t.max_attempts then t.max_attempts + 1 else t.max_attempts end
   from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
   returning g.pgwake_id as id
@@ -1640,7 +1640,7 @@ with pgwake_found as materialized (
 ), target as materialized (
   select * from pgwake_found where pgwake_skip is null
 ), freed as (
-  update "public"."river_job" t set state = 'available', scheduled_at = now(), finalized_at = null,
+  update "public"."river_job" t set state = 'available', scheduled_at = now(), finalized_at = null, metadata = t.metadata - 'cancel_attempted_at',
 max_attempts = case when t.attempt = t.max_attempts then t.max_attempts + 1 else t.max_attempts end
   from target g where t.ctid = g.pgwake_at and t.tableoid = g.pgwake_part
   returning g.pgwake_id as id
