@@ -44,8 +44,12 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
+      - uses: actions/setup-go@v6
+        with:
+          go-version: stable
+          cache: false
       - run: rustup update stable && ./setup --ci
-      - run: tests/libraries/run --million procrastinate pgqueuer graphile-worker pg-boss
+      - run: tests/libraries/run --million procrastinate pgqueuer graphile-worker pg-boss river
       - run: tests/libraries/run --newest
 
   time-limits:

@@ -28,7 +28,7 @@ const WITHIN: Duration = Duration::from_secs(10);
 pub fn versions(library: &str) -> &'static [&'static str] {
     match library {
         "procrastinate" => &["current", "3.3"],
-        "bullmq" | "dbos" => &["current"],
+        "bullmq" | "dbos" | "river" => &["current"],
         "pg-boss" | "graphile-worker" | "pgqueuer" => &["current"],
         "oban" | "chancy" | "awa" | "absurd" | "pgmq" => &["current"],
         "laravel" | "symfony-messenger" | "delayed-job" => &["current"],

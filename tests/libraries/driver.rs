@@ -58,7 +58,7 @@ pub fn all() -> Vec<String> {
 
 /// Whether the library comes from a registry. Those in PHP and Ruby are Debian's packages.
 pub fn has_registry(name: &str) -> bool {
-    let manifests = ["requirements.txt", "package.json", "Cargo.toml"];
+    let manifests = ["requirements.txt", "package.json", "Cargo.toml", "go.mod"];
     manifests.iter().any(|file| root().join(name).join(file).exists())
 }
 

@@ -262,8 +262,30 @@ class Rust(Compiled):
         return run_step(self.home, "cargo", "tree", "--depth=1")
 
 
+class Go(Compiled):
+    extension = "go"
+    manifest_name = "go.mod"
+
+    def command(self, script: str = "driver") -> Command:
+        return [str(self.home / "driver")]
+
+    def missing(self) -> str | None:
+        return None if shutil.which("go") else "it needs Go"
+
+    def unpin(self, manifest: str) -> str:
+        """`go mod tidy` takes the newest release of what isn't required."""
+        return manifest.partition("require")[0]
+
+    def build(self) -> None:
+        run_step(self.home, "go", "mod", "tidy")
+        run_step(self.home, "go", "build", "-o", "driver", ".")
+
+    def list_packages(self) -> str:
+        return " ".join(line for line in (self.home / "go.mod").read_text().splitlines() if re.fullmatch(r"\t\S+ v\S+", line))
+
+
 def language_of(name: str) -> type[Runtime]:
-    for language in (Python, Node, Php, Ruby, Java, Rust):
+    for language in (Python, Node, Php, Ruby, Java, Rust, Go):
         if any((PEERS / name).glob(f"[Dd]river.{language.extension}")):
             return language
     sys.exit(f"{PEERS / name} has no driver")

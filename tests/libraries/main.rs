@@ -18,6 +18,7 @@ mod older;
 #[path = "../support/program.rs"]
 mod program;
 mod rows;
+mod search;
 mod undo;
 mod wakeups;
 mod workers;
@@ -127,6 +128,9 @@ fn one(
     row.found.push(("wake-ups", heard));
     let own = jobs::counts(&driver)?;
     row.found.push(("counts as the library's own", counts_are(&conninfo, &own)));
+    if search::LIBRARIES.contains(&name) {
+        row.found.push(("search as the library's own", search::judge(&driver, &conninfo)));
+    }
     let first = held.first().ok_or("nothing is held")?.id.clone();
     if tells {
         row.found.push(("leases of the killed worker", leases_are(&conninfo, &held)));

@@ -82,6 +82,7 @@ STORIES = {
     "graphile-worker": Story("graphile-worker", kill_workers, counts_statements=True),
     "pg-boss": Story("pg-boss", forget_a_type, counts_statements=False),
     "laravel": Story("laravel", break_a_type, counts_statements=False),
+    "river": Story("river", kill_workers, counts_statements=True),
     "outbox": Story("own-tables", Stage.stop_workers, counts_statements=True, options=("--table", "outbox_events")),
 }
 
@@ -161,7 +162,7 @@ def main() -> None:
         text = raw.read_text()
     address = f"{env['PGUSER']}@{env['PGHOST']}:{env['PGPORT']}/{database}"
     names = {address: "shop@db-1:5432/orders", database: "orders", env["PGHOST"]: "10.0.0.7", folder: "~"}
-    names |= {f'"{socket.gethostname()}{end}': f'"app-1{end}' for end in '":'}
+    names |= {f'"{socket.gethostname()}{end}': f'"app-1{end}' for end in '":_'}
     names[f"{getpass.getuser()}@{socket.gethostname()}"] = "me@laptop"
     for name, neutral in names.items():
         text = text.replace(name, neutral)

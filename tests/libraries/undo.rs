@@ -5,7 +5,7 @@ use crate::driver::Driver;
 use crate::jobs::{self, Job};
 use crate::{program, sample};
 
-pub const LIBRARIES: [&str; 3] = ["graphile-worker", "pg-boss", "laravel"];
+pub const LIBRARIES: [&str; 4] = ["graphile-worker", "pg-boss", "laravel", "river"];
 
 pub async fn judge(name: &str, driver: &Driver, databases: &Databases<'_>) -> Result<String, String> {
     let database = databases.create(&format!("{}_undo", name.replace('-', "_")), "template1").await?;
