@@ -129,6 +129,7 @@ FAULTS: dict[str, Callable[[Stage], None]] = {
     "procrastinate": all_slots_hang,
     "laravel": workers_stop,
     "oban": one_type_fails,
+    "river": workers_stop,
 }
 
 

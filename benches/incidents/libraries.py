@@ -154,4 +154,4 @@ IN_DEPTH = (PGWAKE, GRAPHILE, PG_BOSS, PROCRASTINATE, PGQUEUER)
 #: These can run the jobs of one key one at a time.
 WITH_KEYS = (GRAPHILE, PG_BOSS, PROCRASTINATE)
 #: Libraries that pgwake knows, and that have no driver.
-WITHOUT_DRIVER = ("River", "Hangfire", "db-scheduler", "JobRunr", "Spring Modulith", "CAP")
+WITHOUT_DRIVER = ("Hangfire", "db-scheduler", "JobRunr", "Spring Modulith", "CAP")

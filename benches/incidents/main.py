@@ -27,6 +27,7 @@ SCENARIO_MODULES = (
     "healthy_workloads",
     "job_faults",
     "worker_faults",
+    "leader_faults",
     "database_faults",
     "wake_up_faults",
     "varied_scenarios",
