@@ -76,6 +76,7 @@ class Bench:
             "graphile-worker (npm)": [runtime, str(node / "graphile-worker.mjs")],
             "pg-boss": [runtime, str(node / "pg-boss.mjs")],
             "pgqueuer": [sys.executable, str(HERE / "python/drain.py")],
+            "River": [str(self.cache / "river/drain-river")],
             PLAIN_SQL: [sys.executable, str(HERE / "python/plain_sql.py")],
         }[peer.name]
 

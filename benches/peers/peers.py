@@ -80,12 +80,16 @@ DEFAULTS: dict[str, dict[str, object]] = {
     "pg-boss": {"batch": 1, "workers": 10, "poll": 2000},
     # It refuses fewer tasks than two batches.
     "pgqueuer": {"batch": 10, "tasks": 20, "pool": 0},
+    "River": {"workers": 10, "cooldown": 0, "pool": 0},
 }
 
 
 def at_defaults(peer: Peer) -> Peer:
     # In these two, each of the 10 slots fetches one job of a backlog and then waits for the next poll.
     most_jobs = 40 if peer.name in ("pg-boss", "graphile_worker (crate)") else 20_000
+    if peer.name == "River":
+        # It fetches at most ten times a second.
+        most_jobs = 1_000
     return replace(peer, settings=DEFAULTS[peer.name], at_defaults=True, most_jobs=most_jobs)
 
 
@@ -155,5 +159,18 @@ def peers(versions: dict[str, str]) -> list[Peer]:
             empty="select not exists (select from pgqueuer)",
             kept="select count(*) from pgqueuer_log where status = 'successful'",
             settings={"batch": 500, "managers": 1, "pool": 5},
+        ),
+        Peer(
+            name="River",
+            version=versions["river"],
+            language="Go",
+            fenced="no",
+            keeps="the row",
+            table="river_job",
+            last="select max(id) from river_job",
+            done="select state = 'completed' from river_job where id = $1",
+            empty="select not exists (select from river_job where state in ('available', 'running'))",
+            kept="select count(*) from river_job where state = 'completed'",
+            settings={"workers": 5000, "cooldown": 1, "pool": 10},
         ),
     ]

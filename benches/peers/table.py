@@ -24,6 +24,8 @@ def versions(pgwake: Path, cache: Path) -> dict[str, str]:
         package = cache / "node/node_modules" / name / "package.json"
         found[name] = json.loads(package.read_text(encoding="utf-8"))["version"]
     found["pgqueuer"] = metadata.version("pgqueuer")
+    required = (HERE / "river/go.mod").read_text(encoding="utf-8").split()
+    found["river"] = required[required.index("github.com/riverqueue/river") + 1].removeprefix("v")
     said = subprocess.run([pgwake, "--version"], capture_output=True, text=True, check=True).stdout
     found["pgwake"] = said.split()[1]
     return found
