@@ -56,7 +56,11 @@ fn missed(facts: Facts<'_>) -> Vec<Recurring> {
 fn judge_schedules(facts: Facts<'_>) -> Option<Judged> {
     let missed = missed(facts);
     let job = missed.first()?;
-    let late = age((facts.sample.taken_at - job.next_run?).as_seconds_f64().floor());
+    let mut late = age((facts.sample.taken_at - job.next_run?).as_seconds_f64().floor());
+    if job.leeway_s.is_some() && job.last_run.is_none() {
+        // Nothing shows its zone, so that's the latest turn of any.
+        late = format!("at least {late}");
+    }
     let mut detail = match job.result {
         Some(RunResult::Running) if !job.lacks_scheduler => {
             format!("{} was due {late} ago, and that run hasn't ended", job.name)

@@ -6,7 +6,7 @@
 //!
 //! Example: `0 3 * * *` has no zone, and last ran at 08:00 UTC. Its next turn is a day later, or an hour after that if summer time ends.
 
-use chrono::{DateTime, FixedOffset, TimeDelta, Timelike, Utc};
+use chrono::{DateTime, Datelike, FixedOffset, TimeDelta, Timelike, Utc};
 use croner::Cron;
 use croner::parser::{CronParser, Year};
 
@@ -37,11 +37,9 @@ pub(super) fn turn_after(
     let translated = as_cron(stored);
     let schedule = translated.as_deref().unwrap_or(stored);
     if let Some(gap_s) = longest_gap_s(schedule) {
-        let leeway_s = if gap_s > HOUR_S.into() { HOUR_S } else { 0 };
-        return Some(Turn {
-            at: after.checked_add_signed(TimeDelta::seconds(gap_s))?,
-            leeway_s: Some(leeway_s.into()),
-        });
+        let at = after.checked_add_signed(TimeDelta::seconds(gap_s))?;
+        let leeway_s = if gap_s > HOUR_S.into() { leeway_s(row.last_run, after, at) } else { 0.0 };
+        return Some(Turn { at, leeway_s: Some(leeway_s) });
     }
     let parser =
         CronParser::builder().year(Year::Disallowed).sloppy_ranges(true).dom_and_dow(row.needs_both_days);
@@ -90,5 +88,32 @@ fn in_any_zone(
     for minutes in zones {
         at = at.max(in_zone(cron, minutes * 60, after)?);
     }
-    Some(Turn { at, leeway_s: if is_same_each_hour { None } else { Some(HOUR_S.into()) } })
+    Some(Turn { at, leeway_s: if is_same_each_hour { None } else { Some(leeway_s(last_run, after, at)) } })
+}
+
+/// A library may keep little more than one period. With no run in it, an hour of leeway would hide every miss.
+fn leeway_s(last_run: Option<DateTime<Utc>>, after: DateTime<Utc>, at: DateTime<Utc>) -> f64 {
+    let mut days = after.date_naive().iter_days().take_while(|day| *day <= at.date_naive());
+    // Summer time ends on one of these days, in the north or in the south.
+    let may_clocks_go_back =
+        days.any(|day| matches!((day.month(), day.day()), (10, 24..) | (11, ..=8) | (3, 31) | (4, ..=8)));
+    if last_run.is_some() || may_clocks_go_back { HOUR_S.into() } else { 0.0 }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_whole_period_without_a_run_is_a_miss_unless_summer_time_may_have_ended() {
+        for schedule in ["0 3 * * *", "every day at 3am", "every day"] {
+            let row = StoredSchedule { schedule: Some(schedule.to_owned()), ..StoredSchedule::default() };
+            for (since, most_hours) in [("2026-06-10T12:00:00Z", 24.0), ("2026-10-24T12:00:00Z", 25.0)] {
+                let since: DateTime<Utc> = since.parse().unwrap();
+                let turn = turn_after(&row, since, since).unwrap();
+                let hours = ((turn.at - since).as_seconds_f64() + turn.leeway_s.unwrap()) / 3600.0;
+                assert!(hours > most_hours - 1.0 && hours <= most_hours, "{schedule} {since}: {hours}");
+            }
+        }
+    }
 }

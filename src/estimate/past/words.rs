@@ -15,6 +15,7 @@ struct TimeOfDay {
 
 pub(super) fn as_cron(schedule: &str) -> Option<String> {
     let text = schedule.to_ascii_lowercase().replace(',', " ").replace(" am", "am").replace(" pm", "pm");
+    let text = without_twelve(&text);
     let mut days = Vec::new();
     let mut times = Vec::new();
     let mut is_after_at = false;
@@ -39,6 +40,18 @@ pub(super) fn as_cron(schedule: &str) -> Option<String> {
     let hours: Vec<String> = times.iter().map(|time| time.hour.to_string()).collect();
     let days = if days.is_empty() { "*".to_owned() } else { days.join(",") };
     Some(format!("{minute} {} * * {days}", hours.join(",")))
+}
+
+/// `12 midnight` and `12:00 noon` are one time each.
+fn without_twelve(text: &str) -> String {
+    let mut words: Vec<&str> = Vec::new();
+    for word in text.split_whitespace() {
+        if matches!(word, "noon" | "midday" | "midnight") {
+            words.pop_if(|before| matches!(*before, "12" | "12:00"));
+        }
+        words.push(word);
+    }
+    words.join(" ")
 }
 
 /// `noon`, `5pm` or `04:30`.
@@ -72,6 +85,8 @@ mod tests {
             ("at 5am every day", "0 5 * * *"),
             ("every weekday at 5:30 pm", "30 17 * * 1-5"),
             ("every Sun and wednesday at noon", "0 12 * * 0,3"),
+            ("every day at 12 midnight", "0 0 * * *"),
+            ("every day at 12:00 noon", "0 12 * * *"),
             ("every day at 6:15 and 18:15", "15 6,18 * * *"),
         ] {
             assert_eq!(as_cron(words).as_deref(), Some(cron), "{words}");
