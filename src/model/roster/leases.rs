@@ -111,7 +111,7 @@ impl Roster {
 
     /// Whether workers keep a session, and all of theirs began after the last sign of this lease's holder.
     fn predates_sessions(&self, lease: &Lease, heartbeat: Option<DateTime<Utc>>) -> bool {
-        let Some((first_session, start)) = self.first_session.zip(lease.known_start()) else {
+        let Some((first_session, start)) = self.first_session.start().zip(lease.known_start()) else {
             return false;
         };
         if self.ways.may_disconnect || first_session - start <= SAME_CONNECT {

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use chrono::{DateTime, Utc};
 
 use super::events::RosterEvent;
-use super::sessions::EndedSession;
+use super::sessions::{EndedSession, FirstSession};
 use super::status::{WorkerEvidence, WorkerState, WorkerStatus};
 use super::worker::RosterEntry;
 use crate::model::Ways;
@@ -24,8 +24,7 @@ pub(crate) struct Roster {
     /// The indexes of each name's entries.
     pub(super) places: HashMap<String, Vec<usize>>,
     pub(super) ended_sessions: Vec<EndedSession>,
-    /// The start of the oldest session that may be a worker's.
-    pub(super) first_session: Option<DateTime<Utc>>,
+    pub(super) first_session: FirstSession,
     pub(super) last_arrival: Option<DateTime<Utc>>,
     pub(super) has_dead_of_library: bool,
     /// Whether the sample had all rows of workers.

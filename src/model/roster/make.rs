@@ -26,7 +26,7 @@ impl Roster {
             has_unnamed_holder: self.has_unnamed_holder
                 || holders.iter().any(|it| !Holder::is_name(&it.name)),
             ended_sessions: sessions::ended(&self.ended_sessions, sample),
-            first_session: sample.activity.sessions.current().and_then(|sessions| sessions.first_started),
+            first_session: self.first_session.next(sample),
             last_arrival: sample
                 .clients
                 .arrivals

@@ -1,5 +1,7 @@
 //! What the ends of sessions say about workers. None of it proves a death, because a lost connection looks the same.
 
+use std::cmp::Ordering;
+
 use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::model::constants::{AFTER_THE_STOP_S, PICK_UP_S};
@@ -55,5 +57,33 @@ impl Sample {
         let reconnects = self.clients.reconnects.iter().map(|event| event.at);
         let all_left_at = self.activity.sessions.current().and_then(|sessions| sessions.all_left_at);
         departures.chain(reconnects).chain(all_left_at).max()
+    }
+}
+
+/// The start of the oldest session that may be a worker's, by the last two reads.
+///
+/// A session is judged by its last statement, so a single read may miss one that every other read counts.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) struct FirstSession {
+    read_at: Option<DateTime<Utc>>,
+    by_last_read: Option<DateTime<Utc>>,
+    by_read_before: Option<DateTime<Utc>>,
+}
+
+impl FirstSession {
+    pub(super) fn next(self, sample: &Sample) -> Self {
+        let reading = &sample.activity.sessions;
+        let by_read_before = match reading.at().cmp(&self.read_at) {
+            Ordering::Greater => self.by_last_read,
+            Ordering::Equal => self.by_read_before,
+            Ordering::Less => None,
+        };
+        let by_last_read = reading.current().and_then(|sessions| sessions.first_started);
+        Self { read_at: reading.at(), by_last_read, by_read_before }
+    }
+
+    pub(super) fn start(self) -> Option<DateTime<Utc>> {
+        let last = self.by_last_read?;
+        Some(self.by_read_before.map_or(last, |before| before.min(last)))
     }
 }

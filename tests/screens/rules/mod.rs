@@ -11,9 +11,9 @@ use std::sync::LazyLock;
 
 use frame::{Frame, frames, phrases};
 
-const RECORDINGS: [&str; 5] = ["graphile-worker", "pg-boss", "laravel", "outbox", "demo"];
+const RECORDINGS: [&str; 6] = ["graphile-worker", "pg-boss", "river", "laravel", "outbox", "demo"];
 /// Those whose rows name their worker.
-const WITH_NAMES: [&str; 2] = ["graphile-worker", "demo"];
+const WITH_NAMES: [&str; 3] = ["graphile-worker", "river", "demo"];
 const FIGURES: [&str; 5] = ["Queue", "Oldest ready", "Leases", "Claims", "Reconnects"];
 
 struct Film {
@@ -247,7 +247,7 @@ fn a_row_is_never_marked_worse_than_the_verdict() {
             }
         }
     }
-    assert!(RECORDINGS[..4].iter().all(|name| marked.contains(name)), "{marked:?}");
+    assert!(RECORDINGS[..5].iter().all(|name| marked.contains(name)), "{marked:?}");
 }
 
 #[test]
