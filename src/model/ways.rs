@@ -20,6 +20,9 @@ pub struct Ways {
     /// Whether the library inserts a row for each retry.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub retry_adds_row: bool,
+    /// Whether a failed job may be retried as a new one, and then looks like a success.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub hides_retries: bool,
     /// Whether new jobs are counted by the server's statistics, which lag.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub arrivals_lag: bool,

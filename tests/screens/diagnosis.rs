@@ -93,6 +93,19 @@ fn a_queue_that_cannot_be_read_is_never_healthy() {
 }
 
 #[test]
+fn a_library_that_hides_its_retries_is_never_said_to_have_no_failures() {
+    let found = diagnose(&after(|t, s| {
+        *s = flowing(t, 3.0, 3.0, 0);
+        s.ways.hides_retries = true;
+    }));
+    assert_eq!(found.level, Level::Ok);
+    assert!(
+        !found.detail.contains("none fails") && found.detail.contains("can't see failures"),
+        "{found:?}"
+    );
+}
+
+#[test]
 fn a_healthy_queue_shows_its_throughput_and_time_to_empty() {
     let found = diagnose(&calm());
     assert_eq!((found.headline.as_str(), found.level), ("healthy", Level::Ok));

@@ -412,3 +412,26 @@ async fn a_standby_does_not_know_which_jobs_que_is_running() {
     assert!(standby["running"]["value"].is_null(), "{:#}", standby["running"]);
     assert!(!findings(&standby).contains(&"no-worker"), "{:#}", standby["diagnosis"]);
 }
+
+#[tokio::test]
+async fn a_class_that_always_fails_pages_although_good_job_renews_the_creation_of_its_jobs() {
+    let incident = "
+        truncate good_jobs;
+        create table good_job_executions (active_job_id uuid, created_at timestamp, finished_at timestamp, error text);
+        create index on good_job_executions (active_job_id, created_at);
+        create view clock as select now() at time zone 'UTC' as utc;
+        insert into good_jobs (queue_name, job_class, executions_count, created_at, updated_at, scheduled_at, performed_at, finished_at)
+        select 'default', class, 1, at, at, at, at, at
+        from clock, generate_series(utc - interval '25 min', utc, '4 s') at, unnest(array['MailJob', 'HookJob']) class
+        where class = 'MailJob' or at < utc - interval '8 min';
+        insert into good_jobs (active_job_id, queue_name, job_class, executions_count, created_at, updated_at, scheduled_at, error)
+        select gen_random_uuid(), 'default', 'HookJob', 5, utc - n * interval '0.5 s', utc - n * interval '0.5 s',
+               utc + interval '1 hour', 'IOError: refused'
+        from clock, generate_series(1, 140) n;
+        insert into good_job_executions
+        select active_job_id, at, at, error
+        from good_jobs, clock, unnest(array[utc - (utc - created_at) * 6, created_at]) at where error is not null";
+    let scene = scene("good-job", incident).await;
+    let ran = scene.run(&["check"]);
+    assert!(ran.out.starts_with("PGWAKE CRITICAL") && ran.out.contains("HookJob"), "{ran:?}");
+}

@@ -260,6 +260,8 @@ fn why_waiting_is_normal(facts: Facts<'_>) -> Option<String> {
         .then(|| format!("a worker is alive, and polls every {} by default", age(poll_s)))
 }
 
+const HIDDEN_RETRIES: Answer = Answer::NotRecorded("failures that are retried as new jobs");
+
 fn succeeds(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
     let sample = facts.sample;
     let attempts = sample.activity.attempts.current();
@@ -285,6 +287,7 @@ fn succeeds(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
     if attempts.is_some_and(|attempts| attempts.has_successes) {
         return match recorded.succeeded + failed {
             0 => Answer::Idle,
+            _ if failed == 0 && sample.ways.hides_retries => HIDDEN_RETRIES,
             all => {
                 Answer::Yes(format!("{} of {} succeeded in 1 min", count(recorded.succeeded), count(all)))
             }
@@ -314,6 +317,7 @@ fn succeeds(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
                 _ => Answer::NotRecorded("whether jobs succeed"),
             }
         }
+        _ if any_ends && sample.ways.hides_retries => HIDDEN_RETRIES,
         _ if any_ends => Answer::Yes("none fails".to_owned()),
         _ => Answer::Idle,
     }

@@ -16,6 +16,7 @@ impl Queue {
             is_hand_written: self.profile().is_hand_written(),
             always_wakes: self.inner.library.always_wakes,
             retry_adds_row: habits.retry_adds_row,
+            hides_retries: habits.hides_retries,
             lacks_attempts: self.may_take_failures_for_successes(),
             arrivals_lag: self.arrivals_lag(),
             rescue: habits.rescue.clone(),

@@ -131,6 +131,8 @@ pub struct Library {
     pub(in crate::queue) elsewhere: Option<LookupSql>,
     /// Seconds since a person last gave up a job, in a library that moves such jobs to another table.
     pub(in crate::queue) last_give_up: Option<LookupSql>,
+    /// When the job `t` was first tried, in a library that sets its creation anew at each retry.
+    pub(in crate::queue) first_try: Option<LookupSql>,
     /// The schema in which the functions of the table's indexes expect to find other functions.
     pub(in crate::queue) index_schema: Option<LookupSql>,
     /// Alternatives, as for `history`.
@@ -145,6 +147,9 @@ pub struct Library {
     /// Whether the library inserts a row for each retry.
     #[serde(default)]
     pub(in crate::queue) retry_adds_row: bool,
+    /// Whether a failed job may be retried as a new one, with nothing to show that it has failed.
+    #[serde(default)]
+    pub(in crate::queue) hides_retries: bool,
     pub pauses: Option<PausesSql>,
     #[serde(default)]
     pub release: ActionSql,
@@ -440,6 +445,7 @@ impl Library {
         job.updated_at = None;
         job.cancelled_at = None;
         job.heartbeat_at = None;
+        self.first_try = None;
         self.history.clear();
         self.recurring.clear();
         // Both judge workers by their heartbeats.

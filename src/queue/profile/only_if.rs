@@ -20,7 +20,8 @@ impl Library {
         all.extend(self.recurring.iter().map(|recurring| &recurring.only_if));
         all.extend(self.blocked.iter().map(|blocked| &blocked.only_if));
         all.extend(self.workers.iter().map(|workers| &workers.only_if));
-        let lookups = [&self.leader, &self.elsewhere, &self.last_give_up, &self.index_schema];
+        let lookups =
+            [&self.leader, &self.elsewhere, &self.last_give_up, &self.first_try, &self.index_schema];
         for first in lookups {
             let alternatives = std::iter::successors(first.as_ref(), |lookup| lookup.otherwise.as_deref());
             all.extend(alternatives.map(|lookup| &lookup.only_if));
@@ -53,9 +54,13 @@ impl Library {
         self.recurring.retain(|recurring| fits(&recurring.only_if));
         self.blocked.retain(|blocked| fits(&blocked.only_if));
         self.workers.take_if(|workers| !fits(&workers.only_if));
-        for lookup in
-            [&mut self.leader, &mut self.elsewhere, &mut self.last_give_up, &mut self.index_schema]
-        {
+        for lookup in [
+            &mut self.leader,
+            &mut self.elsewhere,
+            &mut self.last_give_up,
+            &mut self.first_try,
+            &mut self.index_schema,
+        ] {
             while let Some(unfit) = lookup.take_if(|lookup| !fits(&lookup.only_if)) {
                 *lookup = unfit.otherwise.map(|other| *other);
             }

@@ -115,6 +115,10 @@ impl LibraryBuilder<'_> {
         format!("coalesce({})", known.join(", "))
     }
 
+    fn first_try(&self) -> Option<String> {
+        self.l.first_try.as_ref().map(|lookup| format!("({}\n)", lookup.select))
+    }
+
     fn retried_jobs(&self, missing: &MissingFigures) -> Vec<String> {
         let Some(has_failed) = self.has_failed() else { return Vec::new() };
         let select = |outcome: &str, rows: &str, condition: &str| {
@@ -127,7 +131,7 @@ impl LibraryBuilder<'_> {
                 id = self.id(),
                 kind = self.kind(),
                 ago = self.ago_of_first(&[self.failed_at()]),
-                created = self.ago_of_first(&[self.l.job.created_at.as_ref()]),
+                created = self.ago_of_first(&[self.first_try().as_ref(), self.l.job.created_at.as_ref()]),
                 attempts = Self::whole(self.l.job.attempts.as_ref()),
                 error = self.error(),
             )
@@ -158,7 +162,11 @@ impl LibraryBuilder<'_> {
                 id = self.id(),
                 kind = self.kind(),
                 ago = self.ago_of_first(&[job.finished_at.as_ref(), self.failed_at()]),
-                created = self.ago_of_first(&[job.created_at.as_ref(), Some(&job.run_at)]),
+                created = self.ago_of_first(&[
+                    self.first_try().as_ref(),
+                    job.created_at.as_ref(),
+                    Some(&job.run_at)
+                ]),
                 given_up = job.given_up.as_deref().unwrap_or("false"),
                 // A library's record of attempts has the errors.
                 error = if self.p.is_hand_written() { self.error() } else { "null" },

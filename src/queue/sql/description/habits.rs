@@ -10,6 +10,7 @@ pub(in crate::queue) struct Habits {
     pub is_foreign: bool,
     pub may_disconnect: bool,
     pub retry_adds_row: bool,
+    pub hides_retries: bool,
     /// Whether no row of a library shows that an attempt has failed.
     pub has_silent_failures: bool,
     pub rescue: Option<Rescue>,
@@ -36,6 +37,7 @@ impl Habits {
             is_foreign,
             may_disconnect: is_foreign && !library.keeps_connection,
             retry_adds_row: library.retry_adds_row || on_failure == Some(OnFailure::Replaces),
+            hides_retries: library.hides_retries,
             has_silent_failures: is_known_library && job.attempts.is_none() && job.error.is_none(),
             rescue,
             mover: mover.map(|mover| Mover { name: clean(&mover.name), role: mover.role.clone() }),
