@@ -107,7 +107,8 @@ fn events_name_no_alert_and_dont_warn_of_a_worker_that_came_or_left() {
         for line in frame.lines.iter().filter(|line| line.starts_with('│')) {
             let is_change = [" left", " disconnected", " started "].iter().any(|word| line.contains(word))
                 && line.contains("worker ");
-            assert!(!line.contains(": alert ") && !(is_change && line.contains('▲')), "\n{frame}");
+            assert!(!line.contains(": alert "), "\n{frame}");
+            assert!(!(is_change && line.contains('▲')), "\n{frame}");
         }
     }
 }
