@@ -213,7 +213,12 @@ async fn look_where_the_key_leads(shift: &mut Shift, headline: &Headline) {
     let (key, screen) =
         headline.keys.strip_prefix('[').and_then(|keys| keys.split_once("] ")).expect(&headline.keys);
     shift.screen.press(key);
-    let title = format!("╭ {screen}");
+    // The lists of the shared page have their key in the title.
+    let title = if matches!(key, "3" | "4" | "5") {
+        format!("╭ {key} {screen}")
+    } else {
+        format!("╭ {screen}")
+    };
     shift
         .until(&title, |frame, _| !frame.has("│ Reconnects") && frame.text.to_lowercase().contains(&title))
         .await;
