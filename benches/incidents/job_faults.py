@@ -50,7 +50,7 @@ def all_jobs_fail(stage: Stage) -> None:
 
 @fault(
     Truth(FAILURES, ("job-repeats",), 10, "no job of this type failed before, and now ten in a row"),
-    [library for library in LIBRARIES if library in IN_DEPTH or library.name in ("laravel", "que")],
+    [library for library in LIBRARIES if library in IN_DEPTH or library.name in ("laravel", "que", "river")],
 )
 def one_type_fails(stage: Stage) -> None:
     """Every invoice fails, and is retried. Mails get done."""
