@@ -129,7 +129,7 @@ pub(crate) struct FoundJobs {
     pub jobs: Vec<Found>,
 }
 
-/// Reads the arrays of `sql/change/fates.sql`.
+/// Reads the arrays of `fates` in `sql/change.rs`.
 fn read_found(row: &Row, action: &ActionSql) -> Result<Vec<Found>, Error> {
     let skips: Vec<Option<i32>> = column(row, "skips")?;
     let outcomes: Vec<Option<i32>> = column(row, "outcomes")?;

@@ -3,7 +3,6 @@
 use crate::model::JobState;
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
-use crate::queue::statement::fill;
 
 /// About this many pages are read, however large the table is.
 const SAMPLED_PAGES: f64 = 200.0;
@@ -28,7 +27,12 @@ impl Queue {
         let relation = self.profile().relation();
         let Some(pages) = self.table_pages(session).await? else { return Ok(None) };
         let share = (SAMPLED_PAGES / pages.max(1.0)).min(1.0);
-        let sql = fill!("sql/old_jobs.sql", is_old = is_old, table = relation, percent = share * 100.0);
+        let sql = format!(
+            "select count(*) as sampled, count(*) filter (where {is_old}) as old\n\
+             from {table} t tablesample system ({percent}) repeatable (1)",
+            table = relation,
+            percent = share * 100.0
+        );
         let row = session.query_one(&sql, &[]).await?;
         let whole = |sampled: i64| (sampled as f64 / share).round() as u64;
         Ok(Some(OldJobs { rows: whole(column(&row, "sampled")?), old: whole(column(&row, "old")?) }))

@@ -6,7 +6,6 @@ use crate::model::Pause;
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
 use crate::queue::profile::PausesSql;
-use crate::queue::statement::fill;
 use crate::text::clean;
 
 impl Queue {
@@ -56,7 +55,13 @@ impl Queue {
     /// Its first column is the paused name.
     pub(crate) fn select_pauses(&self) -> Result<String, Error> {
         let pauses = self.pauses_sql()?;
-        let select = |list: &str, is_kind: bool| fill!("sql/pauses.sql", is_kind = is_kind, list = list);
+        let select = |list: &str, is_kind: bool| {
+            format!(
+                "select p.name::text as name, coalesce(p.since::timestamptz, now()) as since, p.since is null as began_earlier,\n       \
+             coalesce(p.who::text, '') as who, {is_kind} as is_kind\n\
+             from ({list}) p(name, since, who) where p.name is not null"
+            )
+        };
         let mut all = vec![select(&pauses.list, false)];
         all.extend(pauses.kinds.as_deref().map(|kinds| select(kinds, true)));
         Ok(format!("{} order by 1 limit {}", all.join(" union all "), Pause::MOST + 1))

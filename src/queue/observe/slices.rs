@@ -7,8 +7,8 @@ use super::activity_plan::sorts;
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
 use crate::queue::plans::AS_MONITOR;
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{OFFSET, SLICE_HIGH, SLICE_LOW};
-use crate::queue::statement::{Statement, fill};
 
 /// A table with no more pages is one slice.
 const FEW_PAGES: u64 = 400;
@@ -139,8 +139,13 @@ impl Queue {
         high: &str,
         offset: i64,
     ) -> Result<Option<String>, Error> {
-        let sql =
-            fill!("sql/key_below.sql", key = key, table = self.profile().relation(), cast = slicer.cast);
+        let sql = format!(
+            "select b.key::text as key from (\n  \
+                 select {key} as key from {table} t where {key} < {SLICE_HIGH}::{cast} order by {key} desc offset {OFFSET} limit 1\n\
+                 ) b",
+            table = self.profile().relation(),
+            cast = slicer.cast
+        );
         let rows = Statement::new(&sql).rows(session, &[SLICE_HIGH.is(&high), OFFSET.is(&offset)]).await?;
         rows.first().map(|row| column(row, "key")).transpose()
     }

@@ -10,7 +10,7 @@ use crate::model::{JobAction, JobMatch, JobState};
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
 use crate::queue::profile::RowSource;
-use crate::queue::statement::{Statement, fill};
+use crate::queue::statement::Statement;
 use crate::text::{counted, quote_literal};
 
 /// Of each state, in one statement.
@@ -145,13 +145,11 @@ impl Queue {
                 };
                 for &fact in &facts {
                     let Some(gap) = self.inner.records.gap(fact, state) else { continue };
-                    let select = fill!(
-                        "sql/gap_count.sql",
+                    let select = format!(
+                        "(select count(*) from (select from {rows} and {slice}\n       \
+                         and case when {gap} then {may_match} end limit {MOST_COUNTED}) capped)",
                         rows = builder.rows(source),
-                        slice = slice,
-                        gap = gap,
-                        may_match = self.may_match(conditions, &facts, state, source),
-                        most = MOST_COUNTED,
+                        may_match = self.may_match(conditions, &facts, state, source)
                     );
                     all.push(GapCount { fact, state, select });
                 }

@@ -2,7 +2,9 @@
 
 use super::Builder;
 use crate::queue::statement::fill;
-use crate::queue::statement::parameters::{DUE_TIMES, LIMIT, MARK, TYPES, WANTED_ID, WANTED_IDS};
+use crate::queue::statement::parameters::{
+    DUE_TIMES, LIMIT, MARK, ONLY_SMALL, SKIPPED_IDS, TYPES, WANTED_ID, WANTED_IDS,
+};
 
 /// Largest payload that is sent with the claim, in bytes. Larger ones are fetched when the job starts.
 pub(in crate::queue) const MAX_INLINE_PAYLOAD: u32 = 65_536;
@@ -268,11 +270,11 @@ impl Rows<'_> {
         let payload = self.b.text_or_null(self.b.p.columns.payload.as_ref(), "text");
         let is_small =
             format!("{} and octet_length({payload}) <= {MAX_INLINE_PAYLOAD}", self.b.is_stored_small());
-        let condition = fill!(
-            "due_rows/not_skipped.sql",
-            id = self.b.id(),
-            other_types = other_types,
-            is_small = is_small
+        let condition = format!(
+            "((select cardinality({SKIPPED_IDS}) + cardinality({TYPES}) + {ONLY_SMALL} = 0)\n  \
+             or {id}::text <> all ({SKIPPED_IDS}){other_types}\n  \
+             and ({ONLY_SMALL} = 0 or coalesce({is_small}, true)))",
+            id = self.b.id()
         );
         format!("\n  and {}", nested(&condition, 2))
     }

@@ -9,7 +9,8 @@
 //! run         statement.rows(session, &[LIMIT.is(&10_i64)])
 //! ```
 //!
-//! A short statement that's the same for every queue needs none of this, and has a plain `$1`.
+//! A file is a whole statement or clause. Shorter SQL and fragments stand in `format!`, with the same placeholders. A statement that's the
+//! same for every queue has a plain `$1`.
 
 pub(super) mod parameters;
 mod skeleton;

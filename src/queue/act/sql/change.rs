@@ -25,7 +25,12 @@ fn fates(action: &ActionSql) -> String {
         true => ", array(select pgwake_in_the_way from pgwake_found) as in_the_way",
         false => "",
     };
-    fill!("change/fates.sql", in_the_way = in_the_way)
+    // Each array has an item for each job: its version, and the first skip rule and outcome rule that match it.
+    format!(
+        "array(select pgwake_version from pgwake_found) as versions,\n       \
+         array(select pgwake_skip from pgwake_found) as skips,\n       \
+         array(select pgwake_outcome from pgwake_found) as outcomes{in_the_way}"
+    )
 }
 
 /// The CTE `pgwake_found`, from a SELECT for each table. A union can't lock rows, so each gets a CTE of its own.
@@ -77,7 +82,7 @@ impl LibraryBuilder<'_> {
         }
         Statement::numbered(
             &[PLACES, VERSIONS],
-            &fill!("change/foresee.sql", found = found(&shown), fates = fates(sql)),
+            &format!("with {found}\nselect {fates}", found = found(&shown), fates = fates(sql)),
         )
     }
 
@@ -105,7 +110,7 @@ impl LibraryBuilder<'_> {
         selects
     }
 
-    /// The columns for `change/fates.sql`.
+    /// The columns for [`fates`].
     fn matched_rules(&self, action: &ActionSql) -> String {
         let skip = first_true(action.skip.iter().map(|rule| &rule.when));
         let outcome = first_true(action.outcomes.iter().map(|rule| &rule.when));
@@ -177,8 +182,11 @@ impl LibraryBuilder<'_> {
     }
 
     pub(super) fn target_columns(&self) -> String {
-        fill!(
-            "change/target_columns.sql",
+        // The job's row, and what the audit and the wake-up need.
+        format!(
+            "t.*, t.ctid as pgwake_at, t.tableoid as pgwake_part, {id} as pgwake_id, {token} as pgwake_token,\n         \
+             ({holder})::text as pgwake_holder, {until} as pgwake_until, {due} as pgwake_due,\n         \
+             {attempts} as pgwake_attempts, {kind} as pgwake_kind, {queue} as pgwake_queue",
             id = self.id(),
             token = self.token(),
             holder = self.l.lease.holder,
@@ -186,7 +194,7 @@ impl LibraryBuilder<'_> {
             due = self.finite(Some(&self.l.job.run_at)),
             attempts = Self::whole(self.l.job.attempts.as_ref()),
             kind = self.kind(),
-            queue = self.queue(),
+            queue = self.queue()
         )
     }
 }

@@ -77,17 +77,27 @@ impl LibraryBuilder<'_> {
         };
         let id = self.l.case(case).id_after.as_deref().unwrap_or("t.pgwake_id");
         let id = self.to_saved(&format!("({id})::text"));
-        let (jobs, returning) = if self.l.case(case).set.is_some() {
+        // The fields of a `SavedJob`. If the library moves the job, only its id leads to its new row.
+        let mut job = format!("'id', {id}, 'is_due', t.pgwake_due > now() is not true, 'was', {was}");
+        let mut rows = "target t";
+        let mut returning = String::new();
+        if self.l.case(case).set.is_some() {
             let key: Vec<String> = plan.key.iter().map(|column| self.saved_value(column)).collect();
-            (
-                fill!("undo/updated_jobs.sql", id = id, was = was),
-                fill!("undo/updated_row.sql", key = key.join(", ")),
-            )
-        } else {
-            (fill!("undo/moved_jobs.sql", id = id, was = was), String::new())
-        };
-        let batch =
-            fill!("undo/saved_batch.sql", were_running = case == ActionCase::GiveUpRunning, jobs = jobs);
+            // The mark has only the place, because a trigger may still change the row.
+            returning = format!(
+                ", g.pgwake_at as old_place, g.pgwake_part as old_part, json_build_array({}) as new_key,\n    \
+                 json_build_object('table', t.tableoid::int8, 'place', t.ctid::text) as new_place",
+                key.join(", ")
+            );
+            job += ", 'key', f.new_key, 'left', f.new_place";
+            rows = "target t join freed f on f.old_place = t.pgwake_at and f.old_part = t.pgwake_part";
+        }
+        // A `SavedBatch`.
+        let batch = format!(
+            "json_build_object('transaction', pg_current_xact_id()::text::int8, 'were_running', {},\n  \
+             'jobs', array(select json_build_object({job}) from {rows})) as saved",
+            case == ActionCase::GiveUpRunning
+        );
         self.change(case, &returning, &format!(",\n       {batch}"))
     }
 

@@ -155,13 +155,13 @@ impl LibraryBuilder<'_> {
         let sources = [select(JobState::Ready), select(JobState::Blocked)].concat();
         sources.first()?;
         let is_free = blocked.and_then(|blocked| blocked.is_free.as_deref()).unwrap_or("false");
-        let obstacle = fill!(
-            "activity/obstacle.sql",
+        let obstacle = format!(
+            "{what} as what, {job} as job, {worker} as worker,\n       \
+             {held_s} as held_s, coalesce(h.is_stuck, false) as is_stuck, ({is_free}) is true as is_free",
             what = self.types.excerpt("h.what::text", NAME),
             job = self.types.excerpt("h.job::text", ID),
             worker = self.types.excerpt("h.worker::text", NAME),
-            held_s = self.ago("h.since"),
-            is_free = is_free,
+            held_s = self.ago("h.since")
         );
         let of_queue = fill!(
             "activity/held_back.sql",
@@ -219,20 +219,13 @@ impl LibraryBuilder<'_> {
                 _ => "null",
             };
             let of = |rows: String| {
-                fill!(
-                    "activity/repeating_rows.sql",
-                    id = id,
-                    kind = kind,
-                    attempts = attempts,
-                    lost = lost,
-                    error = error,
-                    backs_off = backs_off,
-                    age = age,
+                format!(
+                    "(select {id}, {kind}, {attempts}, {lost}, ({error})::text,\n          \
+                     {backs_off}, nullif({age}, 0)::float8, ({previous_holder})::text\n   \
+                     from {rows} where {attempts} >= {many_attempts}{has_error} or {lost} >= {many_lost})",
                     previous_holder = previous,
-                    rows = rows,
                     many_attempts = Repeater::ATTEMPTS,
-                    has_error = has_error,
-                    many_lost = Repeater::LOST_RUNS,
+                    many_lost = Repeater::LOST_RUNS
                 )
             };
             self.first_rows(&[state], missing).into_iter().map(of).collect::<Vec<_>>()
@@ -272,7 +265,11 @@ impl LibraryBuilder<'_> {
             return Statement::default();
         }
         let jobs = selects.join("\n  union all\n  ");
-        Statement::new(&fill!("activity/open_jobs.sql", number = NUMBER, hash = HASH, jobs = jobs))
+        Statement::new(&format!(
+            "select coalesce({NUMBER}, {HASH}) as number, due, is_ready from (\n  \
+             {jobs}\n\
+             ) o(job, due, is_ready)"
+        ))
     }
 
     fn overdue(&self) -> Statement {
@@ -280,20 +277,22 @@ impl LibraryBuilder<'_> {
         let sources = if mover.rows.is_empty() { self.l.sources(JobState::Scheduled) } else { &mover.rows };
         let select = |source: &RowSource| {
             let due = self.due(source);
-            fill!(
-                "activity/overdue_rows.sql",
+            format!(
+                "(select {ago} from {rows}\n   \
+                 and {due} < {now} - interval '{MOVED_WITHIN} seconds' and isfinite({due}) order by {due} limit {LIMIT})",
                 ago = self.ago(&due),
                 rows = self.rows(source),
-                due = due,
-                now = self.l.now(),
-                seconds = MOVED_WITHIN,
+                now = self.l.now()
             )
         };
         let sources: Vec<String> = sources.iter().map(select).collect();
         if sources.is_empty() {
             return Statement::default();
         }
-        Statement::new(&fill!("activity/overdue.sql", sources = sources.join("\n  union all\n  ")))
+        Statement::new(&format!(
+            "select count(*) as jobs, max(o.ago) as longest_s from (\n  {sources}\n) o(ago)",
+            sources = sources.join("\n  union all\n  ")
+        ))
     }
 
     /// Counts the ready jobs that became due within the span of a rate.

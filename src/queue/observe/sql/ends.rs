@@ -140,15 +140,16 @@ impl LibraryBuilder<'_> {
             Some(queue) => format!("case when h.queue::text = {queue} then h.outcome::text end"),
             None => "h.outcome::text".to_owned(),
         };
-        fill!(
-            "activity/logged.sql",
-            kind = kind,
-            queue = queue,
-            outcome = outcome,
-            select = select,
+        format!(
+            "(select h.job::text, {kind}, {queue}, {outcome},\n          \
+             {at},\n          \
+             {due},\n          \
+             {started},\n          \
+             h.attempts::int8, case when h.outcome::text in ('failed', 'retried') then h.error::text end\n   \
+             from ({select}) h(job, queue, kind, outcome, at, due, started, attempts, error))",
             at = self.ago("h.at"),
             due = self.ago("h.due"),
-            started = self.ago("h.started"),
+            started = self.ago("h.started")
         )
     }
 
@@ -182,19 +183,17 @@ impl LibraryBuilder<'_> {
                 "case when {done} then coalesce({started}, {due}) when {failed} then coalesce({failed_at}, {due}) end"
             ),
         };
-        fill!(
-            "activity/history_of_rows.sql",
-            done = done,
-            failed = failed,
-            at = at,
-            due = due,
-            started = started,
-            rows = rows,
+        format!(
+            "select {id}, {queue}, {kind},\n          \
+             case when {done} then 'succeeded' when {failed} then 'failed' end,\n          \
+             {at}, {due}, {started}, {attempts},\n          \
+             case when {failed} then ({error})::text end\n   \
+             from {rows}",
             id = job.id,
             queue = self.queue(),
             kind = job.kind.as_deref().unwrap_or("null::text"),
             attempts = Self::whole(job.attempts.as_ref()),
-            error = job.error.as_deref().unwrap_or("null"),
+            error = job.error.as_deref().unwrap_or("null")
         )
     }
 
@@ -219,8 +218,17 @@ impl LibraryBuilder<'_> {
     fn newest_by_key(&self, missing: &MissingFigures) -> Option<String> {
         let id = self.description.id.is_whole.then_some(&self.l.job.id)?;
         let reached = self.newest_reached(missing);
-        let rows =
-            fill!("activity/newest_by_key.sql", table = self.p.relation(), id = id, reached = reached);
+        // With a long backlog the newest rows are all still waiting, so it also reads back from where the workers are.
+        let rows = format!(
+            "(\n     \
+                 (select * from {table} t order by {id} desc limit {LIMIT})\n     \
+                 union all\n     \
+                 (select * from {table} t where {id} <= ({reached})\n        \
+                 and {id} < (select {id} from {table} t order by {id} desc offset {LIMIT} - 1 limit 1)\n      \
+                 order by {id} desc limit {LIMIT})\n   \
+                 ) t",
+            table = self.p.relation()
+        );
         Some(self.history_of_rows(&rows))
     }
 

@@ -56,13 +56,10 @@ impl Types {
     /// An error for people to read. A very long one loses its middle, because a traceback has its exception at the end.
     pub(super) fn full_error(&self, error: &str) -> String {
         let gap = literal(GAP.trim());
-        self.sendable(fill!(
-            "errors/full.sql",
-            full = FULL,
-            start = FULL_START,
-            gap = gap,
-            end = FULL_END,
-            error = error
+        self.sendable(format!(
+            "(select case when e is null or length(left(e, {FULL} + 1)) <= {FULL} then e\n    \
+             else concat_ws(chr(10), left(e, {FULL_START}), {gap}, right(e, {FULL_END})) end\n   \
+             from (select ({error})::text offset 0) pgwake_error(e))"
         ))
     }
 }

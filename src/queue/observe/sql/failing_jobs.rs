@@ -5,8 +5,7 @@ use crate::queue::plans::MissingFigures;
 use crate::queue::profile::AttemptsCount;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::LibraryBuilder;
-use crate::queue::statement::fill;
-use crate::queue::statement::parameters::MOST_WAITING;
+use crate::queue::statement::parameters::{MOST_FAILED, MOST_WAITING};
 
 /// Jobs that are read from each state, however far back the record of attempts is read.
 pub(crate) const LISTED_JOBS: usize = 1_000;
@@ -122,18 +121,15 @@ impl LibraryBuilder<'_> {
     fn retried_jobs(&self, missing: &MissingFigures) -> Vec<String> {
         let Some(has_failed) = self.has_failed() else { return Vec::new() };
         let select = |outcome: &str, rows: &str, condition: &str| {
-            fill!(
-                "activity/retried_jobs.sql",
-                outcome = outcome,
-                rows = rows,
-                condition = condition,
-                most = LISTED_JOBS,
+            format!(
+                "(select {id}, {kind}, null::text, '{outcome}', {ago}, {created}, null::float8, {attempts}, ({error})::text\n   \
+                 from {rows} where {condition} limit {LISTED_JOBS})",
                 id = self.id(),
                 kind = self.kind(),
                 ago = self.ago_of_first(&[self.failed_at()]),
                 created = self.ago_of_first(&[self.first_try().as_ref(), self.l.job.created_at.as_ref()]),
                 attempts = Self::whole(self.l.job.attempts.as_ref()),
-                error = self.error(),
+                error = self.error()
             )
         };
         let limit = LISTED_JOBS.to_string();
@@ -157,8 +153,11 @@ impl LibraryBuilder<'_> {
         let job = &self.l.job;
         let mut selects = Vec::new();
         for source in self.failed_sources(missing) {
-            selects.push(fill!(
-                "activity/failed_jobs.sql",
+            selects.push(format!(
+                "(select f.id, f.kind, null::text, 'dead', f.ago, f.created, null::float8, null::int8, f.error\n   \
+                 from (select {id}, {kind}, {ago}, {created}, {given_up}, ({error})::text\n         \
+                 from {rows}{order} limit {MOST_FAILED}) f(id, kind, ago, created, is_given_up, error)\n   \
+                 where f.is_given_up is not true)",
                 id = self.id(),
                 kind = self.kind(),
                 ago = self.ago_of_first(&[job.finished_at.as_ref(), self.failed_at()]),
@@ -171,8 +170,7 @@ impl LibraryBuilder<'_> {
                 // A library's record of attempts has the errors.
                 error = if self.p.is_hand_written() { self.error() } else { "null" },
                 rows = self.rows(source),
-                order = self.order_by(source, JobState::Failed, missing),
-            ));
+                order = self.order_by(source, JobState::Failed, missing)));
         }
         selects
     }

@@ -4,6 +4,7 @@ use super::library::TOOK;
 use crate::model::{JobState, Trouble};
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::parameters::{LIMIT, MARK};
 use crate::queue::statement::{Statement, fill};
 
 /// A job that is in none of these is gone.
@@ -38,16 +39,13 @@ impl LibraryBuilder<'_> {
                 true => (now.to_string(), self.l.job.id.clone()),
                 false => (self.due(source), source.order.clone().unwrap_or_else(|| self.due(source))),
             };
-            fill!(
-                "activity/first_rows.sql",
-                due = due,
-                now = now,
-                order = order,
+            format!(
+                "(select {id}, {since}, {attempts} from {rows}\n   \
+                 and {due} >= {now} - make_interval(secs => date_part('epoch', now()) - {MARK}) order by {order} limit {LIMIT})",
                 id = self.id(),
                 since = if is_undated { due.clone() } else { self.waits_since(source) },
                 attempts = Self::whole(self.l.job.attempts.as_ref()),
-                rows = self.rows(source),
-            )
+                rows = self.rows(source))
         });
         let sql = fill!(
             "activity/first_jobs.sql",

@@ -4,7 +4,6 @@ use crate::model::{JobState, Trouble};
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::profile::no_time;
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
-use crate::queue::statement::fill;
 use crate::queue::statement::parameters::{LEASE_MARK, LIMIT};
 
 /// Number of running jobs to read when searching for the earliest lease expiries without an index on expiry.
@@ -39,7 +38,12 @@ impl LibraryBuilder<'_> {
         } else {
             format!("\norder by until nulls last, id limit {LIMIT}")
         };
-        fill!("leases/leases.sql", selects = selects.join(")\nunion all\n("), merging = merging)
+        format!(
+            "select * from (\n\
+             ({selects})\n\
+             ) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due){merging}",
+            selects = selects.join(")\nunion all\n(")
+        )
     }
 
     /// Two conditions for running jobs: the lease expires at or after the mark, or it has no expiry and no mark is set.
@@ -56,8 +60,13 @@ impl LibraryBuilder<'_> {
 
     fn lease_columns(&self) -> String {
         let (job, lease) = (&self.l.job, &self.l.lease);
-        fill!(
-            "leases/columns.sql",
+        // `leases` names them. A name here could capture one in the profile's order.
+        format!(
+            "{id}, {token}, {holder}, {kind},\n       \
+             {until}, {attempts}, {most}, {queue},\n       \
+             {started}, {expiries} as expiries,\n       \
+             {hint}, ({timeout})::float8, ({unlocked})::bool,\n       \
+             {beat}, {due} as due",
             id = self.types.excerpt(&self.id(), ID),
             token = self.types.excerpt(&self.token(), ID),
             holder = self.text(Some(&lease.holder), NAME),
@@ -72,7 +81,7 @@ impl LibraryBuilder<'_> {
             timeout = job.timeout.as_deref().unwrap_or("null"),
             unlocked = job.has_lost_lock.as_deref().unwrap_or("null"),
             beat = self.finite(job.heartbeat_at.as_ref()),
-            due = self.due_of_run(),
+            due = self.due_of_run()
         )
     }
 

@@ -8,8 +8,8 @@ use crate::model::JobState;
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::profile::{PausesSql, RowSource};
 use crate::queue::sql::{LibraryBuilder, Statements};
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{LIMIT, MARK, Parameter, WANTED_ID};
-use crate::queue::statement::{Statement, fill};
 
 /// The limit with which an order is tried. With a large one, the planner would rather sort a table of middling size.
 const ORDER_TRIAL: i64 = 100;
@@ -123,7 +123,10 @@ impl LibraryBuilder<'_> {
         let now = self.l.now();
         let interval =
             if state == JobState::Ready { format!("{now} - due") } else { format!("due - {now}") };
-        Statement::new(&fill!("edge.sql", interval = interval, firsts = firsts, took = TOOK))
+        Statement::new(&format!(
+            "select (select extract(epoch from {interval})::float8 from ({firsts}) firsts order by due limit 1) as seconds,\n       \
+             {TOOK}"
+        ))
     }
 
     /// The first due time of each source of a state.

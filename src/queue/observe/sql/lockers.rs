@@ -49,8 +49,19 @@ pub(super) fn lockers_of(due: &str) -> Statement {
 
 /// Also returns each transaction's jobs. `due` also selects `job_id`, `job_kind` and `waited_s`.
 fn holders_of(due: &str) -> Statement {
-    let columns = fill!("lockers/holder_columns.sql", role_name = raw_text("a.usename::text", NAME));
-    lockers_with(due, &fill!("lockers/held_jobs.sql"), &columns)
+    let columns = format!(
+        ",\n       \
+         coalesce(h.ids, array[]::text[]) as ids, coalesce(h.kinds, array[]::text[]) as kinds,\n       \
+         coalesce(a.xact_start, p.prepared) as since, a.backend_start, {role_name} as role_name,\n       \
+         coalesce(a.query_start < now() - interval '15 s', false) as is_silent, h.waited_s,\n       \
+         (select max(waited_s) from due where place not in (select place from holders)) as free_waited_s",
+        role_name = raw_text("a.usename::text", NAME)
+    );
+    let sums = ",
+         array_agg(job_id order by length(job_id), job_id) filter (where h.is_likeliest) as ids,
+         array_agg(job_kind order by length(job_id), job_id) filter (where h.is_likeliest) as kinds,
+         max(waited_s) filter (where h.is_likeliest) as waited_s";
+    lockers_with(due, sums, &columns)
 }
 
 fn lockers_with(due: &str, sums: &str, columns: &str) -> Statement {

@@ -54,9 +54,13 @@ impl LibraryBuilder<'_> {
                 "null::int8 as stored_bytes, null::int8 as text_bytes, null::text as beginning".to_owned()
             }
         };
-        fill!(
-            "one_job/columns.sql",
-            payload = payload,
+        format!(
+            "pgwake_state as state, {listed},\n        \
+             {status} as status, {key} as key, {created} as created, {finished} as finished,\n        \
+             case when pgwake_state = 'running' then {until} end as until,\n        \
+             {payload}, {run_at} as run_at, {started} as started,\n        \
+             case when pgwake_state = 'blocked' then {waits_for} end as waits_for,\n        \
+             {full_error} as full_error, {worker} as worker",
             full_error = self.types.full_error(self.error()),
             worker = self.text(Some(j.worker.as_ref().unwrap_or(&self.l.lease.holder)), NAME),
             waits_for = self.text(j.waits_for.as_ref(), NAME),
@@ -71,23 +75,21 @@ impl LibraryBuilder<'_> {
             finished = self.end_on_page(),
             until = self.finite(Some(&self.l.lease.until)),
             run_at = self.finite(Some(&j.run_at)),
-            started = self.finite(self.run_start()),
+            started = self.finite(self.run_start())
         )
     }
 
     /// The columns of a job in a list.
     pub(super) fn listed(&self, kind: &str, due: &str, error: &str) -> String {
         let j = &self.l.job;
-        fill!(
-            "one_job/listed.sql",
-            kind = kind,
-            due = due,
-            error = error,
+        format!(
+            "{id} as id, {kind} as kind, {due} as due, {attempts} as attempts, {max} as most,\n        \
+             {holder} as holder, {error} as error, {expiries} as expiries",
             id = self.types.excerpt(&self.id(), ID),
             attempts = Self::whole(self.l.job.attempts.as_ref()),
             max = Self::whole(self.l.job.max_attempts.as_ref()),
             holder = self.text(Some(&self.l.lease.holder), NAME),
-            expiries = Self::whole(j.expiries.as_ref()),
+            expiries = Self::whole(j.expiries.as_ref())
         )
     }
 
@@ -118,7 +120,9 @@ impl LibraryBuilder<'_> {
             let due = self.l.to_timestamptz(&self.due(source));
             format!("(select 1 from {} and {due} < {DUE_BEFORE} limit {LIMIT})", self.rows(source))
         });
-        Statement::new(&fill!("one_job/ahead.sql", earlier = earlier))
+        Statement::new(&format!(
+            "select count(*) as jobs from (select * from (\n{earlier}\n) a limit {LIMIT}) capped"
+        ))
     }
 
     /// Empty if the profile has no `job_log`.
@@ -144,5 +148,5 @@ impl LibraryBuilder<'_> {
 }
 
 fn first_row(selects: &[String]) -> String {
-    fill!("one_job/first_row.sql", selects = selects.join("\nunion all\n"))
+    format!("select * from (\n{selects}\n) one limit 1", selects = selects.join("\nunion all\n"))
 }

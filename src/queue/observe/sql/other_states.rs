@@ -2,8 +2,8 @@
 
 use crate::model::JobState;
 use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::LIMIT;
-use crate::queue::statement::{Statement, fill};
 
 const WORD: u32 = 64;
 const MAX_WORDS: u32 = 20;
@@ -26,12 +26,11 @@ impl LibraryBuilder<'_> {
         let known = self.l.known_rows.clone().unwrap_or_else(|| conditions.join(" or "));
         let word = self.text(Some(self.l.job.status.as_ref().unwrap_or(&"''".to_owned())), WORD);
         let count = |from: String, is_whole| OtherStatesSource {
-            statement: Statement::new(&fill!(
-                "other_states.sql",
-                word = word,
-                from = from,
-                is_known = known,
-                most = MAX_WORDS
+            statement: Statement::new(&format!(
+                "select o.word, count(*) as jobs\n\
+                 from (select {word} from {from} t where ({is_known}) is not true limit {LIMIT}) o(word)\n\
+                 group by 1 order by 2 desc, 1 limit {MAX_WORDS}",
+                is_known = known
             )),
             is_whole,
         };

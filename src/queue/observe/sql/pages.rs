@@ -3,11 +3,11 @@
 use crate::model::JobState;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{
     BLOCKED_PAGES, CANCELLED_PAGES, DONE_PAGES, FAILED_PAGES, LIMIT, Parameter, READY_PAGES, RUNNING_PAGES,
     SCHEDULED_PAGES,
 };
-use crate::queue::statement::{Statement, fill};
 
 pub(in crate::queue) const EXTENT: &str = include_str!("extent.sql");
 
@@ -44,16 +44,17 @@ impl LibraryBuilder<'_> {
         };
         let (from, is, on_page) = (self.from(source), self.is(source), in_range("1"));
         if source.from.is_none() {
-            return fill!(
-                "pages/of_table.sql",
-                pages = pages,
-                from = from,
-                on_page = on_page,
-                most = PAGE_ROWS,
-                is = is
+            return format!(
+                "unnest({pages}) pgwake_range(first), lateral (\n    \
+                 select t.*, t.ctid, t.tableoid, t.xmin, t.xmax from {from} where {on_page} limit {PAGE_ROWS}) t where {is}"
             );
         }
-        fill!("pages/of_join.sql", from = from, pages = pages, on_page = on_page, is = is, most = PAGE_ROWS)
+        format!(
+            "{from} where t.ctid = any (array(\n    \
+             select p.ctid from unnest({pages}) pgwake_range(first),\n      \
+             lateral (select t.ctid from {from} where {on_page} and {is} limit {PAGE_ROWS}) p))\n  \
+             and {is}"
+        )
     }
 
     /// The builder for a read of whole pages.
@@ -74,6 +75,9 @@ impl LibraryBuilder<'_> {
         if self.l.sources(JobState::Done).is_empty() {
             ends.push(format!("(select t.ctid from {relation} t order by {id} limit {LIMIT})"));
         }
-        Some(Statement::new(&fill!("pages/by_key.sql", ends = ends.join(" union all "))))
+        Some(Statement::new(&format!(
+            "select distinct (e.place::text::point)[0]::int8 as page from ({ends}) e(place)",
+            ends = ends.join(" union all ")
+        )))
     }
 }

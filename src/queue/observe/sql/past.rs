@@ -50,7 +50,12 @@ impl LibraryBuilder<'_> {
         let select = source.trial.as_ref().filter(|_| source.record.has_successes)?;
         let death = if source.record.tells_deaths { "false" } else { "null" };
         let now = "date_part('epoch', now())";
-        Some(fill!("activity/ends_in_log.sql", death = death, now = now, logged = self.logged(select)))
+        Some(format!(
+            "(select kind, queue, case outcome when 'succeeded' then true when 'failed' then {death} end,\n          \
+             {now} - ago, {now} - started, {now} - due, false\n   \
+             from {logged} l(job, kind, queue, outcome, ago, due, started))",
+            logged = self.logged(select)
+        ))
     }
 
     pub(in crate::queue) fn sums_of(&self, selects: &[String]) -> Statement {
@@ -110,16 +115,13 @@ impl LibraryBuilder<'_> {
             "case when {outcome} then {is_due_time} else ({}) is null end",
             self.ended(JobState::Failed)
         );
-        fill!(
-            "activity/ends_in_table.sql",
-            queue = queue,
-            outcome = outcome,
-            end = end,
-            is_due_time = is_due_time,
-            rows = rows,
+        // The sums use each column several times, and mustn't work it out again.
+        format!(
+            "(select {kind}, {queue}, {outcome}, date_part('epoch', {end}), {started}, {added}, {is_due_time}\n   \
+             from {rows} offset 0)",
             kind = self.kind(),
             started = seconds(job.started_at.as_ref().filter(|_| job.finished_at.is_some())),
-            added = seconds(job.created_at.as_ref().or(Some(&job.run_at))),
+            added = seconds(job.created_at.as_ref().or(Some(&job.run_at)))
         )
     }
 

@@ -3,8 +3,8 @@
 use super::lockers::lockers_of;
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::sql::{Builder, Listed, Manner, PICK, Statements, nested};
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::LIMIT;
-use crate::queue::statement::{Statement, fill};
 
 impl Builder<'_> {
     pub(in crate::queue) fn with_plain_figures(
@@ -44,12 +44,14 @@ impl Builder<'_> {
                 p.relation()
             )
         };
-        Statement::new(&fill!(
-            "inconsistent.sql",
+        Statement::new(&format!(
+            "select ({ready_without_due}) + ({running_without_due}) as without_due,\n       \
+             ({leased_for_ever}) as for_ever,\n       \
+             ({parked}) as parked",
             ready_without_due = count(format!("{ready} and {run_at} is null")),
             running_without_due = count(format!("{running} and {due} is null")),
             leased_for_ever = count(format!("{running} and {until} = 'infinity'")),
-            parked = count(format!("{ready} and {run_at} = 'infinity'")),
+            parked = count(format!("{ready} and {run_at} = 'infinity'"))
         ))
     }
 }

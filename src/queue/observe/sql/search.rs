@@ -8,6 +8,7 @@ use crate::queue::profile::RowSource;
 use crate::queue::sql::{LibraryBuilder, NAME};
 use crate::queue::statement::parameters::{
     CAUSE, ENDED_BEFORE, ENDED_SINCE, ERROR, HAS_FAILED, IS_UNCLAIMABLE, LIVE, OLDER_THAN_S, STATE,
+    WANTED_IDS,
 };
 use crate::queue::statement::{Statement, fill};
 
@@ -77,8 +78,9 @@ impl LibraryBuilder<'_> {
 
     /// Those of the `WANTED_IDS` that at most one row of the job table has.
     pub(in crate::queue) fn unshared_ids(&self) -> Statement {
-        Statement::new(&fill!(
-            "unshared_ids.sql",
+        Statement::new(&format!(
+            "select pgwake_id from unnest({WANTED_IDS}) pgwake_id\n\
+             where not exists (select from {table} t where {has_id} offset 1)",
             table = self.p.relation(),
             has_id = self.by_id("pgwake_id")
         ))

@@ -172,5 +172,5 @@ impl Builder<'_> {
 }
 
 pub(super) fn ids_of(rows: &str) -> Statement {
-    Statement::new(&fill!("claim/pick.sql", rows = nested(rows, 2)))
+    Statement::new(&format!("select r.id::text as id from (\n  {rows}\n) r", rows = nested(rows, 2)))
 }

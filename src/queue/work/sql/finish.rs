@@ -5,7 +5,7 @@ use std::fmt::Display;
 
 use crate::queue::sql::Builder;
 use crate::queue::statement::parameters::{
-    DELAYS_S, ERRORS, REFUNDS, TOKEN, TOKENS, WANTED_ID, WANTED_IDS,
+    DELAYS_S, ERRORS, HOLDER, LEASE_S, REFUNDS, SENT_AGO_S, TOKEN, TOKENS, WANTED_ID, WANTED_IDS,
 };
 use crate::queue::statement::{Statement, fill};
 
@@ -89,11 +89,12 @@ impl Builder<'_> {
     }
 
     pub(super) fn still(&self, needs_live_lease: bool) -> Statement {
-        Statement::new(&fill!(
-            "finish/still.sql",
+        // The jobs that are still leased with their tokens.
+        Statement::new(&format!(
+            "select f.place::text as place\nfrom {input} join {table} t on {is_leased}",
             input = Input::Claims.sql(),
             table = self.p.relation(),
-            is_leased = self.is_in_batch(needs_live_lease),
+            is_leased = self.is_in_batch(needs_live_lease)
         ))
     }
 
@@ -128,16 +129,22 @@ impl Builder<'_> {
         let is_own = match (&c.lease_token, &c.locked_by) {
             (Some(token), _) => format!("{}::text = {TOKEN}", p.t(token)),
             (None, Some(holder)) => {
-                fill!("finish/is_unknown_lease.sql", holder = p.t(holder), id = p.id(), token = p.token())
+                // Without a token column, a lost claim has the jobs that are leased to the worker, and that it doesn't know of.
+                format!(
+                    "{holder}::text = {HOLDER} and not exists (select from unnest({WANTED_IDS}, {TOKENS}) k(id, token)\n      \
+                     where k.id = {id}::text and k.token = {token})",
+                    holder = p.t(holder),
+                    id = p.id(),
+                    token = p.token()
+                )
             }
             (None, None) => return Statement::default(),
         };
-        self.give_back_where(&fill!(
-            "finish/is_taken.sql",
-            until = p.t(until),
-            clock_step = CLOCK_STEP,
-            is_own = is_own
-        ))
+        // Tokens aren't indexed, so the leases of a lost claim are found by their end, which is roughly known.
+        self.give_back_where(&format!(
+            "{until} <= now() + make_interval(secs => {LEASE_S})\n    \
+             and {until} >= now() + make_interval(secs => {LEASE_S} - {SENT_AGO_S} - {CLOCK_STEP}) and {is_own}",
+            until = p.t(until)))
     }
 
     /// Gives back the running jobs that meet a condition, and counts them.

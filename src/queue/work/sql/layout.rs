@@ -6,7 +6,7 @@ use super::claim::{CLAIM, EARLIEST, ids_of};
 use super::finish::Write;
 use crate::queue::profile::WorkSql;
 use crate::queue::sql::{Builder, Ids, Listed, MAX_INLINE_PAYLOAD, Manner, PICK, Statements, nested};
-use crate::queue::statement::parameters::{WANTED_ID, WANTED_IDS};
+use crate::queue::statement::parameters::{LIMIT, WANTED_ID, WANTED_IDS};
 use crate::queue::statement::{Statement, fill};
 
 /// Where a claim looks for its jobs.
@@ -166,12 +166,11 @@ impl Builder<'_> {
 
     fn at_limit(&self, work: &WorkSql, types: Listed) -> Statement {
         let Some(is_at_limit) = &work.is_at_limit else { return Statement::default() };
-        Statement::new(&fill!(
-            "claim/at_limit.sql",
+        Statement::new(&format!(
+            "select {id}::text as id from {table} t where {is_at_limit}{filter} limit {LIMIT}",
             id = work.id,
             table = self.p.relation(),
-            is_at_limit = is_at_limit,
-            filter = self.rows("", PICK).filter(types),
+            filter = self.rows("", PICK).filter(types)
         ))
     }
 

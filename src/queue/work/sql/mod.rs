@@ -57,7 +57,11 @@ impl Builder<'_> {
             prune_after: self.prune(true),
             enqueue: self.enqueue(p.wake_channel_sql().as_deref()),
             enqueue_quiet: self.enqueue(None),
-            tally: Statement::new(&fill!("tally.sql", status = p.status(), table = p.relation())),
+            tally: Statement::new(&format!(
+                "select {status}::text as status, count(*) as jobs from {table} t group by 1",
+                status = p.status(),
+                table = p.relation()
+            )),
             mark_scratch: Statement::new(&fill!("mark_scratch.sql", table = p.relation())),
             ..others
         }

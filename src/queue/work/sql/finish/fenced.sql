@@ -1,7 +1,7 @@
 -- Changes the jobs whose id, token and state show that the caller still holds the lease.
 --
 -- Rows that another session has locked are skipped, which also avoids deadlocks. Waiting for one row that somebody holds
--- in an open transaction would let the whole batch's leases expire. `still.sql` tells such rows from lost leases.
+-- in an open transaction would let the whole batch's leases expire. `still` tells such rows from lost leases.
 with held as materialized (
   select {place}, {id} as id, f.*
   from {input} join {table} t on {is_leased}

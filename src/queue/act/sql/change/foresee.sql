@@ -1,2 +1,0 @@
-with {found}
-select {fates}

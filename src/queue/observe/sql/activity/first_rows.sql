@@ -1,2 +1,0 @@
-(select {id}, {since}, {attempts} from {rows}
-   and {due} >= {now} - make_interval(secs => date_part('epoch', now()) - {MARK}) order by {order} limit {LIMIT})

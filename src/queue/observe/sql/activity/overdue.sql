@@ -1,3 +1,0 @@
-select count(*) as jobs, max(o.ago) as longest_s from (
-  {sources}
-) o(ago)

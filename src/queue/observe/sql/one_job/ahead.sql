@@ -1,3 +1,0 @@
-select count(*) as jobs from (select * from (
-{earlier}
-) a limit {LIMIT}) capped

@@ -1,3 +1,0 @@
-select * from (
-{selects}
-) one limit 1

@@ -1,1 +1,0 @@
-select {id}::text as id from {table} t where {is_at_limit}{filter} limit {LIMIT}

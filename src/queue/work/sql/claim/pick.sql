@@ -1,3 +1,0 @@
-select r.id::text as id from (
-  {rows}
-) r
