@@ -6,7 +6,7 @@ use tokio_postgres::Row;
 use tokio_postgres::types::{Oid, Type};
 
 use super::mentions::{Mention, mentions};
-use crate::postgres::{Error, Param, Session, column, policies, text_column};
+use crate::postgres::{Error, Param, Session, column, fill, policies, text_column};
 use crate::queue::profile::Profile;
 
 /// Functions call functions, and their writes fire triggers. This many steps are followed.
@@ -54,9 +54,7 @@ pub(super) async fn of_tables(
         (&profile.table, Type::TEXT),
         (&columns, Type::TEXT_ARRAY),
     ];
-    let sql = include_str!("rights_tables.sql")
-        .replace("{applies}", policies::APPLIES)
-        .replace("{is_open}", policies::IS_OPEN);
+    let sql = fill!("rights_tables.sql", applies = policies::APPLIES, is_open = policies::IS_OPEN);
     session.query_catalog(&sql, &params).await?.iter().map(table_right).collect()
 }
 

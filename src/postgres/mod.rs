@@ -25,6 +25,7 @@ mod resting;
 mod served_tables;
 mod session;
 mod session_settings;
+pub(crate) mod skeleton;
 mod slots;
 mod tick;
 mod tls;
@@ -64,6 +65,7 @@ pub(crate) use resting::read_waiting_wake_ups;
 pub(crate) use served_tables::word_for_table;
 pub(crate) use session::{DEADLINE, Param};
 pub use session::{Purpose, Session};
+pub(crate) use skeleton::fill;
 pub(crate) use slots::Slots;
 pub(crate) use tick::end_on_tick;
 

@@ -16,7 +16,7 @@ use super::conninfo::TrustedOwners;
 use super::error::{Error, sqlstate};
 use super::guard::Guard;
 use super::prepared::{TextRow, parse_only, unique_name};
-use super::{DEADLINE, Session};
+use super::{DEADLINE, Session, fill};
 use crate::model::ErrorDetails;
 use crate::postgres::error::UntrustedOwner;
 use crate::text::{clean, qualified, quote_literal};
@@ -57,62 +57,6 @@ const TRIGGERS: &str = "\
 array(select tgfoid from pg_trigger
       where tgrelid = any (array(select inhrelid from pg_inherits where inhparent = c.oid) || c.oid) order by 1)";
 
-/// Query tail that follows the CTE `asked(nr, is_written, class, id)`, the objects pgwake is about to use. Returns a
-/// row per object and untrusted owner. Untrusted code can be in the object itself, its dependencies (functions,
-/// operators, column types, a view's tables, …) or its parts (partitions, indexes, constraints, policies, …). Defaults,
-/// triggers and foreign keys only matter for writes. Casts between column types and built-in types run functions, too.
-/// A schema's owner can replace everything in the schema. Manual: "pg_depend".
-///
-/// For relations, it also returns the owner, the name, and whether an untrusted role could create a table of the same name if
-/// this one was dropped, or add a trigger or a foreign key.
-const OBJECTS: &str = "\
-, used(nr, root, is_written, class, id) as (
-  select nr, id, is_written, class, id from asked
-  union
-  select u.nr, u.root, u.is_written, o.class, o.id
-  from used u cross join lateral (
-    select refclassid, refobjid from pg_depend
-    where classid = u.class and objid = u.id
-      and (u.is_written or classid <> 'pg_constraint'::regclass or refclassid <> 'pg_class'::regclass)
-    union all
-    select classid, objid from pg_depend
-    where refclassid = u.class and refobjid = u.id and classid <> 'pg_type'::regclass
-      and (deptype <> 'n' or refclassid = 'pg_class'::regclass and classid in ('pg_class'::regclass, 'pg_constraint'::regclass)
-           or u.id = u.root and refclassid = 'pg_namespace'::regclass and classid = 'pg_class'::regclass)
-    union all
-    select 'pg_proc'::regclass, castfunc from pg_cast
-    where u.class = 'pg_type'::regclass and u.id in (castsource, casttarget) and least(castsource, casttarget) < 16384
-    union all
-    select 'pg_proc'::regclass, evtfoid from pg_event_trigger
-    where u.class = 'pg_namespace'::regclass and u.id is not distinct from u.root and evtenabled <> 'D'
-  ) o(class, id)
-  where o.class = any ('{pg_class,pg_type,pg_proc,pg_constraint,pg_rewrite,pg_policy,pg_statistic_ext,pg_foreign_server,
-                         pg_operator,pg_opclass,pg_opfamily,pg_amproc}'::regclass[])
-     or u.is_written and o.class in ('pg_trigger'::regclass, 'pg_attrdef'::regclass)
-     or u.id = u.root and o.class = 'pg_namespace'::regclass
-), owner(nr, role) as materialized (
-  select nr, case class
-    when 'pg_class'::regclass then (select relowner from pg_class where oid = id)
-    when 'pg_type'::regclass then (select typowner from pg_type where oid = id)
-    when 'pg_proc'::regclass then (select proowner from pg_proc where oid = id)
-    when 'pg_namespace'::regclass then (select nspowner from pg_namespace where oid = id)
-    when 'pg_foreign_server'::regclass then (select srvowner from pg_foreign_server where oid = id)
-  end from used
-)
-select a.nr, untrusted.rolname, a.id, a.is_written, c.relowner, n.nspname, c.relname,
-       exists (select from aclexplode(n.nspacl || c.relacl) g where g.privilege_type in ('CREATE', 'TRIGGER', 'REFERENCES')
-                 and g.grantee <> n.nspowner and g.grantee not in (select oid from trusted)),
-       {triggers}
-from asked a
-left join lateral (
-  select distinct r.rolname from owner o join pg_database d on d.datname = current_database()
-  join pg_roles r on r.oid = case (select rolname from pg_roles where oid = o.role) when 'pg_database_owner' then d.datdba else o.role end
-  where o.nr = a.nr and r.oid not in (select oid from trusted)
-  limit 1000
-) untrusted on true
-left join pg_class c on c.oid = a.id and a.class = 'pg_class'::regclass
-left join pg_namespace n on n.oid = c.relnamespace";
-
 /// Identifies the database and its server, whatever address leads to it.
 const DATABASE_IDENTITY: &str =
     "select system_identifier || '/' || current_database() from pg_control_system()";
@@ -132,7 +76,7 @@ const CHECKED_TOGETHER: usize = 64;
 /// The relations that a statement uses.
 #[derive(Clone, Debug)]
 struct Parsed {
-    /// Their rows of `asked`, see [`OBJECTS`].
+    /// Their rows of `asked`, see `object_owners.sql`.
     asked: Vec<String>,
     names: Vec<String>,
     at: Instant,
@@ -178,7 +122,7 @@ struct Approvals {
     valid_until: Option<Instant>,
     /// Each statement's guard.
     guards: BTreeMap<String, Guard>,
-    /// Cached lookups, keyed by the object's row in `asked` (see [`OBJECTS`]).
+    /// Cached lookups, keyed by the object's row in `asked` (see `object_owners.sql`).
     objects: HashMap<String, Object>,
     wanted: BTreeSet<String>,
 }
@@ -199,7 +143,7 @@ struct Object {
 }
 
 impl Object {
-    /// Builds an object from its result rows of [`OBJECTS`].
+    /// Builds an object from its result rows of `object_owners.sql`.
     fn from_rows<'a>(rows: impl Iterator<Item = &'a TextRow> + Clone) -> Option<Self> {
         let first = rows.clone().next()?;
         let relation = first.cell(6).map(|_| name_of(first, 5));
@@ -379,7 +323,7 @@ impl Session {
         self.find_objects(check, &[used.as_row()], true).await?.pop().ok_or_else(|| refusal(CHANGED))
     }
 
-    /// Looks up the objects for these rows of `asked` (see [`OBJECTS`]). `refresh` bypasses the cache, because a name
+    /// Looks up the objects for these rows of `asked` (see `object_owners.sql`). `refresh` bypasses the cache, because a name
     /// may refer to another object by now.
     async fn find_objects(
         &self,
@@ -426,12 +370,9 @@ impl Session {
     async fn look_up(&self, rows: &BTreeSet<String>) -> Result<Vec<(String, Object)>, Error> {
         let asked: Vec<String> =
             rows.iter().enumerate().map(|(nr, row)| format!("({nr}, {row})")).collect();
-        let sql = format!(
-            "{}{TRUSTED}, asked(nr, is_written, class, id) as materialized (values {}){}",
-            self.settings.set_local(),
-            asked.join(", "),
-            OBJECTS.replace("{triggers}", TRIGGERS),
-        );
+        let select =
+            fill!("object_owners.sql", trusted = TRUSTED, asked = asked.join(", "), triggers = TRIGGERS);
+        let sql = format!("{}{select}", self.settings.set_local());
         let found = self.query_simple(&sql).await?;
         let mut objects = Vec::new();
         for (nr, asked) in rows.iter().enumerate() {
@@ -500,7 +441,7 @@ impl Session {
     }
 }
 
-/// A row of `asked`, see [`OBJECTS`]. `id` is an SQL expression.
+/// A row of `asked`, see `object_owners.sql`. `id` is an SQL expression.
 fn asked_row(class: &str, id: &str, is_written: bool) -> String {
     format!("{is_written}, '{class}'::regclass::oid, {id}::oid")
 }
@@ -514,7 +455,7 @@ pub(super) fn refusal(message: impl Into<String>) -> Error {
     Error::Statement(ErrorDetails::new(Some(sqlstate::OBJECT_NOT_IN_PREREQUISITE_STATE), message.into()))
 }
 
-/// A guard that fails if this relation has changed since this row of [`OBJECTS`] was read.
+/// A guard that fails if this relation has changed since this row of `object_owners.sql` was read.
 fn guard_of(row: &TextRow, relation: &str) -> Guard {
     let cell = |column| row.cell(column).unwrap_or_default();
     let (oid, owner, name) = (format!("{}::oid", cell(2)), cell(4), quote_literal(relation));

@@ -16,7 +16,7 @@ use super::pause_table::find_pauses;
 use super::recognize::{ChannelFinder, Draft, Memory};
 use super::skipped::Obstacle;
 use super::writes::read_error_form;
-use crate::postgres::{Error, Fields, Param, Purpose, Session, Used};
+use crate::postgres::{Error, Fields, Param, Purpose, Session, Used, fill};
 use crate::queue::observe::{Records, look_up, place_states};
 use crate::queue::plans::{MissingFigures, find_missing};
 use crate::queue::profile::{COLUMNS, Column, Layout, Library, Profile, Shape};
@@ -95,21 +95,6 @@ impl Problem {
     }
 }
 
-/// Type names have no length modifier, because they're used in casts. `format_type(…, -1)` returns `bpchar` for
-/// `character`, which matters because a cast to `character` would truncate to one character.
-const CATALOG: &str = "\
-select current_database()::text, current_user::text, n.oid is not null, c.oid is not null,
-       coalesce(has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, 'select'), false),
-       coalesce(has_schema_privilege(n.oid, 'usage') and has_any_column_privilege(c.oid, 'update'), false),
-       coalesce(has_schema_privilege(n.oid, 'usage') and has_table_privilege(c.oid, 'delete'), false),
-       to_jsonb(array({columns})),
-       getdatabaseencoding() = 'SQL_ASCII', coalesce(case when c.relhassubclass then 'p' else c.relkind::text end, ''),
-       coalesce(c.relkind = 'r' and not c.relhassubclass
-                and greatest(c.reltuples, pg_stat_get_live_tuples(c.oid)) < 1000, false)
-from (select 1) one
-left join pg_namespace n on n.nspname = $1
-left join pg_class c on c.relnamespace = n.oid and c.relname = $2 and c.relkind in ('r', 'p', 'v', 'f')";
-
 /// Tables in the `pgwake` schema that this role may use. The audit tables need INSERT, and `scratch` needs SELECT.
 /// `workers` only has to exist.
 const EXTRAS: &str = "\
@@ -132,7 +117,7 @@ struct Table {
 
 impl Table {
     async fn find(session: &Session, profile: &mut Profile) -> Result<Self, QueueError> {
-        let sql = CATALOG.replace("{columns}", COLUMNS);
+        let sql = fill!("open.sql", columns = COLUMNS);
         let row = session
             .query_catalog_one(&sql, &[(&profile.schema, Type::TEXT), (&profile.table, Type::TEXT)])
             .await?;

@@ -4,9 +4,8 @@ use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
 use crate::model::{LibraryWorker, WorkerSessions};
-use crate::postgres::{Error, Param, Session, clean_column, column, raw_text, word_for_table};
+use crate::postgres::{Error, Param, Session, clean_column, column, fill, raw_text, word_for_table};
 use crate::queue::Queue;
-use crate::queue::statement::fill;
 use crate::queue::statement::parameters::LIMIT;
 use crate::text::clean;
 

@@ -3,9 +3,8 @@
 use tokio_postgres::types::Type;
 
 use crate::model::SlowClaims;
-use crate::postgres::{Error, Param, Session, column, raw_text};
+use crate::postgres::{Error, Param, Session, column, fill, raw_text};
 use crate::queue::Queue;
-use crate::queue::statement::fill;
 
 impl Queue {
     /// `None` if this role sees none.

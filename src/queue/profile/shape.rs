@@ -7,10 +7,9 @@ use tokio_postgres::types::{Json, Type};
 
 use super::stored_form::Stored;
 use super::vocabulary::is_flag_name;
-use crate::postgres::{Error, Fields, Param, Session};
+use crate::postgres::{Error, Fields, Param, Session, fill};
 use crate::text::{qualified, quote_ident};
 
-const OUTLINE: &str = include_str!("shape.sql");
 pub(in crate::queue) const COLUMNS: &str = include_str!("shape_columns.sql");
 const DETAILS: &str = include_str!("shape_details.sql");
 
@@ -345,7 +344,7 @@ impl Column {
 }
 
 fn select_outlines(from: &str) -> String {
-    format!("select\n{}{from}", OUTLINE.replace("{columns}", COLUMNS))
+    fill!("shape.sql", columns = COLUMNS, from)
 }
 
 fn read_json<T: DeserializeOwned>(row: &Row) -> Result<T, Error> {

@@ -1,5 +1,5 @@
 -- One table as JSON. c is its row in pg_class, and n that of its schema. Nothing here locks the table.
-jsonb_build_object(
+select jsonb_build_object(
   'schema', n.nspname, 'table', c.relname,
   'rows', case when c.relkind = 'p'
                then (select coalesce(sum(p.reltuples), 0) from pg_inherits i join pg_class p on p.oid = i.inhrelid
@@ -22,3 +22,4 @@ jsonb_build_object(
     select from pg_class m where m.relnamespace = n.oid
       and m.relname in ('_prisma_migrations', 'ar_internal_metadata')),
   'columns', array({columns} limit 200))
+{from}

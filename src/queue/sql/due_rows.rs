@@ -1,7 +1,7 @@
 //! Selects that choose the first jobs in claim order, each by an index.
 
 use super::Builder;
-use crate::queue::statement::fill;
+use crate::postgres::fill;
 use crate::queue::statement::parameters::{
     DUE_TIMES, LIMIT, MARK, ONLY_SMALL, SKIPPED_IDS, TYPES, WANTED_ID, WANTED_IDS,
 };
@@ -121,7 +121,7 @@ impl Rows<'_> {
             "due_rows/ready_and_expired.sql",
             ready = nested(&self.waiting(types), 2),
             expired = expired.map(add).unwrap_or_default(),
-            limit = self.at.limit(),
+            limit = self.at.limit()
         )
     }
 
@@ -136,6 +136,7 @@ impl Rows<'_> {
                 "due_rows/ready_of_types.sql",
                 ready_of_type = nested(&self.ready_of_type(&self.not_skipped("")), 2),
                 limit = self.at.limit(),
+                TYPES
             ),
         }
     }
@@ -175,10 +176,11 @@ impl Rows<'_> {
             run_at = p.run_at(),
             compare = at.until.comparison(),
             last = at.until.time(),
-            filter = filter,
+            filter,
             id = p.id(),
             limit = at.limit(),
             lock = at.lock,
+            MARK
         )
     }
 
@@ -206,7 +208,7 @@ impl Rows<'_> {
             table = p.relation(),
             id = p.id(),
             running = p.is_running(),
-            until = until,
+            until,
             place = p.run_at(),
             filter = nested(filter, 5),
             most = MAX_EXPIRED,
@@ -214,6 +216,7 @@ impl Rows<'_> {
             due = p.due(),
             limit = at.limit(),
             lock = at.lock,
+            MARK
         )
     }
 
@@ -232,15 +235,15 @@ impl Rows<'_> {
             "due_rows/rows_in_order.sql",
             columns = self.columns,
             table = self.b.p.relation(),
-            state = state,
-            due = due,
+            state,
+            due,
             compare = self.at.until.comparison(),
             last = self.at.until.time(),
-            since = since,
-            filter = filter,
+            since,
+            filter,
             id = self.b.id(),
             limit = self.at.limit(),
-            lock = self.at.lock,
+            lock = self.at.lock
         )
     }
 

@@ -1,7 +1,7 @@
 //! Builds and runs the statements that depend on a queue's profile.
 //!
 //! A statement's skeleton is a `.sql` file beside the code that fills it. `{table}` is a piece of SQL, and `{LIMIT}` is one of the
-//! [`parameters`]. [`fill!`] puts in the pieces, which may name parameters, too. [`Statement::new`] then numbers the parameters:
+//! [`parameters`]. `fill!` puts in both, and a piece may name parameters, too. [`Statement::new`] then numbers the parameters:
 //!
 //! ```text
 //! skeleton    select from {table} t where {is_ready} limit {LIMIT}
@@ -13,7 +13,6 @@
 //! same for every queue has a plain `$1`.
 
 pub(super) mod parameters;
-mod skeleton;
 
 use serde_json::Value;
 use tokio_postgres::Row;
@@ -22,7 +21,6 @@ use self::parameters::Parameter;
 use crate::postgres::{Arg, Error, Param, Session, TextRow};
 
 pub(super) use self::parameters::Named;
-pub(super) use self::skeleton::{fill, fill_in, fits};
 
 /// A parameter's value for EXPLAIN, as SQL.
 pub(super) type Example<'a> = Named<&'a str>;

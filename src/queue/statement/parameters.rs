@@ -51,7 +51,7 @@ impl Parameter {
         Some(&values.iter().find(|named| named.parameter == self)?.value)
     }
 
-    pub(super) const fn at(position: usize) -> Option<Self> {
+    fn at(position: usize) -> Option<Self> {
         if position < Self::NAMES.len() { Some(Self(position as u8)) } else { None }
     }
 
@@ -98,7 +98,7 @@ macro_rules! parameters {
         static DECLARED: [Declared; Parameter::NAMES.len()] = [$(declare($type_name, Type::$driver_type, $example)),*];
 
         impl Parameter {
-            pub(super) const NAMES: &[&str] = &[$(stringify!($name)),*];
+            const NAMES: &[&str] = &[$(stringify!($name)),*];
         }
     };
 }

@@ -1,12 +1,13 @@
 //! The statement that carries out an action, and the one that foresees what it would do.
 
 use crate::model::JobAction;
+use crate::postgres::fill;
 use crate::queue::profile::{ActionCase, ActionSql, RowSource};
 use crate::queue::sql::{ID, LibraryBuilder};
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{
     HOW, LIVE, OPERATOR, PLACES, Parameter, QUEUE_NAME, REASON, VERSIONS, WAKE,
 };
-use crate::queue::statement::{Statement, fill};
 use crate::text::quote_literal;
 
 /// A profile's actions know them by their numbers, such as `$6` and `$7` for a note on who did it, and why.
@@ -68,8 +69,8 @@ impl LibraryBuilder<'_> {
             noted = self.note(case, sql),
             woke = self.wake_ups(action),
             fates = fates(sql),
-            more = more,
-            path = self.library_path(),
+            more,
+            path = self.library_path()
         );
         Statement::numbered(&OF_ACTIONS, &change)
     }
@@ -100,11 +101,13 @@ impl LibraryBuilder<'_> {
         for table in &tables {
             selects.push(fill!(
                 "change/shown_rows.sql",
-                columns = columns,
+                columns,
                 from = self.from(table),
                 version = self.version(),
                 is_in_state = self.is(table),
-                further = further,
+                further,
+                PLACES,
+                VERSIONS
             ));
         }
         selects
@@ -137,7 +140,7 @@ impl LibraryBuilder<'_> {
     pub(super) fn apply(&self, action: &ActionSql, returning: &str) -> String {
         match (&action.set, &action.with_list) {
             (Some(set), _) => {
-                fill!("change/update.sql", table = self.p.relation(), set = set, returning = returning)
+                fill!("change/update.sql", table = self.p.relation(), set, returning)
             }
             (None, Some(list)) => list.trim().to_owned(),
             (None, None) => "freed as (select g.pgwake_id as id from target g where false)".to_owned(),
@@ -152,13 +155,17 @@ impl LibraryBuilder<'_> {
         };
         let noted = match case.action() {
             JobAction::Release if self.types.audit => {
-                fill!("change/note_release.sql", is_changed = is_changed)
+                fill!("change/note_release.sql", is_changed, OPERATOR, HOW, REASON, QUEUE_NAME)
             }
             action if action != JobAction::Release && self.types.audit_actions => fill!(
                 "change/note_action.sql",
                 action = quote_literal(action.word()),
                 state_was = quote_literal(case.states().next().map_or("", |state| self.p.word(state))),
-                is_changed = is_changed,
+                is_changed,
+                OPERATOR,
+                HOW,
+                REASON,
+                QUEUE_NAME
             ),
             _ => return String::new(),
         };
@@ -175,7 +182,7 @@ impl LibraryBuilder<'_> {
         };
         match (channel, &self.l.wake) {
             (Some(channel), Some(payload)) if action.wakes() => {
-                fill!("change/wake_ups.sql", channel = channel, payload = payload, queue = queue)
+                fill!("change/wake_ups.sql", channel, payload, queue, WAKE)
             }
             _ => "woke as (select 1 where false)".to_owned(),
         }

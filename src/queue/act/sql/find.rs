@@ -1,18 +1,19 @@
 //! The statements that find the jobs for an action: by their ids, or by a filter.
 
 use crate::model::JobState;
+use crate::postgres::fill;
 use crate::queue::observe::{Additions, Test};
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::ActionCase;
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
-use crate::queue::statement::parameters::LIVE;
-use crate::queue::statement::{Statement, fill};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{CAUSE, ERROR, LIMIT, LIVE, WANTED_IDS};
 use crate::text::quote_literal;
 
 impl LibraryBuilder<'_> {
     /// Runs a SELECT for each of the `WANTED_IDS`. `of_one` gets SQL for the id.
     pub(in crate::queue::act) fn for_each_id(&self, of_one: impl Fn(&Self, &str) -> String) -> Statement {
-        Statement::new(&fill!("find/each_id.sql", of_one = of_one(self, "wanted.pgwake_id")))
+        Statement::new(&fill!("find/each_id.sql", of_one = of_one(self, "wanted.pgwake_id"), WANTED_IDS))
     }
 
     pub(in crate::queue::act) fn find_to_change(&self, id: &str) -> String {
@@ -26,13 +27,7 @@ impl LibraryBuilder<'_> {
                 );
             }
         }
-        fill!(
-            "find/by_id.sql",
-            in_other_tables = in_other_tables,
-            shown = shown,
-            table = table,
-            has_id = self.by_id(id)
-        )
+        fill!("find/by_id.sql", in_other_tables, shown, table, has_id = self.by_id(id))
     }
 
     /// Has a row if the job has failed because a person gave it up.
@@ -45,7 +40,7 @@ impl LibraryBuilder<'_> {
 
     /// Counts what has become of the retried jobs with the `WANTED_IDS`.
     pub(in crate::queue::act) fn outcomes(&self) -> Statement {
-        Statement::new(&fill!("find/outcomes.sql", job = self.job_with_id("wanted.id", false)))
+        Statement::new(&fill!("find/outcomes.sql", job = self.job_with_id("wanted.id", false), WANTED_IDS))
     }
 
     /// Finds the jobs for a bulk action, except failed jobs that a person gave up. Cancelled and running jobs are found
@@ -109,10 +104,11 @@ impl LibraryBuilder<'_> {
                     kind = self.types.excerpt(&self.kind(), NAME),
                     added = self.finite(self.l.job.created_at.as_ref()),
                     rows = self.rows(source),
-                    also = also,
-                    matches_in_state = matches_in_state,
+                    also,
+                    matches_in_state,
                     matches = Test::all(&self.matches_in_any_state(source, &word, additions)),
-                    order = order,
+                    order,
+                    LIMIT
                 ));
             }
         }
@@ -120,7 +116,14 @@ impl LibraryBuilder<'_> {
             return Statement::default();
         }
         let error = self.types.error_excerpt("s.error");
-        Statement::new(&fill!("find/matching.sql", error = error, jobs = selects.join("\nunion all\n")))
+        Statement::new(&fill!(
+            "find/matching.sql",
+            error,
+            jobs = selects.join("\nunion all\n"),
+            LIMIT,
+            CAUSE,
+            ERROR
+        ))
     }
 
     /// The columns of a job for [`crate::model::ShownJob`].

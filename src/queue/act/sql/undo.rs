@@ -3,11 +3,12 @@
 use super::VERSION;
 use super::change::OF_ACTIONS;
 use crate::model::{JobAction, JobState};
+use crate::postgres::fill;
 use crate::queue::act::saved::{SavedColumn, UndoPlan};
 use crate::queue::profile::{ActionCase, ActionSql, RowSource, UndoSql};
 use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::SAVED_JOBS;
-use crate::queue::statement::{Statement, fill};
 use crate::text::{quote_ident, quote_literal};
 
 /// Several rows may have one id, unless it's a real key.
@@ -166,8 +167,9 @@ impl LibraryBuilder<'_> {
             version = self.given_up_version(),
             from = self.from(&self.given_up_source()),
             is_job = self.is_saved_job(plan, lookup),
-            fence = fence,
+            fence,
             most = MOST_CANDIDATES,
+            SAVED_JOBS
         ))
     }
 
@@ -205,6 +207,7 @@ impl LibraryBuilder<'_> {
             changed = way.changed,
             restored = way.restored,
             path = self.library_path(),
+            SAVED_JOBS
         );
         let mut parameters = OF_ACTIONS;
         parameters[0] = SAVED_JOBS;

@@ -5,17 +5,11 @@ use std::collections::BTreeSet;
 use tokio_postgres::types::Json;
 
 use super::names::fits;
-use crate::postgres::{Error, Fields, Session, raw_text};
+use crate::postgres::{Error, Fields, Session, fill, raw_text};
 use crate::queue::profile::{Code, Shape, literals, squash};
 use crate::text::{channel_after, channel_problem, without_line_comments};
 
 const TRIGGERS: &str = include_str!("channel_triggers.sql");
-const STATEMENTS: &str = r"
-select distinct {query} from pg_stat_activity
-where datname = current_database() and pid <> pg_backend_pid()
-  and application_name !~ '/(stats|fleet|listen|work|prune|operator|command)( |$)'
-  and lower(encode({query}, 'escape')) ~ 'listen|notify|skip\s+locked'
-limit 200";
 
 /// The last statements of the application's sessions that listen, notify or claim rows.
 #[derive(Clone, Debug, Default)]
@@ -24,10 +18,8 @@ pub(super) struct Statements(Vec<String>);
 impl Statements {
     /// They're only a hint, so a role that may not see them gets none.
     pub(super) async fn read(session: &Session) -> Result<Self, Error> {
-        let rows = match session
-            .query_catalog(&STATEMENTS.replace("{query}", &raw_text("query", 2048)), &[])
-            .await
-        {
+        let sql = fill!("channel_statements.sql", query = raw_text("query", 2048));
+        let rows = match session.query_catalog(&sql, &[]).await {
             Err(e) if e.is_session_lost() => return Err(e),
             rows => rows.unwrap_or_default(),
         };

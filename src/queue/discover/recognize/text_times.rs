@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::names::is_named_like_a_time;
 use super::sample::sampled_rows;
 use crate::model::Trouble;
-use crate::postgres::{Error, Session, column};
+use crate::postgres::{Error, Session, column, fill};
 use crate::queue::profile::{Column, ISO_TIME, Kind, Layout, Shape, TextForm};
 use crate::text::quote_literal;
 
@@ -71,11 +71,7 @@ async fn read_forms(
             "(select {name}::text, left({text}, 40) from ({rows}) t where {text} <> '' limit {VALUES})"
         ));
     }
-    let sql = format!(
-        include_str!("text_times.sql"),
-        values = values.join("\n  union all "),
-        iso_time = ISO_TIME
-    );
+    let sql = fill!("text_times.sql", values = values.join("\n  union all "), iso_time = ISO_TIME);
     let mut forms = BTreeMap::new();
     for row in session.query(&sql, &[]).await? {
         let mut form = None;

@@ -1,9 +1,8 @@
 //! Finds out how the application writes its errors. No text leaves the server.
 
-use crate::postgres::{Error, Session, column};
+use crate::postgres::{Error, Session, column, fill};
 use crate::queue::discover::recognize::sampled_rows;
 use crate::queue::profile::{ErrorForm, Layout, Role, Shape};
-use crate::queue::statement::fill;
 
 /// `columns` needs only the table's name and its columns. Without a row that has an error, a name in the plural means a list.
 pub(in crate::queue) async fn read_error_form(

@@ -5,11 +5,12 @@ use std::sync::Arc;
 use super::ends::{HASH, HistorySource, NUMBER};
 use super::other_states::OtherStatesSource;
 use crate::model::{Attempts, JobState, Repeater};
+use crate::postgres::fill;
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::profile::{BlockedSql, RowSource};
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{LIMIT, MOST_RESULTS, WANTED_ID, WANTED_IDS};
-use crate::queue::statement::{Statement, fill};
 
 /// Seconds that a mover has before a job counts as overdue.
 const MOVED_WITHIN: u32 = 5;
@@ -168,22 +169,24 @@ impl LibraryBuilder<'_> {
             sources = sources.join("\n  union all\n  "),
             example = self.types.excerpt("k.example", ID),
             unclaimable = self.types.excerpt("k.unclaimable", NAME),
-            obstacle = obstacle,
-            holder = holder,
+            obstacle,
+            holder,
+            MOST_RESULTS,
+            LIMIT
         );
         let first_in_line = blocked.and_then(|blocked| blocked.first_in_line.as_deref());
         let of_job = fill!(
             "activity/hindrance.sql",
             shown_why = self.types.excerpt("k.why", NAME),
-            obstacle = obstacle,
+            obstacle,
             awaited = self.types.excerpt("f.what::text", NAME),
             first_job = self.types.excerpt("f.job::text", ID),
-            key = key,
-            unclaimable = unclaimable,
+            key,
+            unclaimable,
             table = self.p.relation(),
             has_id = self.by_id(WANTED_ID),
-            holder = holder,
-            first_in_line = first_in_line.unwrap_or("select null, null where false"),
+            holder,
+            first_in_line = first_in_line.unwrap_or("select null, null where false")
         );
         Some(HeldBackSource {
             of_queue: Statement::numbered(&[LIMIT, MOST_RESULTS], &of_queue),
@@ -242,6 +245,7 @@ impl LibraryBuilder<'_> {
             many_lost = Repeater::LOST_RUNS,
             previous_holder = self.types.excerpt("r.previous_holder", NAME),
             sources = sources.join("\n  union all\n  "),
+            MOST_RESULTS
         ))
     }
 
@@ -342,6 +346,7 @@ impl LibraryBuilder<'_> {
             seen = self.l.to_timestamptz("w.seen"),
             is_shown = Self::is_shown("w.seen"),
             select = workers.select,
+            LIMIT
         );
         Statement::numbered(&[LIMIT], &sql)
     }

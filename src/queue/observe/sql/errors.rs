@@ -1,8 +1,8 @@
 //! Reads errors. The server only cuts them to size. [`crate::text::error`] finds their causes, so that lists, the
 //! verdict and a retry all agree on them.
 
+use crate::postgres::fill;
 use crate::queue::sql::{LibraryBuilder, Types};
-use crate::queue::statement::fill;
 use crate::text::error::{GAP, INNER_MARKS, PYTHON_CHAIN, PYTHON_FRAME};
 use crate::text::quote_literal;
 
@@ -39,17 +39,17 @@ impl Types {
             end = END,
             json = JSON,
             is_one_line = format!("left(e, {START}) !~ ('^[[{{]|' || chr(10))"),
-            frame = frame,
-            chain = chain,
-            gap = gap,
+            frame,
+            chain,
+            gap,
             first_of_chain = last(&format!("split_part(e, {chain}, 1)"), &frame, START),
             last_frame = last("e", &frame, START),
             inner_causes = INNER_MARKS.map(|mark| last("e", &literal(mark), END)).join(",\n      "),
             searched = SEARCHED,
             half = SEARCHED / 2,
             last_half = last_bytes(SEARCHED / 2),
-            error = error,
-            last_part = last_bytes(4 * SHORT),
+            error,
+            last_part = last_bytes(4 * SHORT)
         ))
     }
 

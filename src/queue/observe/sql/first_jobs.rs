@@ -2,10 +2,11 @@
 
 use super::library::TOOK;
 use crate::model::{JobState, Trouble};
+use crate::postgres::fill;
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::sql::LibraryBuilder;
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{LIMIT, MARK};
-use crate::queue::statement::{Statement, fill};
 
 /// A job that is in none of these is gone.
 const FOLLOWED: [JobState; 7] = [
@@ -47,13 +48,8 @@ impl LibraryBuilder<'_> {
                 attempts = Self::whole(self.l.job.attempts.as_ref()),
                 rows = self.rows(source))
         });
-        let sql = fill!(
-            "activity/first_jobs.sql",
-            longest_id = LONGEST_ID,
-            now = now,
-            took = TOOK,
-            sources = sources
-        );
+        let sql =
+            fill!("activity/first_jobs.sql", longest_id = LONGEST_ID, now, took = TOOK, sources, LIMIT);
         Statement::new(&sql)
     }
 
@@ -97,7 +93,7 @@ impl LibraryBuilder<'_> {
         }
         Statement::new(&fill!(
             "activity/followed_jobs.sql",
-            ids = ids,
+            ids,
             lookups = lookups.join("\n  union all\n  ")
         ))
     }

@@ -1,11 +1,11 @@
 //! The statements that find the transactions that have jobs' rows locked.
 
 use crate::model::JobState;
-use crate::postgres::raw_text;
+use crate::postgres::{fill, raw_text};
 use crate::queue::plans::MissingFigures;
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{LIMIT, WANTED_ID};
-use crate::queue::statement::{Statement, fill};
 
 impl LibraryBuilder<'_> {
     pub(super) fn job_lockers(&self) -> Statement {
@@ -67,10 +67,11 @@ fn holders_of(due: &str) -> Statement {
 fn lockers_with(due: &str, sums: &str, columns: &str) -> Statement {
     Statement::new(&fill!(
         "lockers/lockers.sql",
-        due = due,
-        sums = sums,
+        due,
+        sums,
         prepared = raw_text("p.gid", NAME),
         application = raw_text("coalesce(a.application_name, p.owner::text)", NAME),
-        columns = columns,
+        columns,
+        LIMIT
     ))
 }

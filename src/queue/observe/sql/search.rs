@@ -2,15 +2,16 @@
 
 use super::job_match::{Additions, Test};
 use crate::model::JobState;
+use crate::postgres::fill;
 use crate::queue::observe::records::Fact;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::{LibraryBuilder, NAME};
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{
-    CAUSE, ENDED_BEFORE, ENDED_SINCE, ERROR, HAS_FAILED, IS_UNCLAIMABLE, LIVE, OLDER_THAN_S, STATE,
+    CAUSE, ENDED_BEFORE, ENDED_SINCE, ERROR, HAS_FAILED, IS_UNCLAIMABLE, LIMIT, LIVE, OLDER_THAN_S, STATE,
     WANTED_IDS,
 };
-use crate::queue::statement::{Statement, fill};
 
 /// The expressions for a job that depend on its state.
 struct OfState {
@@ -190,8 +191,8 @@ impl LibraryBuilder<'_> {
         let job = &self.l.job;
         fill!(
             "found_jobs.sql",
-            rows = rows,
-            order = order,
+            rows,
+            order,
             kind = self.types.excerpt("b.kind", NAME),
             error = self.types.error_excerpt("b.error"),
             word = of.word,
@@ -201,6 +202,7 @@ impl LibraryBuilder<'_> {
             started = self.finite(job.started_at.as_ref().filter(|_| job.finished_at.is_some())),
             added = self.finite(job.created_at.as_ref()),
             run_at = self.finite(Some(&job.run_at)),
+            LIMIT
         )
     }
 }

@@ -4,7 +4,7 @@
 //! on user-defined queues. So one that was half applied runs again.
 
 use super::files::{LAST_GROUPED, MIGRATIONS};
-use crate::postgres::{Error, Fields, Session};
+use crate::postgres::{Error, Fields, Session, fill};
 use crate::queue::own_schema::OWN;
 
 /// The migration that adds the functions for workers, and revokes them from everybody.
@@ -21,30 +21,11 @@ enum Sign {
     Column(&'static str, &'static str),
     Function(&'static str),
     Trigger(&'static str),
-    /// A description, and a condition on the lists of [`CATALOG`].
+    /// A description, and a condition on the lists of `signs.sql`.
     Other(&'static str, &'static str),
 }
 
 use Sign::{Column, Function, Index, Other, Sequence, Table, Trigger};
-
-/// The schema's relations, columns, functions and triggers, and its queues. `{own}` selects the user-defined queues.
-const CATALOG: &str = "\
-with home as (select oid from pg_namespace where nspname = 'pgwake'),
-relations as (
-  select c.oid, c.relname::text as name, c.relkind as kind, c.reloptions as options, i.indisvalid as is_valid
-  from pg_class c left join pg_index i on i.indexrelid = c.oid where c.relnamespace = (select oid from home)),
-columns as not materialized (
-  select c.relname::text as relation, a.attname::text as name, a.attrelid, a.attnum
-  from pg_class c join pg_attribute a on a.attrelid = c.oid and not a.attisdropped
-  where c.relnamespace = (select oid from home)),
-functions as (
-  select oid, proname::text as name, pronargs as arguments, prosrc as source from pg_proc
-  where pronamespace = (select oid from home)),
-triggers as (
-  select t.oid, t.tgname::text as name, r.name as relation
-  from pg_trigger t join relations r on r.oid = t.tgrelid),
-own as ({own}),
-queues as (select name from own union values ('jobs'), ('outbox'))";
 
 /// Whether no function sends a wake-up without a due time.
 macro_rules! wakeups_have_times {
@@ -262,7 +243,7 @@ impl Recognized {
             each.flat_map(|(migration, signs)| signs.iter().map(move |sign| (migration.version, *sign)))
         };
         let conditions: Vec<String> = signs().map(|(_, sign)| sign.condition()).collect();
-        let sql = format!("{} select array[{}]", CATALOG.replace("{own}", OWN), conditions.join(",\n"));
+        let sql = fill!("signs.sql", own = OWN, conditions = conditions.join(",\n"));
         let answers: Vec<bool> = session.query_one(&sql, &[]).await?.field(0)?;
         let finding = |((version, sign), is_there)| Finding { version, sign, is_there };
         let findings: Vec<Finding> = signs().zip(answers).map(finding).collect();

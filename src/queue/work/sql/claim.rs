@@ -3,10 +3,12 @@
 //! There are two claims, `claim/claim_due.sql` and `claim/claim_waiting.sql`. `due_rows.rs` chooses the rows for them.
 //! `docs/reference/sql/claim.sql` shows a finished statement.
 
+use crate::postgres::fill;
 use crate::queue::sql::{
     Builder, Ids, Listed, MAX_INLINE_PAYLOAD, Manner, PICK, Rows, SentRows, Until, nested,
 };
-use crate::queue::statement::{Statement, fill};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{LEASE_S, LIMIT, MOST_RESULTS};
 use crate::text::quote_literal;
 
 pub(super) const CLAIM: Manner = Manner { lock: " for no key update skip locked", ..PICK };
@@ -33,7 +35,9 @@ impl Builder<'_> {
             "claim/due_types.sql",
             job_type = self.p.t(column),
             table = self.p.relation(),
-            is_claimable = is_claimable,
+            is_claimable,
+            LIMIT,
+            MOST_RESULTS
         ))
     }
 
@@ -68,6 +72,7 @@ impl Builder<'_> {
             run_at = p.run_at(),
             max_payload = MAX_INLINE_PAYLOAD,
             usual_path = self.usual_path_for_triggers(),
+            LEASE_S
         );
         Statement::new(&sql)
     }
@@ -98,10 +103,10 @@ impl Builder<'_> {
         }
         let sql = fill!(
             "claim/claim_due.sql",
-            due_rows = due_rows,
-            more_returned = more_returned,
-            more_selected = more_selected,
-            order = order,
+            due_rows,
+            more_returned,
+            more_selected,
+            order,
             table = self.p.relation(),
             set_claimed = self.writes().claimed.join(",\n      "),
             is_same_row = self.is_at("d"),
@@ -109,6 +114,7 @@ impl Builder<'_> {
             set_given_up = self.writes().given_up.join(",\n      "),
             max_payload = MAX_INLINE_PAYLOAD,
             usual_path = self.usual_path_for_triggers(),
+            LEASE_S
         );
         Statement::new(&sql)
     }

@@ -1,7 +1,9 @@
 //! The statement that adds jobs.
 
+use crate::postgres::fill;
 use crate::queue::sql::{Builder, usual_path};
-use crate::queue::statement::{Statement, fill};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{IDEMPOTENCY_KEYS, KEYS, PAYLOADS, RUN_ATS, TYPES};
 use crate::text::quote_ident;
 
 /// A random idempotency key, with the same length as the column default in pgwake's own tables.
@@ -47,18 +49,18 @@ impl Builder<'_> {
             columns = columns.join(", "),
             values = values.join(", "),
             id = quote_ident(&c.id),
+            TYPES,
+            PAYLOADS,
+            KEYS,
+            RUN_ATS,
+            IDEMPOTENCY_KEYS
         );
         let usual_path = usual_path(None);
         Statement::new(&match channel {
             Some(channel) => {
-                fill!(
-                    "enqueue/with_wake_up.sql",
-                    insert = insert,
-                    channel = channel,
-                    usual_path = usual_path
-                )
+                fill!("enqueue/with_wake_up.sql", insert, channel, usual_path, RUN_ATS)
             }
-            None => fill!("enqueue/quiet.sql", insert = insert, usual_path = usual_path),
+            None => fill!("enqueue/quiet.sql", insert, usual_path),
         })
     }
 }

@@ -3,11 +3,12 @@
 
 use std::fmt::Display;
 
+use crate::postgres::fill;
 use crate::queue::sql::Builder;
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{
     DELAYS_S, ERRORS, HOLDER, LEASE_S, REFUNDS, SENT_AGO_S, TOKEN, TOKENS, WANTED_ID, WANTED_IDS,
 };
-use crate::queue::statement::{Statement, fill};
 
 /// Tolerance, in seconds, for adjustments to the server's clock since a claim.
 const CLOCK_STEP: u32 = 10;
@@ -81,10 +82,11 @@ impl Builder<'_> {
             write = self.write(write),
             input = Input::Claims.sql(),
             is_leased = self.is_leased("f.job", token),
-            is_kept_open = is_kept_open,
-            finished = finished,
-            kept_open = kept_open,
+            is_kept_open,
+            finished,
+            kept_open,
             usual_path = self.usual_path_for_triggers(),
+            WANTED_IDS
         ))
     }
 
@@ -155,10 +157,10 @@ impl Builder<'_> {
             id = self.id(),
             table = self.p.relation(),
             is_running = self.work.map_or_else(|| self.p.is_running(), |work| work.is_running.clone()),
-            is_taken = is_taken,
+            is_taken,
             write = self.write(Write::Update(&self.writes().unclaimed)),
             is_same_row = self.is_at("f"),
-            usual_path = self.usual_path_for_triggers(),
+            usual_path = self.usual_path_for_triggers()
         ))
     }
 
@@ -172,9 +174,9 @@ impl Builder<'_> {
         Statement::new(&fill!(
             "finish/chunks.sql",
             chunk = CHUNK,
-            bytes = bytes,
+            bytes,
             table = self.p.relation(),
-            is_leased = self.is_leased(WANTED_ID, token),
+            is_leased = self.is_leased(WANTED_ID, token)
         ))
     }
 
@@ -209,13 +211,13 @@ impl Builder<'_> {
             input = fenced.input.sql(),
             table = self.p.relation(),
             is_leased = self.is_in_batch(fenced.needs_live_lease),
-            lock = lock,
+            lock,
             write = self.write(fenced.write),
             is_same_row = self.is_at("f"),
             gave_up = fenced.gave_up,
-            new_token = new_token,
-            no_token = no_token,
-            usual_path = self.usual_path_for_triggers(),
+            new_token,
+            no_token,
+            usual_path = self.usual_path_for_triggers()
         ))
     }
 

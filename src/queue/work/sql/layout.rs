@@ -4,10 +4,11 @@
 
 use super::claim::{CLAIM, EARLIEST, ids_of};
 use super::finish::Write;
+use crate::postgres::fill;
 use crate::queue::profile::WorkSql;
 use crate::queue::sql::{Builder, Ids, Listed, MAX_INLINE_PAYLOAD, Manner, PICK, Statements, nested};
+use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{LIMIT, WANTED_ID, WANTED_IDS};
-use crate::queue::statement::{Statement, fill};
 
 /// Where a claim looks for its jobs.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -86,7 +87,7 @@ impl Builder<'_> {
             rows = self.returned_rows(),
             table = self.p.relation(),
             is_same_row = self.is_at("d"),
-            is_ready = format!("coalesce({}, false)", work.is_ready),
+            is_ready = format!("coalesce({}, false)", work.is_ready)
         ))
     }
 
@@ -137,16 +138,16 @@ impl Builder<'_> {
             place = self.place(),
             id = work.id,
             due = work.due,
-            expired = expired,
+            expired,
             timed = work.is_timed,
             exhausted = work.writes.is_exhausted,
-            suspect = suspect,
+            suspect,
             lease_end = work.lease_end.as_ref().map_or("0", |end| &end.time),
-            table = table,
-            is_wanted = is_wanted,
-            order = order,
+            table,
+            is_wanted,
+            order,
             limit = at.limit(),
-            lock = at.lock,
+            lock = at.lock
         )
     }
 
@@ -160,7 +161,7 @@ impl Builder<'_> {
             due = work.due,
             order = work.due_order,
             lease_end = work.lease_end.as_ref().map_or("null", |end| &end.time),
-            is_leased = work.lease_end.as_ref().map_or("false", |end| &end.is_leased),
+            is_leased = work.lease_end.as_ref().map_or("false", |end| &end.is_leased)
         ))
     }
 

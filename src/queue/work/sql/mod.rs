@@ -7,9 +7,11 @@ mod layout;
 mod prune;
 mod whole_rows;
 
+use crate::postgres::fill;
 use crate::queue::profile::WorkWrites;
 use crate::queue::sql::{Builder, Listed, Statements};
-use crate::queue::statement::{Statement, fill};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::RELATION;
 use crate::text::quote_literal;
 use claim::Choice;
 use finish::Write;
@@ -62,7 +64,7 @@ impl Builder<'_> {
                 status = p.status(),
                 table = p.relation()
             )),
-            mark_scratch: Statement::new(&fill!("mark_scratch.sql", table = p.relation())),
+            mark_scratch: Statement::new(&fill!("mark_scratch.sql", table = p.relation(), RELATION)),
             ..others
         }
     }

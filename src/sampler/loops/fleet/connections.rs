@@ -2,28 +2,8 @@
 
 use std::collections::{HashMap, HashSet};
 
-use crate::postgres::{Error, Fields, Session, raw_text};
+use crate::postgres::{Error, Fields, Session, fill, raw_text};
 use crate::sampler::reads::clients::{IS_CLIENT, SERVER_LIMIT};
-
-/// Rows of the kind `pool` name a role that has a connection to a database.
-const SQL: &str = "\
-with clients as materialized (select usename, datname from pg_stat_activity where {is_client}
-), counts(kind, role, database, used, most) as (
-  select 'server', session_user::name, current_database(), count(*), {server_limit} from clients
-  union all
-  select 'role', rolname, null, count(c.usename), rolconnlimit
-  from pg_roles left join clients c on c.usename = rolname
-  where rolconnlimit >= 0 and rolcanlogin and not rolsuper group by rolname, rolconnlimit
-  union all
-  select 'database', null, d.datname, count(c.datname), d.datconnlimit
-  from pg_database d left join clients c on c.datname = d.datname
-  where d.datconnlimit >= 0 group by d.datname, d.datconnlimit
-  union all
-  select 'pool', usename, datname, count(*), 0 from clients group by usename, datname
-)
-select kind, {role} as role, {database} as database, used, most::int8,
-       (date_part('epoch', pg_postmaster_start_time()) * 1e6)::int8::text as server
-from counts limit 50000";
 
 /// A role and a database. A pooler keeps connections for each such pair.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -52,11 +32,13 @@ pub(super) struct Connections {
 }
 
 pub(super) async fn count(session: &Session) -> Result<Connections, Error> {
-    let sql = SQL
-        .replace("{is_client}", IS_CLIENT)
-        .replace("{server_limit}", SERVER_LIMIT)
-        .replace("{role}", &raw_text("role::text", 512))
-        .replace("{database}", &raw_text("database::text", 512));
+    let sql = fill!(
+        "connections.sql",
+        is_client = IS_CLIENT,
+        server_limit = SERVER_LIMIT,
+        role = raw_text("role::text", 512),
+        database = raw_text("database::text", 512)
+    );
     let mut found = Connections::default();
     for row in session.query(&sql, &[]).await? {
         let at = |name: &str| row.columns().iter().take_while(|it| it.name() != name).count();

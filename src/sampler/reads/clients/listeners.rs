@@ -14,7 +14,7 @@ use tokio_postgres::types::Type;
 
 use super::claiming::{Claiming, Sign};
 use crate::model::{Departure, Reconnected};
-use crate::postgres::{Error, Fields, Param, Session, column, raw_text};
+use crate::postgres::{Error, Fields, Param, Session, column, fill, raw_text};
 use crate::queue::Queue;
 use crate::text::{StatementWords, channel_after, without_line_comments};
 
@@ -164,9 +164,8 @@ impl Listeners {
             (&are_guesses, Type::BOOL_ARRAY),
             (&likes, Type::TEXT_ARRAY),
         ];
-        let sql = include_str!("listeners.sql")
-            .replace("{user}", &raw_text("usename::text", 512))
-            .replace("{head}", &raw_text("query", 2048));
+        let sql =
+            fill!("listeners.sql", user = raw_text("usename::text", 512), head = raw_text("query", 2048));
         let rows = session.query(&sql, &params).await?;
         if rows.len() == MAX_SESSIONS {
             return Err(Error::NotApplicable("too many sessions to follow".to_owned()));

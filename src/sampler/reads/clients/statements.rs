@@ -8,7 +8,7 @@ use tokio_postgres::types::Type;
 
 use crate::estimate::Calls;
 use crate::model::{ClaimRates, Trouble};
-use crate::postgres::{Error, Fields, Param, Session, Used, column, raw_text};
+use crate::postgres::{Error, Fields, Param, Session, Used, column, fill, raw_text};
 use crate::queue::profile::{ClaimForm, Profile};
 use crate::queue::{Fact, Queue};
 use crate::sampler::pacer::{Periodic, SmallRead};
@@ -35,14 +35,6 @@ from pg_extension e
 join pg_proc p on p.proname = 'pg_stat_statements' and p.pronamespace = e.extnamespace
 join pg_language l on l.oid = p.prolang and l.lanname = 'c'
 where e.extname = 'pg_stat_statements' limit 1";
-
-/// $1 says whether to search the texts. Otherwise only the statements in $2 are read. $3 LIKE patterns for claims.
-const COUNTS: &str = "\
-select queryid, sum(calls)::int8, sum(rows)::int8, {text}, coalesce(min(query) ~* 'skip\\s+locked', false) as skips_locked
-from {function}($1)
-where dbid = (select oid from pg_database where datname = current_database()) and queryid is not null
-  and (queryid = any ($2) or query ~* 'skip\\s+locked' or lower(query) like any ($3))
-group by queryid order by 2 desc limit 200";
 
 /// The schemas in $1 with several tables whose names begin as in $2.
 const SCHEMAS_WITH_SEVERAL: &str = "\
@@ -128,8 +120,7 @@ impl Statements {
             self.function = find_function(session).await?;
             self.shared_schemas = find_shared_schemas(session, queues).await?;
         }
-        let sql =
-            COUNTS.replace("{text}", &raw_text("min(query)", 8000)).replace("{function}", &self.function);
+        let sql = fill!("statements.sql", text = raw_text("min(query)", 8000), function = self.function);
         let ids: Vec<i64> = before.keys().copied().collect();
         let likes: BTreeSet<&String> =
             queues.iter().flat_map(|queue| &queue.claim_patterns().rough_likes).collect();

@@ -7,13 +7,13 @@ use std::collections::HashMap;
 
 use super::GroupsOf;
 use crate::model::{JobState, TimeSpan};
+use crate::postgres::fill;
 use crate::queue::observe::question::{Detail, Question, Rows, Wanted};
 use crate::queue::observe::sql::errors::SHORT;
 use crate::queue::observe::sql::pages::in_range;
 use crate::queue::observe::subcounts::SUBCOUNTS;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::{LibraryBuilder, NAME, Types};
-use crate::queue::statement::fill;
 use crate::queue::statement::parameters::{OPEN_RANGE, RANGE_PAGES, RANGE_STARTS, ROW_LIMITS, THINNING};
 
 /// Stands for a text that's sent as bytes from a SQL_ASCII database.
@@ -195,10 +195,10 @@ impl Branch<'_> {
         fill!(
             "branch.sql",
             results = results.join(","),
-            ranges = ranges,
+            ranges,
             keys_and_sums = [levels.keys, levels.sums].concat().join(", "),
-            rows = rows,
-            group_by = group_by,
+            rows,
+            group_by
         )
     }
 

@@ -5,13 +5,14 @@ mod branch;
 use self::branch::{Branch, Member};
 use super::limits_of_type;
 use crate::model::JobState;
+use crate::postgres::fill;
 use crate::queue::observe::question::{Detail, LeaseLimits, Question, Rows, Wanted};
 use crate::queue::observe::subcounts::SUBCOUNTS;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::PausesSql;
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
-use crate::queue::statement::parameters::MARK;
-use crate::queue::statement::{Statement, fill};
+use crate::queue::statement::Statement;
+use crate::queue::statement::parameters::{FIRST_LEASES, LIMIT, MARK};
 
 /// With errors, a branch has a row for each [`crate::model::TimeSpan`].
 const SPANS: &str = ",
@@ -80,15 +81,16 @@ impl LibraryBuilder<'_> {
             type_name = self.types.excerpt("g.kind", NAME),
             queue = self.types.excerpt("min(queue)", NAME),
             example_id = self.types.excerpt("g.example[2]", ID),
-            leases = leases,
+            leases,
             spans = if has_errors { SPANS } else { "" },
             span_columns = if has_errors { SPAN_COLUMNS } else { "" },
             ranges = if has_errors { "greatest(count(distinct start), 1)" } else { "count(*)" },
             size = if has_errors { "jobs desc, kind, error" } else { "type_jobs desc, kind" },
-            same_limits = same_limits,
+            same_limits,
             longest_waits = if has_errors { 0 } else { LONGEST_WAITS },
-            most_types = most_types,
-            most_ranges = most_ranges,
+            most_types,
+            most_ranges,
+            LIMIT
         );
         GroupsSql { statement: Statement::new(&sql), branches }
     }
@@ -153,6 +155,6 @@ impl LibraryBuilder<'_> {
         if leases.is_empty() {
             return leases;
         }
-        format!("\n{}", fill!("leases.sql", leases = leases, running = running, few = FEW_LEASES))
+        format!("\n{}", fill!("leases.sql", leases, running, few = FEW_LEASES, FIRST_LEASES))
     }
 }

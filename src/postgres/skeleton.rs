@@ -2,23 +2,23 @@
 
 use std::fmt::{Display, Write};
 
-use super::parameters::Parameter;
-
-/// `fill!("claim.sql", table = relation)` is the SQL of that file, without its comments. It only compiles if the file
-/// has exactly these pieces, and otherwise only parameters. Nothing is replaced inside a piece, which may be a profile's.
+/// `fill!("claim.sql", table = relation, LIMIT)` is the SQL of that file, without its comments. A name alone stands for its own value.
+/// It only compiles if the file has exactly these pieces. Nothing is replaced inside a piece, which may be a profile's.
 macro_rules! fill {
-    ($file:literal $(, $name:ident = $piece:expr)* $(,)?) => {{
+    (@piece $name:ident) => { $name };
+    (@piece $name:ident $piece:expr) => { $piece };
+    ($file:literal $(, $name:ident $(= $piece:expr)?)* $(,)?) => {{
         const SKELETON: &str = include_str!($file);
         const _: () = assert!(
-            $crate::queue::statement::fits(SKELETON, &[$(stringify!($name)),*]),
+            $crate::postgres::skeleton::fits(SKELETON, &[$(stringify!($name)),*]),
             concat!($file, " has an unknown placeholder, or lacks a piece")
         );
-        $crate::queue::statement::fill_in(SKELETON, &[$((stringify!($name), &$piece)),*])
+        $crate::postgres::skeleton::fill_in(SKELETON, &[$((stringify!($name), &fill!(@piece $name $($piece)?))),*])
     }};
 }
-pub(in crate::queue) use fill;
+pub(crate) use fill;
 
-pub(in crate::queue) fn fill_in(skeleton: &str, pieces: &[(&str, &dyn Display)]) -> String {
+pub(crate) fn fill_in(skeleton: &str, pieces: &[(&str, &dyn Display)]) -> String {
     let mut sql = String::new();
     for line in skeleton.lines() {
         if line.trim_ascii_start().starts_with("--") {
@@ -38,9 +38,8 @@ pub(in crate::queue) fn fill_in(skeleton: &str, pieces: &[(&str, &dyn Display)])
             };
             if let Some((_, piece)) = pieces.iter().find(|(known, _)| known.as_bytes() == name) {
                 let _ = write!(sql, "{piece}");
-            } else if let Some(parameter) = parameter_named(name) {
-                let _ = write!(sql, "{parameter}");
             }
+
             rest = &rest[name.len() + "{}".len()..];
         }
         sql += rest;
@@ -48,8 +47,8 @@ pub(in crate::queue) fn fill_in(skeleton: &str, pieces: &[(&str, &dyn Display)])
     sql
 }
 
-/// Whether each placeholder is a piece or a parameter, and each piece has a placeholder.
-pub(in crate::queue) const fn fits(skeleton: &str, pieces: &[&str]) -> bool {
+/// Whether each placeholder is a piece, and each piece has a placeholder.
+pub(crate) const fn fits(skeleton: &str, pieces: &[&str]) -> bool {
     let mut used = 0_u64;
     let mut rest = skeleton.as_bytes();
     while let [first, after @ ..] = rest {
@@ -58,7 +57,6 @@ pub(in crate::queue) const fn fits(skeleton: &str, pieces: &[&str]) -> bool {
         {
             match position(name, pieces) {
                 Some(at) => used |= 1 << at,
-                None if parameter_named(name).is_some() => {}
                 None => return false,
             }
         }
@@ -77,13 +75,6 @@ const fn placeholder(sql: &[u8]) -> Option<&[u8]> {
     match inside.split_at(length) {
         (name @ [_, ..], [b'}', ..]) => Some(name),
         _ => None,
-    }
-}
-
-const fn parameter_named(name: &[u8]) -> Option<Parameter> {
-    match position(name, Parameter::NAMES) {
-        Some(at) => Parameter::at(at),
-        None => None,
     }
 }
 
@@ -107,25 +98,22 @@ const fn position(name: &[u8], names: &[&str]) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::queue::statement::parameters::LIMIT;
 
     const SKELETON: &str =
         "-- Why.\nselect '{}', '{a,b}', {columns}\n  -- Why not.\nfrom {table} limit {LIMIT}\n";
 
     #[test]
     fn a_piece_stays_as_it_is_and_comments_go() {
-        let sql = fill_in(SKELETON, &[("columns", &"'{table}\n-- {LIMIT}'"), ("table", &"jobs")]);
-        assert_eq!(
-            sql,
-            format!("select '{{}}', '{{a,b}}', '{{table}}\n-- {{LIMIT}}'\nfrom jobs limit {LIMIT}")
-        );
+        let sql =
+            fill_in(SKELETON, &[("columns", &"'{table}\n-- {LIMIT}'"), ("table", &"jobs"), ("LIMIT", &5)]);
+        assert_eq!(sql, "select '{}', '{a,b}', '{table}\n-- {LIMIT}'\nfrom jobs limit 5");
     }
 
     #[test]
     fn a_skeleton_fits_only_its_own_pieces() {
-        assert!(fits(SKELETON, &["table", "columns"]));
-        assert!(!fits(SKELETON, &["table"]));
-        assert!(!fits(SKELETON, &["table", "columns", "order"]));
+        assert!(fits(SKELETON, &["LIMIT", "table", "columns"]));
+        assert!(!fits(SKELETON, &["LIMIT", "table"]));
+        assert!(!fits(SKELETON, &["LIMIT", "table", "columns", "order"]));
         assert!(!fits("limit {LIMITS}", &[]));
     }
 }
