@@ -207,7 +207,7 @@ impl Queue {
     }
 
     pub(crate) fn case_sql(&self, case: ActionCase) -> &str {
-        self.inner.sql.change[case as usize].text()
+        self.inner.sql.change[case as usize].as_ref().map_or("", |sql| sql.text())
     }
 
     /// Counts the outcomes of retried jobs. Jobs that are done or deleted aren't counted.
@@ -228,10 +228,7 @@ impl Queue {
         let mut all = Vec::new();
         for jobs in by_case(action, jobs).flat_map(|run| run.chunks(FORESEEN_AT_ONCE)) {
             let case = case_of(action, jobs);
-            let sql = &self.inner.sql.foresee[case as usize];
-            if sql.is_empty() {
-                continue;
-            }
+            let Some(sql) = &self.inner.sql.foresee[case as usize] else { continue };
             let (places, versions) = places_and_versions(jobs);
             let row = sql.row(session, &[PLACES.is(&places), VERSIONS.is(&versions)]).await?;
             all.extend(read_found(&row, self.case(case))?);
@@ -271,10 +268,7 @@ impl Queue {
         saver: Option<Saver<'_>>,
     ) -> Result<FoundJobs, Error> {
         let case = case_of(change.action, jobs);
-        let sql = &self.inner.sql.change[case as usize];
-        if sql.is_empty() {
-            return Ok(Default::default());
-        }
+        let Some(sql) = &self.inner.sql.change[case as usize] else { return Ok(Default::default()) };
         let (places, versions) = places_and_versions(jobs);
         let how = match (change.many, change.action) {
             (true, JobAction::Release) if !change.live => "all expired",

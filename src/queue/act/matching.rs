@@ -118,9 +118,7 @@ impl Queue {
                 Candidates::Of(case) => builder.matching(*case, missing, &conditions.additions),
                 Candidates::GivenUp => builder.match_given_up(missing, &conditions.additions),
             };
-            if sql.is_empty() {
-                continue;
-            }
+            let Some(sql) = sql else { continue };
             for row in sql.rows_patiently(session, &values).await? {
                 found.more |= column::<bool>(&row, "is_last")?;
                 let error = text_column(&row, "error")?.unwrap_or_default();

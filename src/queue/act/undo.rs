@@ -14,8 +14,8 @@ use crate::postgres::{Error, Fields, Param, Planned, Session, column};
 use crate::queue::Queue;
 use crate::queue::profile::ActionCase;
 use crate::queue::sql::IdForm;
-use crate::queue::statement::Named;
 use crate::queue::statement::parameters::{SAVED_JOBS, VERSIONS};
+use crate::queue::statement::{Named, required};
 use crate::text::clean;
 
 /// $1 the table.
@@ -128,9 +128,8 @@ impl Queue {
             return Ok(());
         }
         let plan = self.plan_undo(session, None).await?;
-        for statement in
-            [self.builder().give_up_saving(ActionCase::GiveUp, &plan), self.builder().restore(&plan)]
-        {
+        let give_up = self.builder().give_up_saving(ActionCase::GiveUp, &plan);
+        for statement in give_up.into_iter().chain([self.builder().restore(&plan)]) {
             session.ensure_parses(statement.text(), &statement.type_names()).await?;
         }
         Ok(())
@@ -165,11 +164,12 @@ impl Queue {
         saver: Saver<'_>,
     ) -> Result<Row, Error> {
         let give_up = self.builder().give_up_saving(case, saver.plan);
+        let give_up = required(&give_up)?;
         let params = give_up.bind(values)?;
         let lookups =
             [Lookup::Place, Lookup::Key].map(|lookup| self.builder().candidates(saver.plan, lookup));
         let mut planned = Vec::new();
-        for statement in std::iter::once(&give_up).chain(&lookups) {
+        for statement in std::iter::once(give_up).chain(&lookups) {
             planned.push(Planned { sql: statement.text(), types: statement.type_names() });
         }
         let transaction = session.begin_for(&planned).await?;

@@ -65,7 +65,6 @@ impl Queue {
         for source in &statements.activity.held_back {
             all.push(("blocked".to_owned(), source.of_job.clone()));
         }
-        all.retain(|(_, sql)| !sql.is_empty());
         all
     }
 

@@ -66,10 +66,7 @@ impl Queue {
     }
 
     pub(crate) async fn repeats(&self, session: &Session) -> Result<Option<Repeats>, Error> {
-        let sql = &self.inner.sql.activity.repeats;
-        if sql.is_empty() {
-            return Ok(None);
-        }
+        let Some(sql) = &self.inner.sql.activity.repeats else { return Ok(None) };
         let rows = self.query(session, sql, &[LIMIT.is(&ROWS), MOST_RESULTS.is(&NAMED)]).await?;
         let repeater = |row: &Row| {
             Ok(Repeater {
@@ -117,8 +114,7 @@ impl Queue {
         has_ready: bool,
     ) -> Result<Option<f64>, Error> {
         let Some(poll) = &self.inner.library.poll else { return Ok(None) };
-        let sql = &self.inner.sql.activity.awaits_poll;
-        if has_ready && !sql.is_empty() {
+        if has_ready && let Some(sql) = &self.inner.sql.activity.awaits_poll {
             session.doubt(sql.text());
             let rows = self.query(session, sql, &[LIMIT.is(&ROWS)]).await?;
             if let Some(row) = rows.first()
@@ -132,10 +128,7 @@ impl Queue {
 
     /// Jobs per second that became due lately and are still ready. `None` if there are more than `cap`.
     pub(crate) async fn became_due(&self, session: &Session, cap: i64) -> Result<Option<f64>, Error> {
-        let sql = &self.inner.sql.activity.became_due;
-        if sql.is_empty() {
-            return Ok(None);
-        }
+        let Some(sql) = &self.inner.sql.activity.became_due else { return Ok(None) };
         let jobs: i64 = column(&sql.row(session, &[LIMIT.is(&cap)]).await?, "jobs")?;
         Ok((jobs < cap).then(|| jobs as f64 / Attempts::RATE_SPAN_S))
     }

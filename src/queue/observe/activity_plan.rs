@@ -56,7 +56,7 @@ impl Queue {
     /// Fails if the table is locked or the server is slow, because then another try may choose differently.
     pub(crate) async fn plan_activity(&self, session: &Session) -> Result<ActivityPlan, Error> {
         let sql = &self.inner.sql.activity;
-        let overdue = Some(&sql.overdue).filter(|sql| !sql.is_empty());
+        let overdue = sql.overdue.as_ref();
         let trial =
             overdue.map(|sql| Trial { sql, index: "mover", needs_order: false, has_stand_in: false });
         let histories = sql.history.iter().map(async |source| {

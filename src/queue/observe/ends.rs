@@ -187,10 +187,7 @@ impl Queue {
     pub(crate) async fn open_jobs(&self, session: &Session, limit: i64) -> Result<OpenJobs, Error> {
         let is_unread = self.may_miss(JobState::Ready) || self.inner.missing.lacks_state(JobState::Ready);
         let mut open = OpenJobs { jobs: Vec::new(), is_cut: is_unread };
-        let sql = &self.inner.sql.activity.open_jobs;
-        if sql.is_empty() {
-            return Ok(open);
-        }
+        let Some(sql) = &self.inner.sql.activity.open_jobs else { return Ok(open) };
         let mut ready = 0;
         for row in self.query(session, sql, &[LIMIT.is(&limit)]).await? {
             let is_ready = column(&row, "is_ready")?;

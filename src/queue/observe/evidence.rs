@@ -8,6 +8,7 @@ use crate::postgres::{Error, Fields, Param, Session, clean_column, column, text_
 use crate::queue::Queue;
 use crate::queue::plans::Part;
 use crate::queue::statement::parameters::{LIMIT, MARK};
+use crate::queue::statement::required;
 use crate::text::clean;
 
 const TRIGGERS: i64 = 50;
@@ -53,12 +54,11 @@ impl Queue {
             return Err(Error::NotApplicable("a view doesn't show who has locked its rows".to_owned()));
         }
         self.ensure_listed(JobState::Ready)?;
-        let sql = &self.inner.sql.locked_rows;
-        if sql.is_empty() {
+        let Some(sql) = &self.inner.sql.locked_rows else {
             return Err(Error::NotApplicable(
                 "this library keeps its ready jobs in more than one table".to_owned(),
             ));
-        }
+        };
         read_lockers(
             &self.query(session, sql, &[LIMIT.is(&limit), MARK.is(&self.read_from.ready.0)]).await?,
         )
@@ -70,7 +70,7 @@ impl Queue {
         }
         self.ensure_shown(Part::Ready)?;
         self.ensure_shown(Part::Running)?;
-        let row = self.inner.sql.inconsistent.row(session, &[LIMIT.is(&(cap + 1))]).await?;
+        let row = required(&self.inner.sql.inconsistent)?.row(session, &[LIMIT.is(&(cap + 1))]).await?;
         let jobs = |name: &str| column::<i64>(&row, name);
         let (without, ever, parked) = (jobs("without_due")?, jobs("for_ever")?, jobs("parked")?);
         let p = self.profile();

@@ -9,6 +9,7 @@ use crate::model::JobState;
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
 use crate::queue::statement::parameters::{LIMIT, MARK, WANTED_IDS};
+use crate::queue::statement::required;
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct FirstJob {
@@ -40,8 +41,8 @@ impl Queue {
         from: DateTime<Utc>,
         limit: i64,
     ) -> Result<Option<FirstInLine>, Error> {
-        let sql = &self.inner.sql.activity.first_jobs;
-        if sql.is_empty() || self.may_miss(JobState::Ready) {
+        let Some(sql) = &self.inner.sql.activity.first_jobs else { return Ok(None) };
+        if self.may_miss(JobState::Ready) {
             return Ok(None);
         }
         let from = from.timestamp() as f64;
@@ -71,7 +72,9 @@ impl Queue {
         if ids.is_empty() {
             return Ok(found);
         }
-        for row in self.inner.sql.activity.followed_jobs.rows(session, &[WANTED_IDS.is(&ids)]).await? {
+        for row in
+            required(&self.inner.sql.activity.followed_jobs)?.rows(session, &[WANTED_IDS.is(&ids)]).await?
+        {
             let word: Option<&str> = column(&row, "state")?;
             let state = JobState::ALL.into_iter().find(|state| Some(state.word()) == word);
             found.insert(column(&row, "id")?, FoundJob { state, attempts: column(&row, "attempts")? });

@@ -271,7 +271,7 @@ impl Queue {
         for total in totals {
             found.groups.extend(rest_of(total, &found.groups));
         }
-        if question.leases.is_some() && !self.inner.sql.leases.is_empty() {
+        if question.leases.is_some() && self.inner.sql.leases.is_some() {
             leases.sort_by_key(|(place, _)| *place);
             found.leases = Some(leases.into_iter().map(|(_, lease)| lease).collect());
         }

@@ -25,10 +25,7 @@ pub(crate) struct IdGap {
 impl Queue {
     /// `None` if the table is empty, its ids aren't numbers, or a row that's still there may have succeeded unseen.
     pub(crate) async fn id_gaps(&self, session: &Session) -> Result<Option<IdGaps>, Error> {
-        let sql = &self.inner.sql.activity.id_gaps;
-        if sql.is_empty() {
-            return Ok(None);
-        }
+        let Some(sql) = &self.inner.sql.activity.id_gaps else { return Ok(None) };
         let rows = self.query(session, sql, &[LIMIT.is(&ROWS), MOST_RESULTS.is(&GAPS)]).await?;
         let Some(first) = rows.first() else { return Ok(None) };
         let mut gaps = Vec::new();

@@ -10,6 +10,7 @@ use crate::model::{
 };
 use crate::postgres::{Error, Fields, Param, Session, clean_column, column, sqlstate, text_column};
 use crate::queue::statement::parameters::{DUE_BEFORE, JOB_TYPE, LIMIT, WANTED_ID};
+use crate::queue::statement::required;
 use crate::queue::{Queue, shown_id};
 use crate::text::error::{headline, in_full, summary};
 use crate::text::{clean, clean_block};
@@ -46,7 +47,7 @@ impl Queue {
     pub async fn job(&self, session: &Session, id: &str, payload: bool) -> Result<Option<JobFacts>, Error> {
         let sql = &self.inner.sql;
         let sql = if payload { &sql.job_with_payload } else { &sql.job };
-        let rows = sql.rows(session, &[WANTED_ID.is(&id)]).await?;
+        let rows = required(sql)?.rows(session, &[WANTED_ID.is(&id)]).await?;
         rows.first().map(|row| self.read_job(row)).transpose()
     }
 
@@ -87,10 +88,8 @@ impl Queue {
                 Err(e) => return Err(e),
             }
         }
-        if self.inner.sql.first_of_type.is_empty() {
-            return Ok(None);
-        }
-        match self.inner.sql.first_of_type.rows(session, &[JOB_TYPE.is(&wanted)]).await {
+        let Some(first_of_type) = &self.inner.sql.first_of_type else { return Ok(None) };
+        match first_of_type.rows(session, &[JOB_TYPE.is(&wanted)]).await {
             Ok(rows) => rows.first().map(|row| column(row, "pgwake_id")).transpose(),
             // No job has this id, and a large table can't be searched for a type that probably doesn't exist.
             Err(e) if may_be_id && e.sqlstate() == Some(sqlstate::QUERY_CANCELED) => Ok(None),
@@ -101,15 +100,17 @@ impl Queue {
     /// The session that has locked a job's row.
     pub(crate) async fn lockers_of(&self, session: &Session, id: &str) -> Result<LockedRows, Error> {
         read_lockers(
-            &self.inner.sql.job_lockers.rows(session, &[LIMIT.is(&1_i64), WANTED_ID.is(&id)]).await?,
+            &required(&self.inner.sql.job_lockers)?
+                .rows(session, &[LIMIT.is(&1_i64), WANTED_ID.is(&id)])
+                .await?,
         )
     }
 
     /// Finds out why a ready job is waiting: a lock on its row, or jobs ahead of it.
     pub async fn place_in_line(&self, session: &Session, job: &JobRow) -> Result<PlaceInLine, Error> {
-        let sql = &self.inner.sql;
+        let sql = required(&self.inner.sql.ahead)?;
         let locked = self.lockers_of(session, &job.id).await?;
-        let row = sql.ahead.row(session, &[LIMIT.is(&(AHEAD + 1)), DUE_BEFORE.is(&job.due)]).await?;
+        let row = sql.row(session, &[LIMIT.is(&(AHEAD + 1)), DUE_BEFORE.is(&job.due)]).await?;
         let ahead: i64 = column(&row, "jobs")?;
         Ok(PlaceInLine { locked, ahead: u64::try_from(ahead.min(AHEAD)).unwrap_or(0), more: ahead > AHEAD })
     }

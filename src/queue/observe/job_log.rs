@@ -15,10 +15,7 @@ const MAX_ATTEMPTS: usize = 20;
 impl Queue {
     /// `None` if the queue keeps no attempts. Fails if no index finds them in a large log.
     pub(crate) async fn job_log(&self, session: &Session, id: &str) -> Result<Option<JobLog>, Error> {
-        let sql = &self.inner.sql.job_log;
-        if sql.is_empty() {
-            return Ok(None);
-        }
+        let Some(sql) = &self.inner.sql.job_log else { return Ok(None) };
         let limit = MAX_ATTEMPTS as i64 + 1;
         let (literal, rows) = (quote_literal(id), limit.to_string());
         let plan = sql

@@ -32,10 +32,7 @@ impl Queue {
         &self,
         session: &Session,
     ) -> Result<Option<Vec<LibraryWorker>>, Error> {
-        let sql = &self.inner.sql.activity.workers;
-        if sql.is_empty() {
-            return Ok(None);
-        }
+        let Some(sql) = &self.inner.sql.activity.workers else { return Ok(None) };
         session.doubt(sql.text());
         let rows = sql.rows(session, &[LIMIT.is(&MAX_WORKERS)]).await?;
         let mut workers = rows.iter().map(worker).collect::<Result<Vec<_>, _>>()?;

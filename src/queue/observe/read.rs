@@ -9,8 +9,8 @@ use crate::model::{Counting, JobState, Lease, RunClues, as_age};
 use crate::postgres::{Error, Session, clean_column, column, text_column};
 use crate::queue::plans::Part;
 use crate::queue::profile::AttemptsCount;
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{LEASE_MARK, LIMIT, MARK};
+use crate::queue::statement::{Statement, required};
 use crate::queue::{Queue, shown_id};
 
 impl Queue {
@@ -38,7 +38,9 @@ impl Queue {
     /// Seconds since the oldest ready job became due; `None` if no job is ready. Also returns the execution time.
     pub async fn oldest_ready(&self, session: &Session) -> Result<(Option<f64>, Duration), Error> {
         self.ensure_shown(Part::Oldest)?;
-        let row = self.inner.sql.oldest_ready.row(session, &[MARK.is(&self.read_from.ready.0)]).await?;
+        let row = required(&self.inner.sql.oldest_ready)?
+            .row(session, &[MARK.is(&self.read_from.ready.0)])
+            .await?;
         Ok((
             as_age(column(&row, "seconds")?),
             Duration::try_from_secs_f64(column(&row, "took")?).unwrap_or_default(),
@@ -48,7 +50,7 @@ impl Queue {
     /// Seconds until the next scheduled job is due; `None` if no job is scheduled.
     pub async fn next_scheduled(&self, session: &Session) -> Result<Option<f64>, Error> {
         self.ensure_shown(Part::Next)?;
-        column(&self.inner.sql.next_scheduled.row(session, &[]).await?, "seconds")
+        column(&required(&self.inner.sql.next_scheduled)?.row(session, &[]).await?, "seconds")
     }
 
     /// Reads at most `limit` leases, the earliest expiry first.
@@ -74,7 +76,7 @@ impl Queue {
                 self.ensure_shown(Part::Running)?;
             }
         }
-        let sql = Some(&self.inner.sql.leases).filter(|sql| !sql.is_empty());
+        let sql = self.inner.sql.leases.as_ref();
         sql.ok_or_else(|| Error::NotApplicable("this table has no leases".to_owned()))
     }
 

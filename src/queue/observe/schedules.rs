@@ -77,7 +77,7 @@ impl Queue {
         jobs: JobRange<'_>,
     ) -> Result<Option<Limited<StoredSchedule>>, Error> {
         let Some(recurring) = self.inner.library.recurring.first() else { return Ok(None) };
-        let sql = &self.inner.sql.activity.recurring;
+        let Some(sql) = &self.inner.sql.activity.recurring else { return Ok(None) };
         session.doubt(sql.text());
         let mut all = Limited::new(Vec::new(), Recurring::MOST);
         let values = [LIMIT.is(&jobs.rows), BELOW_ID.is(&jobs.below_id), FURTHER_IDS.is(&jobs.further_ids)];

@@ -27,20 +27,26 @@ pub(in crate::queue) struct Shown<'a> {
     pub usage: Usage,
 }
 
+impl<'a> Shown<'a> {
+    fn of(name: &str, statement: &'a Option<Statement>, usage: Usage) -> Option<Self> {
+        Some(Self { name: name.to_owned(), statement: statement.as_ref()?, usage })
+    }
+}
+
 /// Defines [`Statements`]. `pgwake profile check` leaves out the internal ones.
 macro_rules! statements {
     (shown { $($shown:ident: $usage:expr,)* } internal { $($internal:ident)* }) => {
-        /// A queue's statements.
+        /// A queue's statements. Its profile and its indexes decide which ones it has.
         #[derive(Clone, Debug, Default)]
         pub(in crate::queue) struct Statements {
-            $(pub $shown: Statement,)*
-            $(pub $internal: Statement,)*
+            $(pub $shown: Option<Statement>,)*
+            $(pub $internal: Option<Statement>,)*
             /// Changes jobs. In the order of [`ActionCase::ALL`].
-            pub change: [Statement; ActionCase::ALL.len()],
+            pub change: [Option<Statement>; ActionCase::ALL.len()],
             /// Finds the jobs that are still as they were shown, and the rules that match them. In the order of [`ActionCase::ALL`].
-            pub foresee: [Statement; ActionCase::ALL.len()],
+            pub foresee: [Option<Statement>; ActionCase::ALL.len()],
             /// Finds the jobs for an action. In the order of [`ActionCase::ALL`].
-            pub matching: [Statement; ActionCase::ALL.len()],
+            pub matching: [Option<Statement>; ActionCase::ALL.len()],
             pub activity: ActivityStatements,
         }
 
@@ -50,11 +56,11 @@ macro_rules! statements {
 
             pub(in crate::queue) fn internal(&self) -> Vec<(String, &Statement)> {
                 let all = [$((stringify!($internal).to_owned(), &self.$internal)),*];
-                all.into_iter().filter(|(_, sql)| !sql.is_empty()).chain(self.activity.named()).collect()
+                all.into_iter().filter_map(|(name, sql)| Some((name, sql.as_ref()?))).chain(self.activity.named()).collect()
             }
 
             fn listed(&self) -> Vec<Shown<'_>> {
-                vec![$(Shown { name: stringify!($shown).to_owned(), statement: &self.$shown, usage: $usage }),*]
+                [$(Shown::of(stringify!($shown), &self.$shown, $usage)),*].into_iter().flatten().collect()
             }
         }
     };
@@ -106,15 +112,14 @@ impl Statements {
     pub(in crate::queue) fn shown(&self) -> Vec<Shown<'_>> {
         let mut all = self.listed();
         for case in ActionCase::ALL {
-            let name = case.key().to_owned();
-            all.push(Shown {
-                name: format!("match_{name}"),
-                statement: &self.matching[case as usize],
-                usage: Sometimes(MANY_ROWS),
-            });
-            all.push(Shown { name, statement: &self.change[case as usize], usage: Sometimes(&[]) });
+            let name = case.key();
+            all.extend(Shown::of(
+                &format!("match_{name}"),
+                &self.matching[case as usize],
+                Sometimes(MANY_ROWS),
+            ));
+            all.extend(Shown::of(name, &self.change[case as usize], Sometimes(&[])));
         }
-        all.retain(|shown| !shown.statement.is_empty());
         all
     }
 

@@ -25,12 +25,18 @@ pub(super) use self::parameters::Named;
 /// A parameter's value for EXPLAIN, as SQL.
 pub(super) type Example<'a> = Named<&'a str>;
 
-/// An empty one is unavailable.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Statement {
     text: String,
     /// In the order of their numbers.
     parameters: Vec<Parameter>,
+}
+
+/// For a caller that can't do without the statement.
+pub(super) fn required(statement: &Option<Statement>) -> Result<&Statement, Error> {
+    statement
+        .as_ref()
+        .ok_or_else(|| Error::NotApplicable("this queue's profile doesn't allow that".to_owned()))
 }
 
 impl Statement {
@@ -41,9 +47,6 @@ impl Statement {
     /// For a statement with SQL from a profile, which knows the `first` parameters as `$1`, `$2` and so on. They're always
     /// bound. Saved profiles rely on their order.
     pub(super) fn numbered(first: &[Parameter], sql: &str) -> Self {
-        if sql.is_empty() {
-            return Self::default();
-        }
         let mut statement = Self { text: String::with_capacity(sql.len()), parameters: first.to_vec() };
         let mut rest = sql;
         while let Some(found) = Parameter::first_in(rest) {
@@ -67,10 +70,6 @@ impl Statement {
 
     pub(super) fn text(&self) -> &str {
         &self.text
-    }
-
-    pub(super) fn is_empty(&self) -> bool {
-        self.text.is_empty()
     }
 
     pub(super) fn type_names(&self) -> Vec<&'static str> {

@@ -10,7 +10,7 @@ const MOST: usize = 10_000;
 impl Queue {
     /// Whether a job stays in the table as a waiting one after its last attempt.
     pub(crate) fn skips_jobs_at_limit(&self) -> bool {
-        !self.inner.sql.at_limit.is_empty()
+        self.inner.sql.at_limit.is_some()
     }
 
     /// Their ids, whether they're due or not.
@@ -19,11 +19,9 @@ impl Queue {
         session: &Session,
         which: &JobFilter,
     ) -> Result<Vec<String>, Error> {
-        if !self.skips_jobs_at_limit() {
-            return Ok(Vec::new());
-        }
         let (types, is_typed) = which.types();
         let sql = if is_typed { &self.inner.sql.at_limit_types } else { &self.inner.sql.at_limit };
+        let Some(sql) = sql else { return Ok(Vec::new()) };
         let values = ClaimValues { limit: MOST, types: &types, ..ClaimValues::default() };
         let lines = sql.text_rows(session, &values.named()).await?;
         Ok(lines.iter().filter_map(|line| line.text_in("id")).map(str::to_owned).collect())

@@ -11,8 +11,8 @@ use crate::model::{ErrorDetails, ScanReason};
 use crate::postgres::{Error, Session, TextRow, column, random_u64};
 use crate::queue::compare_ids;
 use crate::queue::sql::SentRows;
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{TOKEN, WANTED_ID};
+use crate::queue::statement::{Statement, required};
 use crate::queue::{Mark, Queue};
 
 /// A claimed job, as the handler gets it.
@@ -312,7 +312,7 @@ impl Queue {
         let claimed = self.run_claim(session, claim, values).await;
         let mut claim = match claimed {
             // One bad row must not block the others, so find out which it is.
-            Err(e) if e.is_about_a_row() => self.claim_singly(session, pick, values, e).await?,
+            Err(e) if e.is_about_a_row() => self.claim_singly(session, required(pick)?, values, e).await?,
             claimed => claimed?,
         };
         self.inner.upcoming.note_claim(claim.jobs.len() >= request.limit);
@@ -371,10 +371,10 @@ impl Queue {
     pub(super) async fn run_claim(
         &self,
         session: &Session,
-        claim: &Statement,
+        claim: &Option<Statement>,
         values: ClaimValues<'_>,
     ) -> Result<Claim, Error> {
-        Ok(self.read_claim(&claim.text_rows(session, &values.named()).await?))
+        Ok(self.read_claim(&required(claim)?.text_rows(session, &values.named()).await?))
     }
 
     pub(super) fn read_claim(&self, lines: &[TextRow]) -> Claim {
@@ -447,10 +447,8 @@ impl Queue {
     ///
     /// Fails if the server can't send the payload, or if no data arrives for 30 seconds.
     pub async fn payload(&self, session: &Session, id: &str, token: &str) -> Result<Option<String>, Error> {
-        if self.inner.sql.payload.is_empty() {
-            return Ok(Some(String::new()));
-        }
-        let payload = Self::fetch_chunks(session, &self.inner.sql.payload, id, token).await?;
+        let Some(chunks) = &self.inner.sql.payload else { return Ok(Some(String::new())) };
+        let payload = Self::fetch_chunks(session, chunks, id, token).await?;
         let text = payload.map(String::from_utf8).transpose();
         text.map_err(|_| Error::Value("the payload isn't valid UTF-8".to_owned()))
     }
@@ -503,7 +501,7 @@ impl Queue {
             only_small: which.only_small,
             ..ClaimValues::default()
         };
-        let lines = earliest.text_rows(session, &values.named()).await?;
+        let lines = required(earliest)?.text_rows(session, &values.named()).await?;
         let in_table = match lines.first().map(|line| line.number_in::<f64>("seconds").unwrap_or(0.0)) {
             None => NextDue::Nothing,
             Some(seconds) if seconds <= 0.0 => NextDue::DueNow,

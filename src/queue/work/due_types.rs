@@ -11,10 +11,7 @@ const MOST_TYPES: i64 = 100;
 impl Queue {
     /// `None` if the table has no column for types.
     pub(crate) async fn due_types(&self, session: &Session) -> Result<Option<DueTypes>, Error> {
-        let sql = &self.inner.sql.due_types;
-        if sql.is_empty() {
-            return Ok(None);
-        }
+        let Some(sql) = &self.inner.sql.due_types else { return Ok(None) };
         let mut due = DueTypes::default();
         let (mut listed, mut all) = (0, 0);
         for row in sql.rows(session, &[LIMIT.is(&MOST_JOBS), MOST_RESULTS.is(&MOST_TYPES)]).await? {

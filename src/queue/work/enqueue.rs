@@ -5,8 +5,8 @@ use tokio_postgres::types::Type;
 
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{IDEMPOTENCY_KEYS, KEYS, PAYLOADS, RUN_ATS, TYPES};
+use crate::queue::statement::{Statement, required};
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct NewJob {
@@ -22,13 +22,13 @@ impl Queue {
     /// Adds all jobs or none, and sends one wake-up. Returns their ids in order.
     pub async fn enqueue(&self, session: &Session, jobs: &[NewJob]) -> Result<Vec<String>, Error> {
         self.ensure_delays_fit(jobs)?;
-        add(session, &self.inner.sql.enqueue, jobs).await
+        add(session, required(&self.inner.sql.enqueue)?, jobs).await
     }
 
     /// Adds all jobs or none without a wake-up, like a producer that forgot to notify. Only a fallback scan finds them.
     pub async fn enqueue_quiet(&self, session: &Session, jobs: &[NewJob]) -> Result<Vec<String>, Error> {
         self.ensure_delays_fit(jobs)?;
-        add(session, &self.inner.sql.enqueue_quiet, jobs).await
+        add(session, required(&self.inner.sql.enqueue_quiet)?, jobs).await
     }
 
     fn ensure_delays_fit(&self, jobs: &[NewJob]) -> Result<(), Error> {

@@ -12,7 +12,7 @@ use crate::model::{ErrorDetails, Trouble};
 use crate::postgres::{Arg, Error, Fields, Session, sqlstate};
 use crate::queue::Queue;
 use crate::queue::statement::parameters::{DELAYS_S, ERRORS, LEASE_S, REFUNDS, TOKENS, WANTED_IDS};
-use crate::queue::statement::{Named, Statement};
+use crate::queue::statement::{Named, Statement, required};
 use crate::text::clean_block;
 
 /// A failed or deferred attempt.
@@ -73,7 +73,7 @@ impl Queue {
     async fn record_failures(
         &self,
         session: &Session,
-        write: &Statement,
+        write: &Option<Statement>,
         failures: &[Failure],
     ) -> Result<Finished, Error> {
         if self.work_sql().map_or(!self.profile().has_fixed_run_at(), |work| work.holds_delays) {
@@ -93,7 +93,7 @@ impl Queue {
     async fn write_failures(
         &self,
         session: &Session,
-        write: &Statement,
+        write: &Option<Statement>,
         failures: &[Failure],
     ) -> Result<Finished, Error> {
         let claims: Vec<_> = failures.iter().map(|f| (f.id.clone(), f.token.clone())).collect();
@@ -114,7 +114,7 @@ impl Queue {
     async fn write_errors(
         &self,
         session: &Session,
-        write: &Statement,
+        write: &Option<Statement>,
         claims: &Claims,
         errors: &[String],
         delays: &[f64],
@@ -150,7 +150,7 @@ impl Queue {
     pub(crate) async fn has_claim(&self, session: &Session, id: &str, token: &str) -> Result<bool, Error> {
         let (ids, tokens) = ([id], [token]);
         let claim = [WANTED_IDS.with(Arg::Texts(&ids)), TOKENS.with(Arg::Texts(&tokens))];
-        Ok(!self.inner.sql.still.text_rows(session, &claim).await?.is_empty())
+        Ok(!required(&self.inner.sql.still)?.text_rows(session, &claim).await?.is_empty())
     }
 
     /// Whether a constraint, trigger or policy has caused this error of a result. Another try won't help then.
@@ -172,14 +172,15 @@ impl Queue {
     async fn finish_at_once(
         &self,
         session: &Session,
-        at_once: &Statement,
-        skipping: &Statement,
+        at_once: &Option<Statement>,
+        skipping: &Option<Statement>,
         claims: &Claims,
     ) -> Result<Finished, Error> {
         if claims.is_empty() {
             return Ok(Finished::default());
         }
         let (batch, still) = (Batch::of(claims), &self.inner.sql.still);
+        let at_once = required(at_once)?;
         let args = at_once.bind(&batch.short_values())?;
         let lines = match session.query_prepared_with(at_once.text(), &args, Some(LOCK_WAIT)).await {
             Err(e) if e.sqlstate() == Some(sqlstate::LOCK_NOT_AVAILABLE) || e.is_retryable() => {
@@ -206,8 +207,8 @@ impl Queue {
     async fn finish(
         &self,
         session: &Session,
-        write: &Statement,
-        still: &Statement,
+        write: &Option<Statement>,
+        still: &Option<Statement>,
         claims: &Claims,
         more: &[Named<Arg<'_>>],
     ) -> Result<Finished, Error> {
@@ -216,7 +217,7 @@ impl Queue {
         }
         let batch = Batch::of(claims);
         let (mut changed, mut skipped) = (Vec::new(), Vec::new());
-        for line in write.text_rows(session, &batch.values(more)).await? {
+        for line in required(write)?.text_rows(session, &batch.values(more)).await? {
             let Some(claim) = batch.claim_of(&line) else { continue };
             if line.is_true_in("is_skipped") {
                 skipped.push(claim);
@@ -236,7 +237,7 @@ impl Queue {
 /// Groups a batch by outcome. If some jobs are unchanged, `still` finds out whether each is locked or lost.
 async fn sort_outcomes(
     session: &Session,
-    still: &Statement,
+    still: &Option<Statement>,
     batch: &Batch<'_>,
     changed: &[ChangedRow<'_>],
 ) -> Result<Finished, Error> {
@@ -245,7 +246,7 @@ async fn sort_outcomes(
     if changed.len() >= batch.claims.len() {
         return Ok(finished);
     }
-    let lines = still.text_rows(session, &batch.values(&[])).await?;
+    let lines = required(still)?.text_rows(session, &batch.values(&[])).await?;
     let locked: HashSet<&IdAndToken> = lines.iter().filter_map(|line| batch.claim_of(line)).collect();
     // The same claim may be in the batch twice.
     let changed: HashSet<&IdAndToken> = changed.iter().map(|job| job.claim).collect();

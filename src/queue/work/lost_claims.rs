@@ -9,6 +9,7 @@ use tokio_postgres::types::Type;
 use super::batch::Batch;
 use crate::postgres::{Arg, Error, Fields, Session};
 use crate::queue::statement::parameters::{HOLDER, LEASE_S, SENT_AGO_S, TOKEN};
+use crate::queue::statement::required;
 use crate::queue::{ClaimRequest, Queue};
 
 /// A claim whose response was lost. The server may have run it, or may still do so.
@@ -54,7 +55,7 @@ impl Queue {
             SENT_AGO_S.with(Arg::Float(lost.sent.elapsed().as_secs_f64())),
             LEASE_S.with(Arg::Float(lost.request.lease.as_secs_f64())),
         ]);
-        let lines = self.inner.sql.undo_claim.text_rows(session, &values).await?;
+        let lines = required(&self.inner.sql.undo_claim)?.text_rows(session, &values).await?;
         let jobs = lines.first().and_then(|line| line.number_in("jobs")).unwrap_or(0);
         Ok((jobs, is_over || jobs > 0))
     }

@@ -6,6 +6,7 @@ use crate::postgres::{Arg, Error, Session};
 use crate::queue::Queue;
 use crate::queue::profile::Profile;
 use crate::queue::statement::parameters::{KEEP_S, LIMIT, WANTED_ID};
+use crate::queue::statement::required;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Pruned {
@@ -62,7 +63,7 @@ impl Queue {
             WANTED_ID.with(Arg::Text(after.unwrap_or_default())),
         ];
         let prune = if after.is_some() { &self.inner.sql.prune_after } else { &self.inner.sql.prune };
-        let lines = prune.text_rows(session, &values).await?;
+        let lines = required(prune)?.text_rows(session, &values).await?;
         let Some(line) = lines.first() else { return Ok(Pruned::default()) };
         Ok(Pruned {
             rows: line.number_in("rows").unwrap_or(0),

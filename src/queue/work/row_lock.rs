@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::claim_values::ClaimValues;
 use crate::postgres::{Error, Session, column};
-use crate::queue::statement::Statement;
+use crate::queue::statement::{Statement, required};
 use crate::queue::{Claim, ClaimRequest, Queue};
 use crate::text::clean;
 
@@ -91,10 +91,12 @@ impl Queue {
     async fn begin_job(
         &self,
         session: &Session,
-        lock: &Statement,
+        lock: &Option<Statement>,
         values: ClaimValues<'_>,
     ) -> Result<Locked, Error> {
-        let (args, end) = (lock.bind(&values.named())?, &self.inner.sql.done_at_once);
+        let lock = required(lock)?;
+        let end = required(&self.inner.sql.done_at_once)?;
+        let args = lock.bind(&values.named())?;
         let lines = session.begin_prepared(lock.text(), &args, end.text(), &end.type_names()).await?;
         let mut claim = self.read_claim(&lines);
         if let Some(job) = claim.jobs.first_mut() {

@@ -3,6 +3,7 @@
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
 use crate::queue::statement::parameters::RELATION;
+use crate::queue::statement::required;
 
 /// Marks a queue as scratch. It must be empty, or marked already, because its jobs may be real work.
 pub async fn mark_scratch(session: &Session, queue: &Queue) -> Result<(), Error> {
@@ -10,7 +11,7 @@ pub async fn mark_scratch(session: &Session, queue: &Queue) -> Result<(), Error>
         return Ok(());
     }
     let relation = queue.profile().relation();
-    let marked = queue.inner.sql.mark_scratch.rows(session, &[RELATION.is(&relation)]).await?;
+    let marked = required(&queue.inner.sql.mark_scratch)?.rows(session, &[RELATION.is(&relation)]).await?;
     if marked.is_empty() {
         return Err(Error::NotApplicable(format!(
             "queue {} is not empty; only an empty queue can be marked as scratch, because practice handlers mark its \
@@ -34,7 +35,7 @@ impl Queue {
     /// counts are capped.
     pub async fn tally(&self, session: &Session) -> Result<Tally, Error> {
         let states = &self.inner.profile.states;
-        let rows = self.inner.sql.tally.rows(session, &[]).await?;
+        let rows = required(&self.inner.sql.tally)?.rows(session, &[]).await?;
         let mut out = Tally::default();
         for row in rows {
             let (state, n): (String, i64) = (column(&row, "status")?, column(&row, "jobs")?);

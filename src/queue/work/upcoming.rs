@@ -12,7 +12,7 @@ use parking_lot::Mutex;
 use super::claim_values::ClaimValues;
 use crate::postgres::{Error, Session};
 use crate::queue::sql::Ids;
-use crate::queue::statement::Statement;
+use crate::queue::statement::{Statement, required};
 use crate::queue::{Mark, Queue};
 
 /// So many full claims in a row suggest a backlog.
@@ -100,7 +100,7 @@ impl Queue {
         if !self.lists_ids() || !upcoming.is_due(began) {
             return Ok(());
         }
-        let pick = if is_typed { &sql.pick_types } else { &sql.pick };
+        let pick = required(if is_typed { &sql.pick_types } else { &sql.pick })?;
         let values = ClaimValues { limit: MOST, mark: Mark::HEAD, ..values };
         let rows = pick.text_rows(session, &values.named()).await.inspect_err(|_| upcoming.forget())?;
         upcoming
@@ -109,7 +109,7 @@ impl Queue {
     }
 
     /// The claim that goes by a list of ids.
-    pub(super) fn claim_listed_sql(&self, is_typed: bool) -> &Statement {
+    pub(super) fn claim_listed_sql(&self, is_typed: bool) -> &Option<Statement> {
         if is_typed { &self.inner.sql.claim_listed_types } else { &self.inner.sql.claim_listed }
     }
 }

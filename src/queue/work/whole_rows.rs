@@ -5,6 +5,7 @@ use serde::Deserialize;
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
 use crate::queue::statement::parameters::WANTED_ID;
+use crate::queue::statement::required;
 
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ClaimedRow {
@@ -45,7 +46,7 @@ impl Queue {
         id: &str,
         token: &str,
     ) -> Result<Option<String>, Error> {
-        let bytes = Self::fetch_chunks(session, &self.inner.sql.whole_row, id, token).await?;
+        let bytes = Self::fetch_chunks(session, required(&self.inner.sql.whole_row)?, id, token).await?;
         Ok(bytes.map(|bytes| String::from_utf8_lossy(&bytes).into_owned()))
     }
 
@@ -55,7 +56,7 @@ impl Queue {
         session: &Session,
         id: &str,
     ) -> Result<Option<RowExcerpt>, Error> {
-        let row = self.inner.sql.row_excerpt.row(session, &[WANTED_ID.is(&id)]).await?;
+        let row = required(&self.inner.sql.row_excerpt)?.row(session, &[WANTED_ID.is(&id)]).await?;
         Ok(column::<Option<&str>>(&row, "excerpt")?.and_then(RowExcerpt::parse))
     }
 }

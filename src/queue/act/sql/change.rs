@@ -49,7 +49,7 @@ fn found(selects: &[String]) -> String {
 
 impl LibraryBuilder<'_> {
     /// A plain update also returns `returning`, and the columns in `more` follow the usual ones.
-    pub(super) fn change(&self, case: ActionCase, returning: &str, more: &str) -> Statement {
+    pub(super) fn change(&self, case: ActionCase, returning: &str, more: &str) -> Option<Statement> {
         let (action, sql) = (case.action(), self.l.case(case));
         let mut further = String::new();
         if action == JobAction::Release {
@@ -60,7 +60,7 @@ impl LibraryBuilder<'_> {
         let columns = format!("{},\n         {}", self.target_columns(), self.matched_rules(sql));
         let shown = self.shown_rows(case, &columns, &further);
         if shown.is_empty() {
-            return Statement::default();
+            return None;
         }
         let change = fill!(
             "change/change.sql",
@@ -72,19 +72,19 @@ impl LibraryBuilder<'_> {
             more,
             path = self.library_path()
         );
-        Statement::numbered(&OF_ACTIONS, &change)
+        Some(Statement::numbered(&OF_ACTIONS, &change))
     }
 
-    pub(super) fn foresee(&self, case: ActionCase) -> Statement {
+    pub(super) fn foresee(&self, case: ActionCase) -> Option<Statement> {
         let sql = self.l.case(case);
         let shown = self.shown_rows(case, &self.matched_rules(sql), "");
         if shown.is_empty() {
-            return Statement::default();
+            return None;
         }
-        Statement::numbered(
+        Some(Statement::numbered(
             &[PLACES, VERSIONS],
             &format!("with {found}\nselect {fates}", found = found(&shown), fates = fates(sql)),
-        )
+        ))
     }
 
     /// A SELECT of the jobs with these `VERSIONS`, for each table that holds such jobs. Empty if the case isn't offered.

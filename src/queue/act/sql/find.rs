@@ -50,14 +50,14 @@ impl LibraryBuilder<'_> {
         case: ActionCase,
         missing: &MissingFigures,
         additions: &Additions,
-    ) -> Statement {
+    ) -> Option<Statement> {
         let is_counted = match case {
             ActionCase::RetryCancelled => true,
             ActionCase::GiveUpRunning => self.l.give_up.is_offered(),
             _ => false,
         };
         if !self.l.case(case).is_offered() && !is_counted {
-            return Statement::default();
+            return None;
         }
         let also = match (case, &self.l.job.given_up) {
             (ActionCase::Release, _) => format!(" and ({LIVE} or {})", self.is_expired()),
@@ -72,11 +72,9 @@ impl LibraryBuilder<'_> {
         &self,
         missing: &MissingFigures,
         additions: &Additions,
-    ) -> Statement {
-        let given_up = self.l.job.given_up.as_ref().filter(|_| self.l.retry.is_offered());
-        given_up.map_or_else(Statement::default, |given_up| {
-            self.matching_where(ActionCase::Retry, &format!(" and ({given_up})"), missing, additions)
-        })
+    ) -> Option<Statement> {
+        let given_up = self.l.job.given_up.as_ref().filter(|_| self.l.retry.is_offered())?;
+        self.matching_where(ActionCase::Retry, &format!(" and ({given_up})"), missing, additions)
     }
 
     /// Its parameters are those of a [`crate::model::JobMatch`]. `also` adds conditions.
@@ -86,7 +84,7 @@ impl LibraryBuilder<'_> {
         also: &str,
         missing: &MissingFigures,
         additions: &Additions,
-    ) -> Statement {
+    ) -> Option<Statement> {
         let mut selects = Vec::new();
         for state in case.states() {
             let word = quote_literal(state.word());
@@ -113,17 +111,17 @@ impl LibraryBuilder<'_> {
             }
         }
         if selects.is_empty() {
-            return Statement::default();
+            return None;
         }
         let error = self.types.error_excerpt("s.error");
-        Statement::new(&fill!(
+        Some(Statement::new(&fill!(
             "find/matching.sql",
             error,
             jobs = selects.join("\nunion all\n"),
             LIMIT,
             CAUSE,
             ERROR
-        ))
+        )))
     }
 
     /// The columns of a job for [`crate::model::ShownJob`].

@@ -32,7 +32,7 @@ impl LibraryBuilder<'_> {
             foresee: ActionCase::ALL.map(|case| self.foresee(case)),
             matching: ActionCase::ALL.map(|case| self.matching(case, missing, &Additions::default())),
             match_given_up: self.match_given_up(missing, &Additions::default()),
-            find_to_change: Statement::new(&self.find_to_change(&WANTED_ID.to_string())),
+            find_to_change: Some(Statement::new(&self.find_to_change(&WANTED_ID.to_string()))),
             ..others
         }
     }

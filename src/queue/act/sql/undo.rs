@@ -66,7 +66,11 @@ impl LibraryBuilder<'_> {
     }
 
     /// The give-up of [`LibraryBuilder::change`], which also returns what its undo needs.
-    pub(in crate::queue::act) fn give_up_saving(&self, case: ActionCase, plan: &UndoPlan) -> Statement {
+    pub(in crate::queue::act) fn give_up_saving(
+        &self,
+        case: ActionCase,
+        plan: &UndoPlan,
+    ) -> Option<Statement> {
         let was = match self.moving_undo() {
             Some(undo) => undo.save.clone(),
             None => {

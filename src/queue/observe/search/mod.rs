@@ -394,13 +394,13 @@ impl Search {
         self.found.add(found, &moved, self.limits.jobs);
     }
 
-    fn statement(&self, states: &[JobState], among: Among<'_>) -> Statement {
+    fn statement(&self, states: &[JobState], among: Among<'_>) -> Option<Statement> {
         let (builder, missing, additions) =
             (self.queue.builder(), &self.queue.inner.missing, &self.conditions.additions);
         match among {
             Among::JobTable => builder.search_states(states, true, missing, additions),
             Among::OtherTables => builder.search_states(states, false, missing, additions),
-            Among::Slice(rows) => builder.search_slice(states, rows, self.slicer.id(), additions),
+            Among::Slice(rows) => Some(builder.search_slice(states, rows, self.slicer.id(), additions)),
         }
     }
 
@@ -417,10 +417,7 @@ impl Search {
             Among::Slice(_) => self.sliced.clone(),
             Among::OtherTables => self.conditions.wanted_states(),
         };
-        let sql = &self.statement(&states, among);
-        if sql.is_empty() {
-            return Ok(Some(Vec::new()));
-        }
+        let Some(sql) = &self.statement(&states, among) else { return Ok(Some(Vec::new())) };
         let only = &self.conditions.only;
         let needs_all = self.limits.has_sums || only.cause.is_some() || only.ids.is_some();
         // One more than the limit shows that the list is cut.

@@ -17,7 +17,6 @@ const MOVED_WITHIN: u32 = 5;
 /// A job that waits this many seconds between two attempts backs off, and is in no tight loop.
 const BACKOFF_S: u32 = 30;
 
-/// An empty statement is unavailable.
 #[derive(Clone, Debug, Default)]
 pub(in crate::queue) struct ActivityStatements {
     pub history: Vec<Arc<HistorySource>>,
@@ -25,16 +24,16 @@ pub(in crate::queue) struct ActivityStatements {
     pub held_back: Vec<HeldBackSource>,
     /// Alternatives, the best first.
     pub other_states: Vec<OtherStatesSource>,
-    pub first_jobs: Statement,
-    pub followed_jobs: Statement,
-    pub repeats: Statement,
-    pub overdue: Statement,
-    pub became_due: Statement,
-    pub awaits_poll: Statement,
-    pub workers: Statement,
-    pub open_jobs: Statement,
-    pub id_gaps: Statement,
-    pub recurring: Statement,
+    pub first_jobs: Option<Statement>,
+    pub followed_jobs: Option<Statement>,
+    pub repeats: Option<Statement>,
+    pub overdue: Option<Statement>,
+    pub became_due: Option<Statement>,
+    pub awaits_poll: Option<Statement>,
+    pub workers: Option<Statement>,
+    pub open_jobs: Option<Statement>,
+    pub id_gaps: Option<Statement>,
+    pub recurring: Option<Statement>,
 }
 
 #[derive(Clone, Debug)]
@@ -60,8 +59,9 @@ impl ActivityStatements {
             ("library_workers", &self.workers),
             ("recurring", &self.recurring),
         ];
-        all.extend(others.map(|(name, sql)| (name.to_owned(), sql)));
-        all.retain(|(_, sql)| !sql.is_empty());
+        for (name, sql) in others {
+            all.extend(sql.as_ref().map(|sql| (name.to_owned(), sql)));
+        }
         all
     }
 }
@@ -81,7 +81,7 @@ impl LibraryBuilder<'_> {
                 .collect(),
             other_states: if self.l.shows_other_states() { self.other_states() } else { Vec::new() },
             first_jobs: lists.first_in_line(missing),
-            followed_jobs: self.followed_jobs(&WANTED_IDS.to_string()),
+            followed_jobs: Some(self.followed_jobs(&WANTED_IDS.to_string())),
             repeats: lists.repeats(missing),
             overdue: self.overdue(),
             became_due: self.became_due(missing),
@@ -89,7 +89,7 @@ impl LibraryBuilder<'_> {
             workers: self.workers(),
             open_jobs: lists.open_jobs(missing),
             recurring: self.recurring(),
-            id_gaps: self.id_gaps().unwrap_or_default(),
+            id_gaps: self.id_gaps(),
         }
     }
 
@@ -194,11 +194,9 @@ impl LibraryBuilder<'_> {
         })
     }
 
-    fn repeats(&self, missing: &MissingFigures) -> Statement {
+    fn repeats(&self, missing: &MissingFigures) -> Option<Statement> {
         let job = &self.l.job;
-        let Some(attempts) = job.attempts.as_ref().map(|attempts| Self::whole(Some(attempts))) else {
-            return Statement::default();
-        };
+        let attempts = Self::whole(Some(job.attempts.as_ref()?));
         let error = job.error.as_deref().unwrap_or("null");
         // A job that was only put off has attempts, too, but no error.
         let has_error =
@@ -235,9 +233,9 @@ impl LibraryBuilder<'_> {
         };
         let sources = [JobState::Running, JobState::Ready, JobState::Scheduled].map(select).concat();
         if sources.is_empty() {
-            return Statement::default();
+            return None;
         }
-        Statement::new(&fill!(
+        Some(Statement::new(&fill!(
             "activity/repeats.sql",
             id = self.types.excerpt("r.id", ID),
             kind = self.types.excerpt("r.kind", NAME),
@@ -246,11 +244,11 @@ impl LibraryBuilder<'_> {
             previous_holder = self.types.excerpt("r.previous_holder", NAME),
             sources = sources.join("\n  union all\n  "),
             MOST_RESULTS
-        ))
+        )))
     }
 
     /// The id and due time of the first `LIMIT` ready and running jobs of each source.
-    fn open_jobs(&self, missing: &MissingFigures) -> Statement {
+    fn open_jobs(&self, missing: &MissingFigures) -> Option<Statement> {
         let mut selects = Vec::new();
         for state in [JobState::Ready, JobState::Running].into_iter().filter(|it| !missing.lacks_state(*it))
         {
@@ -266,18 +264,18 @@ impl LibraryBuilder<'_> {
             }
         }
         if selects.is_empty() {
-            return Statement::default();
+            return None;
         }
         let jobs = selects.join("\n  union all\n  ");
-        Statement::new(&format!(
+        Some(Statement::new(&format!(
             "select coalesce({NUMBER}, {HASH}) as number, due, is_ready from (\n  \
              {jobs}\n\
              ) o(job, due, is_ready)"
-        ))
+        )))
     }
 
-    fn overdue(&self) -> Statement {
-        let Some(mover) = &self.l.mover else { return Statement::default() };
+    fn overdue(&self) -> Option<Statement> {
+        let mover = self.l.mover.as_ref()?;
         let sources = if mover.rows.is_empty() { self.l.sources(JobState::Scheduled) } else { &mover.rows };
         let select = |source: &RowSource| {
             let due = self.due(source);
@@ -291,20 +289,20 @@ impl LibraryBuilder<'_> {
         };
         let sources: Vec<String> = sources.iter().map(select).collect();
         if sources.is_empty() {
-            return Statement::default();
+            return None;
         }
-        Statement::new(&format!(
+        Some(Statement::new(&format!(
             "select count(*) as jobs, max(o.ago) as longest_s from (\n  {sources}\n) o(ago)",
             sources = sources.join("\n  union all\n  ")
-        ))
+        )))
     }
 
     /// Counts the ready jobs that became due within the span of a rate.
-    fn became_due(&self, missing: &MissingFigures) -> Statement {
+    fn became_due(&self, missing: &MissingFigures) -> Option<Statement> {
         // With an order of its own, a source has no index on its due time.
         let has_own_order = self.l.sources(JobState::Ready).iter().any(|source| source.order.is_some());
         if missing.has(Part::Oldest) || missing.has(Part::Ready) || has_own_order {
-            return Statement::default();
+            return None;
         }
         let (now, span) = (self.l.now(), Attempts::RATE_SPAN_S);
         let counts = self.select_each(JobState::Ready, " + ", |source| {
@@ -314,29 +312,26 @@ impl LibraryBuilder<'_> {
             )
         });
         if counts.is_empty() {
-            Statement::default()
-        } else {
-            Statement::new(&format!("select {counts} as jobs"))
+            return None;
         }
+        Some(Statement::new(&format!("select {counts} as jobs")))
     }
 
     /// Whether the first `LIMIT` ready jobs of each source all wait for a poll.
-    fn awaits_poll(&self, missing: &MissingFigures) -> Statement {
-        let Some(is_polled) = self.l.poll.as_ref().and_then(|poll| poll.only_for.as_ref()) else {
-            return Statement::default();
-        };
+    fn awaits_poll(&self, missing: &MissingFigures) -> Option<Statement> {
+        let is_polled = self.l.poll.as_ref().and_then(|poll| poll.only_for.as_ref())?;
         let mut tests = Vec::new();
         for rows in self.first_rows(&[JobState::Ready], missing) {
             tests.push(format!("not exists (select from {rows} where ({is_polled}) is not true)"));
         }
         if tests.is_empty() {
-            return Statement::default();
+            return None;
         }
-        Statement::new(&format!("select {} as awaits_poll", tests.join("\n   and ")))
+        Some(Statement::new(&format!("select {} as awaits_poll", tests.join("\n   and "))))
     }
 
-    fn workers(&self) -> Statement {
-        let Some(workers) = &self.l.workers else { return Statement::default() };
+    fn workers(&self) -> Option<Statement> {
+        let workers = self.l.workers.as_ref()?;
         let sql = fill!(
             "activity/workers.sql",
             name = self.types.excerpt("w.name::text", NAME),
@@ -348,6 +343,6 @@ impl LibraryBuilder<'_> {
             select = workers.select,
             LIMIT
         );
-        Statement::numbered(&[LIMIT], &sql)
+        Some(Statement::numbered(&[LIMIT], &sql))
     }
 }

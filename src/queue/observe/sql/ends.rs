@@ -42,7 +42,7 @@ pub(crate) struct Record {
 }
 
 /// One way to read the ends.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(in crate::queue) struct HistorySource {
     pub statement: Statement,
     /// The part of the statement that may lack an index. `None` if the primary key is enough.
@@ -99,11 +99,11 @@ impl LibraryBuilder<'_> {
         }
         if let Some(select) = by_key {
             let statement = self.ends(Some(&select), &listed);
-            all.push(HistorySource { statement, record: of_rows, ..HistorySource::default() });
+            all.push(HistorySource { statement, record: of_rows, trial: None, needs_order: false });
         }
         if !listed.is_empty() {
             let statement = self.ends(None, &listed);
-            all.push(HistorySource { statement, record: of_lists, ..HistorySource::default() });
+            all.push(HistorySource { statement, record: of_lists, trial: None, needs_order: false });
         }
         all
     }

@@ -24,7 +24,7 @@ const LONGEST_ID: u32 = 400;
 impl LibraryBuilder<'_> {
     /// Reads the index that gives the oldest job, or else the pages that have ready jobs.
     /// In a table without due times, these are the jobs with the lowest ids, and all are due now.
-    pub(super) fn first_in_line(&self, missing: &MissingFigures) -> Statement {
+    pub(super) fn first_in_line(&self, missing: &MissingFigures) -> Option<Statement> {
         let is_undated = matches!(self.l.unknown_times.due, Some(Trouble::NotApplicable(_)))
             && !missing.has(Part::Ready);
         let is_on_pages =
@@ -32,7 +32,7 @@ impl LibraryBuilder<'_> {
         if missing.has(Part::Oldest) && !is_undated && !is_on_pages
             || self.l.sources(JobState::Ready).is_empty()
         {
-            return Statement::default();
+            return None;
         }
         let now = self.l.now();
         let sources = self.select_each(JobState::Ready, "\n  union all\n  ", |source| {
@@ -50,7 +50,7 @@ impl LibraryBuilder<'_> {
         });
         let sql =
             fill!("activity/first_jobs.sql", longest_id = LONGEST_ID, now, took = TOOK, sources, LIMIT);
-        Statement::new(&sql)
+        Some(Statement::new(&sql))
     }
 
     /// The state of each job whose id is in the array `ids`. A job that's gone has no row.

@@ -11,10 +11,10 @@ const UNORDERED_LEASES: i64 = 2_000;
 
 impl LibraryBuilder<'_> {
     /// The first `LIMIT` leases by their ends. Empty if they can't be listed.
-    pub(super) fn leases(&self, missing: &MissingFigures) -> String {
+    pub(super) fn leases(&self, missing: &MissingFigures) -> Option<String> {
         let is_placed = self.placed.contains(&JobState::Running);
         if missing.has(Part::Leases) && !is_placed || !self.p.shows_leases() {
-            return String::new();
+            return None;
         }
         let sources = self.l.sources(JobState::Running);
         let (order, limit) = match &self.l.lease.order {
@@ -38,12 +38,12 @@ impl LibraryBuilder<'_> {
         } else {
             format!("\norder by until nulls last, id limit {LIMIT}")
         };
-        format!(
+        Some(format!(
             "select * from (\n\
              ({selects})\n\
              ) l(id, token, holder, kind, until, attempts, most, queue, started, expiries, hint, timeout, unlocked, beat, due){merging}",
             selects = selects.join(")\nunion all\n(")
-        )
+        ))
     }
 
     /// Two conditions for running jobs: the lease expires at or after the mark, or it has no expiry and no mark is set.

@@ -25,19 +25,19 @@ impl LibraryBuilder<'_> {
         let id = WANTED_ID.to_string();
         Statements {
             activity: self.activity(&lists, missing),
-            counts: self.usual_groups(missing, false),
-            counts_from_marks: self.usual_groups(missing, true),
-            oldest_ready: self.edge(JobState::Ready, missing.has(Part::Oldest)),
-            next_scheduled: self.edge(JobState::Scheduled, missing.has(Part::Next)),
-            leases: Statement::new(&lists.leases(missing)),
+            counts: Some(self.usual_groups(missing, false)),
+            counts_from_marks: Some(self.usual_groups(missing, true)),
+            oldest_ready: Some(self.edge(JobState::Ready, missing.has(Part::Oldest))),
+            next_scheduled: Some(self.edge(JobState::Scheduled, missing.has(Part::Next))),
+            leases: lists.leases(missing).as_deref().map(Statement::new),
             locked_rows: lists.locked_rows(missing),
             job_log: self.job_log(),
             jobs: self.search_states(&self.indexed_states(missing), true, missing, &Additions::default()),
             first_of_type: self.first_of_type(missing),
-            job_lockers: self.job_lockers(),
-            ahead: self.ahead(),
-            job: Statement::new(&self.job_with_id(&id, false)),
-            job_with_payload: Statement::new(&self.job_with_id(&id, true)),
+            job_lockers: Some(self.job_lockers()),
+            ahead: Some(self.ahead()),
+            job: Some(Statement::new(&self.job_with_id(&id, false))),
+            job_with_payload: Some(Statement::new(&self.job_with_id(&id, true))),
             ..Statements::default()
         }
     }
@@ -55,8 +55,8 @@ impl LibraryBuilder<'_> {
             // Infinite times are rare, but skipping them would look like a filter that drops most rows.
             (Part::Oldest, self.firsts(JobState::Ready, false)),
             (Part::Next, self.firsts(JobState::Scheduled, false)),
-            (Part::Leases, self.leases(&all)),
         ];
+        out.extend(self.leases(&all).map(|sql| (Part::Leases, sql)));
         let optional = OPTIONAL.into_iter().filter(|(_, state)| !self.l.sources(*state).is_empty());
         out.extend(optional.map(|(figure, state)| (figure, count(state))));
         out.extend(ORDERED.map(|(figure, state)| {

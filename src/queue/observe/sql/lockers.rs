@@ -17,7 +17,7 @@ impl LibraryBuilder<'_> {
     }
 
     /// Finds the transactions that have locked any of the first `LIMIT` ready jobs.
-    pub(super) fn locked_rows(&self, missing: &MissingFigures) -> Statement {
+    pub(super) fn locked_rows(&self, missing: &MissingFigures) -> Option<Statement> {
         let sources = self.l.sources(JobState::Ready).iter().filter(|source| source.from.is_none());
         let mut job = String::new();
         if self.l.holds_by_lock {
@@ -35,10 +35,10 @@ impl LibraryBuilder<'_> {
         };
         let firsts: Vec<String> = sources.map(first).collect();
         if firsts.is_empty() || missing.lacks_state(JobState::Ready) {
-            return Statement::default();
+            return None;
         }
         let due = firsts.join("\n  union all ");
-        if self.l.holds_by_lock { holders_of(&due) } else { lockers_of(&due) }
+        Some(if self.l.holds_by_lock { holders_of(&due) } else { lockers_of(&due) })
     }
 }
 

@@ -95,7 +95,7 @@ impl LibraryBuilder<'_> {
     }
 
     /// Finds the id of the first job of `JOB_TYPE`, with or without the queue prefix. Waiting jobs come first.
-    pub(super) fn first_of_type(&self, missing: &MissingFigures) -> Statement {
+    pub(super) fn first_of_type(&self, missing: &MissingFigures) -> Option<Statement> {
         let usual = [JobState::Ready, JobState::Scheduled, JobState::Running, JobState::Failed];
         let optional = [JobState::Blocked, JobState::Cancelled].into_iter();
         let is_of_type = format!("{JOB_TYPE} in ({}, {})", self.kind(), self.kind_alone());
@@ -112,7 +112,10 @@ impl LibraryBuilder<'_> {
                 ));
             }
         }
-        if firsts.is_empty() { Statement::default() } else { Statement::new(&first_row(&firsts)) }
+        if firsts.is_empty() {
+            return None;
+        }
+        Some(Statement::new(&first_row(&firsts)))
     }
 
     /// Counts the ready jobs with a due time before `DUE_BEFORE`.
@@ -127,8 +130,8 @@ impl LibraryBuilder<'_> {
     }
 
     /// Empty if the profile has no `job_log`.
-    pub(super) fn job_log(&self) -> Statement {
-        let Some(log) = self.l.job_log.first() else { return Statement::default() };
+    pub(super) fn job_log(&self) -> Option<Statement> {
+        let log = self.l.job_log.first()?;
         let sql = fill!(
             "one_job/log.sql",
             is_shown = Self::is_shown("a.at::timestamptz"),
@@ -140,7 +143,7 @@ impl LibraryBuilder<'_> {
             select = log.select,
             LIMIT
         );
-        Statement::numbered(&[WANTED_ID, LIMIT], &sql)
+        Some(Statement::numbered(&[WANTED_ID, LIMIT], &sql))
     }
 
     /// The errors of the jobs with the `WANTED_IDS`, in their order.

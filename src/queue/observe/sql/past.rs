@@ -127,10 +127,8 @@ impl LibraryBuilder<'_> {
         )
     }
 
-    pub(super) fn recurring(&self) -> Statement {
-        let Some(RecurringSql { select, .. }) = self.l.recurring.first() else {
-            return Statement::default();
-        };
+    pub(super) fn recurring(&self) -> Option<Statement> {
+        let RecurringSql { select, .. } = self.l.recurring.first()?;
         let text =
             |name: &str| format!("{} as {name}", self.types.excerpt(&format!("r.{name}::text"), NAME));
         let time = |name: &str| {
@@ -152,6 +150,6 @@ impl LibraryBuilder<'_> {
             FURTHER_IDS
         );
         // A library whose schedules are only in its jobs finds them by these.
-        Statement::numbered(&[LIMIT, BELOW_ID, FURTHER_IDS], &sql)
+        Some(Statement::numbered(&[LIMIT, BELOW_ID, FURTHER_IDS], &sql))
     }
 }

@@ -12,9 +12,9 @@ impl Builder<'_> {
         mut all: Statements,
         missing: &MissingFigures,
     ) -> Statements {
-        all.inconsistent = self.inconsistent();
+        all.inconsistent = Some(self.inconsistent());
         if !missing.is_unindexed(Part::Ready) {
-            all.locked_rows = self.locked_rows();
+            all.locked_rows = Some(self.locked_rows());
         }
         all
     }

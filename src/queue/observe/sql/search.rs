@@ -35,7 +35,7 @@ impl LibraryBuilder<'_> {
         in_job_table: bool,
         missing: &MissingFigures,
         additions: &Additions,
-    ) -> Statement {
+    ) -> Option<Statement> {
         let mut selects = Vec::new();
         for state in states {
             for source in
@@ -48,7 +48,10 @@ impl LibraryBuilder<'_> {
                 selects.push(self.search_source(*state, source, "", &order, additions));
             }
         }
-        Statement::new(&selects.join("\nunion all\n"))
+        if selects.is_empty() {
+            return None;
+        }
+        Some(Statement::new(&selects.join("\nunion all\n")))
     }
 
     /// The jobs in these states among the rows of a slice. With `id`, the highest ids come first.

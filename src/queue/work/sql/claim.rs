@@ -29,24 +29,24 @@ impl Builder<'_> {
         self.claim_rows(&self.rows(&self.due_columns(false), CLAIM).by_id())
     }
 
-    pub(super) fn due_types(&self, is_claimable: &str) -> Statement {
-        let Some(column) = &self.p.columns.job_type else { return Statement::default() };
-        Statement::new(&fill!(
+    pub(super) fn due_types(&self, is_claimable: &str) -> Option<Statement> {
+        let column = self.p.columns.job_type.as_ref()?;
+        Some(Statement::new(&fill!(
             "claim/due_types.sql",
             job_type = self.p.t(column),
             table = self.p.relation(),
             is_claimable,
             LIMIT,
             MOST_RESULTS
-        ))
+        )))
     }
 
     /// Like [`Builder::claim_due`], among the `WANTED_IDS`.
-    pub(super) fn claim_listed(&self, types: Listed) -> Statement {
+    pub(super) fn claim_listed(&self, types: Listed) -> Option<Statement> {
         if self.types.ids != Ids::Listed {
-            return Statement::default();
+            return None;
         }
-        self.claim_rows(&self.rows(&self.due_columns(true), CLAIM).among(types))
+        Some(self.claim_rows(&self.rows(&self.due_columns(true), CLAIM).among(types)))
     }
 
     /// A cheaper claim for waiting jobs. It needs no join and no check for leases that expired too often. It checks the

@@ -125,9 +125,9 @@ impl Builder<'_> {
     }
 
     /// Gives back the jobs of a claim whose answer got lost. `WANTED_IDS` are those that the worker knows it holds.
-    pub(super) fn undo_claim(&self) -> Statement {
+    pub(super) fn undo_claim(&self) -> Option<Statement> {
         let (p, c) = (self.p, &self.p.columns);
-        let Some(until) = &c.locked_until else { return Statement::default() };
+        let until = c.locked_until.as_ref()?;
         let is_own = match (&c.lease_token, &c.locked_by) {
             (Some(token), _) => format!("{}::text = {TOKEN}", p.t(token)),
             (None, Some(holder)) => {
@@ -140,13 +140,13 @@ impl Builder<'_> {
                     token = p.token()
                 )
             }
-            (None, None) => return Statement::default(),
+            (None, None) => return None,
         };
         // Tokens aren't indexed, so the leases of a lost claim are found by their end, which is roughly known.
-        self.give_back_where(&format!(
+        Some(self.give_back_where(&format!(
             "{until} <= now() + make_interval(secs => {LEASE_S})\n    \
              and {until} >= now() + make_interval(secs => {LEASE_S} - {SENT_AGO_S} - {CLOCK_STEP}) and {is_own}",
-            until = p.t(until)))
+            until = p.t(until))))
     }
 
     /// Gives back the running jobs that meet a condition, and counts them.
@@ -164,9 +164,9 @@ impl Builder<'_> {
         ))
     }
 
-    pub(super) fn payload(&self) -> Statement {
-        let Some(payload) = &self.p.columns.payload else { return Statement::default() };
-        self.in_chunks(&format!("textsend({}::text)", self.p.t(payload)), TOKEN)
+    pub(super) fn payload(&self) -> Option<Statement> {
+        let payload = self.p.columns.payload.as_ref()?;
+        Some(self.in_chunks(&format!("textsend({}::text)", self.p.t(payload)), TOKEN))
     }
 
     /// Returns bytes of the job with `WANTED_ID`, in ordered chunks.

@@ -26,46 +26,46 @@ impl Builder<'_> {
             due_types: self.due_types(&is_claimable(work)),
             at_limit: self.at_limit(work, Listed::AllBut),
             at_limit_types: self.at_limit(work, Listed::Only),
-            pick: self.layout_pick(work, Listed::AllBut),
-            pick_types: self.layout_pick(work, Listed::Only),
+            pick: Some(self.layout_pick(work, Listed::AllBut)),
+            pick_types: Some(self.layout_pick(work, Listed::Only)),
             claim_listed: self.layout_claim_listed(work, Listed::AllBut),
             claim_listed_types: self.layout_claim_listed(work, Listed::Only),
             whole_row: self.whole_row(),
             row_excerpt: self.row_excerpt(),
-            earliest: self.layout_earliest(work, Listed::AllBut),
-            earliest_types: self.layout_earliest(work, Listed::Only),
-            earliest_waiting: self.layout_earliest(work, Listed::AllBut),
-            earliest_waiting_types: self.layout_earliest(work, Listed::Only),
-            done: self.finish(done),
-            done_at_once: self.finish_at_once(done),
-            failed: self.failed(),
-            defer: self.defer(),
-            renew: self.renew(),
-            still: self.still(false),
-            still_alive: self.still(true),
-            remove: self.finish(Write::Delete),
-            remove_at_once: self.finish_at_once(Write::Delete),
+            earliest: Some(self.layout_earliest(work, Listed::AllBut)),
+            earliest_types: Some(self.layout_earliest(work, Listed::Only)),
+            earliest_waiting: Some(self.layout_earliest(work, Listed::AllBut)),
+            earliest_waiting_types: Some(self.layout_earliest(work, Listed::Only)),
+            done: Some(self.finish(done)),
+            done_at_once: Some(self.finish_at_once(done)),
+            failed: Some(self.failed()),
+            defer: Some(self.defer()),
+            renew: Some(self.renew()),
+            still: Some(self.still(false)),
+            still_alive: Some(self.still(true)),
+            remove: Some(self.finish(Write::Delete)),
+            remove_at_once: Some(self.finish_at_once(Write::Delete)),
             ..others
         };
         if work.locks_rows {
             let claim = self.lock_row(work, Listed::AllBut, Among::AllRows);
             let claim_types = self.lock_row(work, Listed::Only, Among::AllRows);
-            return Statements { claim, claim_types, ..shared };
+            return Statements { claim: Some(claim), claim_types: Some(claim_types), ..shared };
         }
         let is_it = format!("{} and {}", is_claimable(work), work.has_id(WANTED_ID));
         let one = self.layout_rows(work, CLAIM, &is_it, "false", Among::AllRows);
         let waiting = self.layout_claim(work, &work.is_ready, Listed::AllBut, Among::AllRows);
         let waiting_types = self.layout_claim(work, &work.is_ready, Listed::Only, Among::AllRows);
         Statements {
-            claim: self.layout_claim(work, &is_claimable(work), Listed::AllBut, Among::AllRows),
-            claim_types: self.layout_claim(work, &is_claimable(work), Listed::Only, Among::AllRows),
-            claim_due_at: waiting.clone(),
-            claim_due_at_types: waiting_types.clone(),
-            claim_waiting: waiting,
-            claim_waiting_types: waiting_types,
-            claim_one: self.claim_rows(&one),
-            undo_claim: self.layout_undo_claim(work),
-            give_back: self.give_back(),
+            claim: Some(self.layout_claim(work, &is_claimable(work), Listed::AllBut, Among::AllRows)),
+            claim_types: Some(self.layout_claim(work, &is_claimable(work), Listed::Only, Among::AllRows)),
+            claim_due_at: Some(waiting.clone()),
+            claim_due_at_types: Some(waiting_types.clone()),
+            claim_waiting: Some(waiting),
+            claim_waiting_types: Some(waiting_types),
+            claim_one: Some(self.claim_rows(&one)),
+            undo_claim: Some(self.layout_undo_claim(work)),
+            give_back: Some(self.give_back()),
             ..shared
         }
     }
@@ -99,14 +99,14 @@ impl Builder<'_> {
         self.claim_rows(&rows)
     }
 
-    fn layout_claim_listed(&self, work: &WorkSql, types: Listed) -> Statement {
+    fn layout_claim_listed(&self, work: &WorkSql, types: Listed) -> Option<Statement> {
         if self.types.ids != Ids::Listed {
-            return Statement::default();
+            return None;
         }
         if work.locks_rows {
-            return self.lock_row(work, types, Among::ListedIds);
+            return Some(self.lock_row(work, types, Among::ListedIds));
         }
-        self.layout_claim(work, &is_claimable(work), types, Among::ListedIds)
+        Some(self.layout_claim(work, &is_claimable(work), types, Among::ListedIds))
     }
 
     fn layout_pick(&self, work: &WorkSql, types: Listed) -> Statement {
@@ -165,14 +165,14 @@ impl Builder<'_> {
         ))
     }
 
-    fn at_limit(&self, work: &WorkSql, types: Listed) -> Statement {
-        let Some(is_at_limit) = &work.is_at_limit else { return Statement::default() };
-        Statement::new(&format!(
+    fn at_limit(&self, work: &WorkSql, types: Listed) -> Option<Statement> {
+        let is_at_limit = work.is_at_limit.as_ref()?;
+        Some(Statement::new(&format!(
             "select {id}::text as id from {table} t where {is_at_limit}{filter} limit {LIMIT}",
             id = work.id,
             table = self.p.relation(),
             filter = self.rows("", PICK).filter(types)
-        ))
+        )))
     }
 
     fn layout_undo_claim(&self, work: &WorkSql) -> Statement {

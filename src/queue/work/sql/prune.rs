@@ -7,20 +7,17 @@ use crate::queue::statement::parameters::{KEEP_S, LIMIT, WANTED_ID};
 
 impl Builder<'_> {
     /// With `after`, the page starts after `WANTED_ID`.
-    pub(super) fn prune(&self, after: bool) -> Statement {
+    pub(super) fn prune(&self, after: bool) -> Option<Statement> {
         let p = self.p;
         let c = &p.columns;
-        let (Some(done_at), Some(created_at)) =
-            (c.done_at.as_ref().or(c.finished_at.as_ref()), c.created_at.as_ref())
-        else {
-            return Statement::default();
-        };
+        let done_at = c.done_at.as_ref().or(c.finished_at.as_ref())?;
+        let created_at = c.created_at.as_ref()?;
         let after = if after {
             format!(" where {} > {WANTED_ID}::{}", p.id(), self.types.id)
         } else {
             String::new()
         };
-        Statement::new(&fill!(
+        Some(Statement::new(&fill!(
             "prune.sql",
             place = self.place(),
             id = p.id(),
@@ -35,6 +32,6 @@ impl Builder<'_> {
             usual_path = self.usual_path_for_triggers(),
             KEEP_S,
             LIMIT
-        ))
+        )))
     }
 }

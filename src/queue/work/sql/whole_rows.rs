@@ -28,24 +28,24 @@ impl Builder<'_> {
     }
 
     /// Like [`Builder::payload`].
-    pub(super) fn whole_row(&self) -> Statement {
+    pub(super) fn whole_row(&self) -> Option<Statement> {
         if !self.types.sent_rows.claimed {
-            return Statement::default();
+            return None;
         }
         // A heartbeat may have changed the row's version while the payload was fetched.
         let token = if self.goes_by_version() { self.claim_token() } else { TOKEN.to_string() };
-        self.in_chunks(&self.as_bytes("row_to_json(t.*)::text"), &token)
+        Some(self.in_chunks(&self.as_bytes("row_to_json(t.*)::text"), &token))
     }
 
-    pub(super) fn row_excerpt(&self) -> Statement {
+    pub(super) fn row_excerpt(&self) -> Option<Statement> {
         if !self.types.sent_rows.before {
-            return Statement::default();
+            return None;
         }
         let has_id = match self.work {
             Some(work) => work.has_id(WANTED_ID),
             None => format!("{} = {WANTED_ID}::{}", self.p.id(), self.types.id),
         };
-        Statement::new(&self.excerpt_where(&has_id))
+        Some(Statement::new(&self.excerpt_where(&has_id)))
     }
 
     /// Selects a list of names and values, as JSON in hexadecimal.

@@ -151,10 +151,7 @@ impl LibraryBuilder<'_> {
             "array(select distinct generate_series(first_page, last_page) from pgwake_groups where state = {running})"
         );
         let lists = LibraryBuilder { placed: missing.placed(), running_pages: Some(&pages), ..*self };
-        let leases = lists.leases(missing);
-        if leases.is_empty() {
-            return leases;
-        }
+        let Some(leases) = lists.leases(missing) else { return String::new() };
         format!("\n{}", fill!("leases.sql", leases, running, few = FEW_LEASES, FIRST_LEASES))
     }
 }
