@@ -181,7 +181,8 @@ fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -
         evidence: said.detail,
         advice: judged.advice,
         culprits: judged.culprits,
-        is_flood: finding.is_about_backlog() && judged.set.as_ref().is_some_and(|set| facts.is_flood(set)),
+        is_flood: finding.kind.is_about_backlog()
+            && judged.set.as_ref().is_some_and(|set| facts.is_flood(set)),
         is_shrinking: judged.is_shrinking,
         set: judged.set,
         ..Summary::default()

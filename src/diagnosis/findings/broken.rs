@@ -10,6 +10,7 @@ finding! {
     fires_when: "90 % of the last jobs of a type or of the queue failed: at least 20, spread over at least 5 minutes",
     gauge: Gauge::None,
     policy: Policy::Harm(Harm::Broken),
+    kind: Kind::Failures,
     lasts: Lasts::Value,
     began: Began::By(failing::began),
     scope: Scope::Queue,

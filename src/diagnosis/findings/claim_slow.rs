@@ -10,6 +10,7 @@ finding! {
     fires_when: "1 in 100 claims takes more than 100 ms, or one has run for 20 s while jobs are late",
     gauge: Gauge::Compares(figures::CLAIM_P99),
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::Value,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

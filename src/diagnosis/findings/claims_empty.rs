@@ -12,6 +12,7 @@ finding! {
     fires_when: "less than 90 % of [claims get jobs](claims-and-reconnects.md#claim-success)",
     gauge: Gauge::Explains(figures::CLAIM_SUCCESS),
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -10,6 +10,7 @@ finding! {
     fires_when: "less than 90 % of claims get jobs, mostly because the server refuses them",
     gauge: Gauge::Explains(figures::CLAIM_SUCCESS),
     policy: Policy::CriticalByItself,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -13,6 +13,7 @@ finding! {
         no connection left",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

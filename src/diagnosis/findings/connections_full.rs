@@ -11,6 +11,7 @@ finding! {
     fires_when: "`max_connections` less the reserved slots is in use",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Server,

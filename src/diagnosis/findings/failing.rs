@@ -21,6 +21,7 @@ finding! {
         or a fifth of the last hour's jobs of a type or of the queue",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Failures,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -13,6 +13,7 @@ finding! {
     fires_when: "jobs wait longer than usual, and more become due than get done",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Backlog,
     lasts: Lasts::Fact,
     began: Began::By(|clues| clues.backlog_start()),
     scope: Scope::Queue,

@@ -17,6 +17,7 @@ finding! {
         A job that backs off while its type succeeds doesn't count",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::ConfirmedFact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -17,6 +17,7 @@ finding! {
         after 15 minutes or an hour",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::LongRun,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(began),
     scope: Scope::Queue,

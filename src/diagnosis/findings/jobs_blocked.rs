@@ -16,6 +16,7 @@ finding! {
         waited there for ten times `oldest_ready`",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(began),
     scope: Scope::Queue,

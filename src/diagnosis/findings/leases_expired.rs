@@ -14,6 +14,7 @@ finding! {
         have the fallback interval (30 s) for that",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -19,6 +19,7 @@ finding! {
     fires_when: "later work has overtaken up to ten late jobs, or any number after a week; or a lease is older than a week",
     gauge: Gauge::Explains(figures::OLDEST),
     policy: Policy::Warning,
+    kind: Kind::Leftovers,
     lasts: Lasts::Value,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -11,6 +11,7 @@ finding! {
     fires_when: "a listening session doesn't read what the server sends",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Server,

@@ -13,6 +13,7 @@ finding! {
         notifications pile up during a long transaction that isn't a backup, and fill 1 % of their queue or would fill 10 % within a day",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::Value,
     began: Began::By(began),
     scope: Scope::Server,

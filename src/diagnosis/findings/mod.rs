@@ -93,29 +93,6 @@ pub static FINDINGS: &[Finding] = &[
     leftovers::FINDING,
 ];
 
-impl Finding {
-    /// What to check if no key helps, because the fault isn't in the database.
-    pub(crate) fn outside_check(&self) -> Option<&'static str> {
-        let is_any_of = |findings: &[Self]| findings.contains(self);
-        Some(if is_any_of(&[type_waits::FINDING, leftovers::FINDING]) {
-            "Check that a worker for these jobs is deployed, and which queues and types it serves."
-        } else if self.is_about_backlog() {
-            "Check how many workers run, and whether something that they call has become slow."
-        } else if is_any_of(&[failing::FINDING, broken::FINDING]) {
-            "Check the last deploy, and the services that these jobs call."
-        } else if is_any_of(&[no_worker::FINDING, nothing_starts::FINDING, stopped::FINDING]) {
-            "Check that the worker processes run, and read their log."
-        } else {
-            return None;
-        })
-    }
-
-    /// Whether it says why some jobs wait, or all.
-    fn explains_waiting(&self) -> bool {
-        self.delays_jobs() || [type_waits::FINDING, never_claimed::FINDING].contains(self)
-    }
-}
-
 /// The case of a finding that keeps all jobs waiting. It's young until one is late.
 fn case_of_all_waiting(facts: Facts<'_>) -> Case {
     let work = &facts.work().queue;
@@ -195,14 +172,6 @@ pub(super) fn calm(queue: &str) -> crate::model::Sample {
     s.activity.other_states = Reading::exact(Default::default(), AT);
     s.activity.pace = Some(Default::default());
     s
-}
-
-impl Finding {
-    /// Whether all that it says is that many jobs wait, or that they wait for long.
-    pub(in crate::diagnosis) fn is_about_backlog(&self) -> bool {
-        [falling_behind::FINDING, oldest_ready::FINDING, very_late::FINDING, type_waits::FINDING]
-            .contains(self)
-    }
 }
 
 #[cfg(test)]

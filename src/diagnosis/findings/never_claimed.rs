@@ -12,6 +12,7 @@ finding! {
     fires_when: "a job is ready, but the library's claim leaves it out",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Unclaimable,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -14,6 +14,7 @@ finding! {
         has missed its time",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::MissingJob,
     lasts: Lasts::Value,
     began: Began::By(began),
     scope: Scope::Queue,

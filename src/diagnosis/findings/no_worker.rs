@@ -18,6 +18,7 @@ finding! {
     fires_when: "jobs are due, no worker is alive or probably none is, and work has stopped. At once if the queue never had one",
     gauge: Gauge::YieldsTo(figures::UNATTENDED.name),
     policy: Policy::Cause,
+    kind: Kind::NoWorker,
     lasts: Lasts::Fact,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -17,6 +17,7 @@ finding! {
         unusually long; or ten have started since the last one finished",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::LongRun,
     lasts: Lasts::Fact,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -13,6 +13,7 @@ finding! {
     fires_when: "jobs are due, none has started for unusually long, and pgwake sees no cause",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Standstill,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(|clues| clues.standstill_start()),
     scope: Scope::Queue,

@@ -11,6 +11,7 @@ finding! {
     fires_when: "producers wait for each other to commit",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::By(|clues| clues.ago(clues.facts.sample.notify_lock.current()?.longest?)),
     scope: Scope::Server,

@@ -12,6 +12,7 @@ finding! {
     fires_when: "30 % of the notification queue is in use",
     gauge: Gauge::Compares(figures::QUEUE_USAGE),
     policy: Policy::CriticalByItself,
+    kind: Kind::Specific,
     lasts: Lasts::Value,
     began: Began::WhenFirstSeen,
     scope: Scope::Server,

@@ -12,6 +12,7 @@ finding! {
     fires_when: "10 % of the notification queue has been in use for 10 min",
     gauge: Gauge::Compares(figures::QUEUE_USAGE),
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::ValueFor(|facts| facts.limits.queue_usage_for_s),
     began: Began::WhenFirstSeen,
     scope: Scope::Server,

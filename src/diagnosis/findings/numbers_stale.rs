@@ -10,6 +10,7 @@ finding! {
     fires_when: "pgwake gets no new numbers from the database",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::Value,
     began: Began::By(|clues| clues.ago(clues.facts.lag_s().unwrap_or(0.0))),
     scope: Scope::Samples,

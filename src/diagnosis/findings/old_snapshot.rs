@@ -12,6 +12,7 @@ finding! {
         to find the first job",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -11,6 +11,7 @@ finding! {
     fires_when: "a job has been due for more than 60 s",
     gauge: Gauge::Compares(figures::OLDEST),
     policy: Policy::Warning,
+    kind: Kind::Backlog,
     lasts: Lasts::Value,
     began: Began::By(|clues| clues.backlog_start()),
     scope: Scope::Queue,

@@ -9,6 +9,7 @@ finding! {
     fires_when: "the server accepts no writes",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Database,

@@ -12,6 +12,7 @@ finding! {
         look for jobs",
     gauge: Gauge::Compares(figures::RECOVERY),
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::Value,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

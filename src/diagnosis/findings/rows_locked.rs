@@ -15,6 +15,7 @@ finding! {
         very late; or a row lock that is a lease has outlasted `longest_run`, or else 5 minutes",
     gauge: Gauge::None,
     policy: Policy::Cause,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -14,6 +14,7 @@ finding! {
     fires_when: "scheduled jobs are past their time, because the process that makes them ready hasn't",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(began),
     scope: Scope::Queue,

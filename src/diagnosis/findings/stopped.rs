@@ -14,6 +14,7 @@ finding! {
     fires_when: "for 5 minutes, or `oldest_ready` if that's longer, jobs have been due, 20 have been stuck or 5 have been stuck again and again, and none has succeeded",
     gauge: Gauge::Harm(figures::OLDEST),
     policy: Policy::Harm(Harm::Stopped),
+    kind: Kind::Standstill,
     lasts: Lasts::Fact,
     began: Began::By(|clues| clues.ago(clues.facts.work().queue.without_success_s())),
     scope: Scope::Queue,

@@ -13,6 +13,7 @@ finding! {
     fires_when: "another session has locked the queue's table",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -10,6 +10,7 @@ finding! {
     fires_when: "the queue's table, or one of its columns, no longer exists",
     gauge: Gauge::None,
     policy: Policy::CriticalByItself,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

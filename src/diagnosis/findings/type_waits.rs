@@ -16,6 +16,7 @@ finding! {
         this type or queue",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::UnservedType,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(began),
     scope: Scope::Queue,

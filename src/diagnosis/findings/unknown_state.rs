@@ -9,6 +9,7 @@ finding! {
     fires_when: "rows have a state that the profile doesn't list",
     gauge: Gauge::None,
     policy: Policy::Doubt,
+    kind: Kind::Specific,
     lasts: Lasts::Value,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

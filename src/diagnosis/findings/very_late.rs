@@ -14,6 +14,7 @@ finding! {
         or over ten scheduled jobs are that overdue",
     gauge: Gauge::Harm(figures::OLDEST),
     policy: Policy::Harm(Harm::VeryLate),
+    kind: Kind::Backlog,
     lasts: Lasts::ValueFor(|facts| facts.limits.broken_for_s),
     began: Began::By(began),
     scope: Scope::Queue,

@@ -16,6 +16,7 @@ finding! {
     fires_when: "new jobs wait, because no wake-up is sent or nobody answers it; or a job that came while a listener was away still waits",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -17,6 +17,7 @@ finding! {
     fires_when: "a worker that's dead or was restarted still holds leases",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::ConfirmedFact,
     began: Began::By(began),
     scope: Scope::Queue,

@@ -13,6 +13,7 @@ finding! {
         often can raise a false alert",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::By(|clues| clues.quiet_for(clues.waited_s())),
     scope: Scope::Queue,

@@ -10,6 +10,7 @@ finding! {
     fires_when: "jobs wait, because all workers have used up their budget and the database is under load",
     gauge: Gauge::None,
     policy: Policy::Warning,
+    kind: Kind::Specific,
     lasts: Lasts::Fact,
     began: Began::WhenFirstSeen,
     scope: Scope::Queue,

@@ -1,6 +1,7 @@
 //! A finding: one reason why work isn't getting done.
 
 use super::culprit::Culprit;
+use super::kind::Kind;
 pub use super::policy::Level;
 use super::policy::{Case, Policy, Reason};
 use super::remedy::Remedy;
@@ -25,6 +26,7 @@ pub struct Finding {
     /// The level of its alert.
     pub level: Level,
     pub(in crate::diagnosis) policy: Policy,
+    pub(crate) kind: Kind,
     /// The figure that this finding compares with a limit, if any. `check` applies that figure's ranges instead.
     pub figure: Option<&'static str>,
     /// Completes "it fires when" in the manual's table of alerts.
@@ -64,7 +66,7 @@ macro_rules! finding {
     ) => {
         pub(in crate::diagnosis) const FINDING: $crate::diagnosis::rule::finding::Finding = {
             use $crate::diagnosis::rule::finding::{Began, Finding, Folds, Gauge, Lasts, LeadsTo, Needs, Rows, Scope, StopsClaims};
-            use $crate::diagnosis::rule::policy::Policy;
+            use $crate::diagnosis::rule::{kind::Kind, policy::Policy};
             Finding {
                 name: $name,
                 old_name: [$(Some($old_name),)? None][0],
@@ -309,6 +311,11 @@ impl Finding {
     /// Whether it explains why jobs wait.
     pub(in crate::diagnosis) fn delays_jobs(&self) -> bool {
         self.stops_queue() || self.stops_claims != StopsClaims::No
+    }
+
+    /// Whether it says why some jobs wait, or all.
+    pub(in crate::diagnosis) fn explains_waiting(&self) -> bool {
+        self.delays_jobs() || matches!(self.kind, Kind::UnservedType | Kind::Unclaimable)
     }
 
     pub(crate) fn title_for(&self, judged: &Judged) -> &'static str {

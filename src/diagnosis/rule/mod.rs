@@ -8,6 +8,7 @@ mod failing_since;
 mod figure_row;
 pub mod figures;
 pub(super) mod finding;
+pub(super) mod kind;
 pub(super) mod policy;
 pub(super) mod range;
 pub(super) mod remedy;

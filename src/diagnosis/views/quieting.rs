@@ -2,12 +2,9 @@
 
 use crate::config::ignore::{NEVER, OF_TYPES};
 use crate::diagnosis::assessment::problem::{Problem, Stage};
-use crate::diagnosis::findings::{
-    falling_behind, job_runs_long, no_success, nothing_finishes, nothing_starts, oldest_ready, stopped,
-    type_waits, very_late,
-};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::Level;
+use crate::diagnosis::rule::kind::Kind;
 use crate::diagnosis::state::facts::Facts;
 
 /// The longest limit that the configuration takes for a wait or a run.
@@ -62,28 +59,22 @@ impl Problem {
     }
 
     fn fitting_limit(&self, facts: Facts<'_>, job_type: Option<&str>) -> Option<String> {
-        let of_waits = [
-            oldest_ready::FINDING,
-            falling_behind::FINDING,
-            type_waits::FINDING,
-            nothing_starts::FINDING,
-            stopped::FINDING,
-            very_late::FINDING,
-        ];
-        if of_waits.contains(self.finding) {
-            return limit("oldest_ready", facts.oldest().max(facts.wait_limit(job_type)));
+        match self.finding.kind {
+            Kind::Backlog | Kind::UnservedType | Kind::Standstill => {
+                limit("oldest_ready", facts.oldest().max(facts.wait_limit(job_type)))
+            }
+            Kind::LongRun => {
+                let leases = facts
+                    .leases()
+                    .iter()
+                    .filter(|lease| job_type.is_none_or(|name| lease.job_type == name));
+                let starts =
+                    leases.filter_map(|lease| lease.since.or(lease.run.not_before).or(lease.known_start()));
+                limit("longest_run", (facts.sample.taken_at - starts.min()?).as_seconds_f64())
+            }
+            Kind::MissingJob => limit("expect_every", facts.silences().iter().find_map(|of| of.seconds)?),
+            Kind::Leftovers | Kind::Unclaimable | Kind::NoWorker | Kind::Failures | Kind::Specific => None,
         }
-        if [job_runs_long::FINDING, nothing_finishes::FINDING].contains(self.finding) {
-            let leases =
-                facts.leases().iter().filter(|lease| job_type.is_none_or(|name| lease.job_type == name));
-            let starts =
-                leases.filter_map(|lease| lease.since.or(lease.run.not_before).or(lease.known_start()));
-            return limit("longest_run", (facts.sample.taken_at - starts.min()?).as_seconds_f64());
-        }
-        if *self.finding == no_success::FINDING {
-            return limit("expect_every", facts.silences().iter().find_map(|of| of.seconds)?);
-        }
-        None
     }
 }
 

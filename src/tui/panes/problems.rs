@@ -33,7 +33,7 @@ pub(super) fn problem(page: &mut Page<'_>, row: &Problem) -> String {
     page.gap();
     let (last, first): (Vec<Remedy>, Vec<Remedy>) =
         usable(page.ui, &summary.remedies).into_iter().partition(|remedy| *remedy == Remedy::GiveUp);
-    if let Some(check) = row.finding.outside_check()
+    if let Some(check) = row.finding.kind.outside_check()
         && first.is_empty()
         && matches!(row.stage, Stage::Open | Stage::Pending)
     {
