@@ -5,97 +5,65 @@
 //!
 //! One search serves `/` and `job --find`: `model::search_terms` reads the words, and `terms` makes each a condition. `--search` and
 //! `--column` are stricter, because actions take them.
+//!
+//! * `counts`: counts jobs by state, type and cause, and reads the oldest job and the leases.
+//! * `progress`: how attempts have ended, and which jobs move or can't start.
+//! * `jobs`: single jobs, lists of jobs, and the search.
+//! * `filters`: turns filters and the terms of a search into SQL.
+//! * `workers`: workers, their sessions and their claims.
+//! * `storage`: the table's size, its pages and its dead rows.
+//! * `circumstances`: locks, pauses, fail-overs, and what people have done.
+//! * `capabilities`: what a queue records, and how it works.
+//! * `sql`: builds the statements for all of these.
 
-mod activity;
-mod activity_plan;
-mod audit_trail;
-mod causes;
-mod conditions;
-mod dead_rows;
-mod ends;
-mod evidence;
-mod field_names;
-mod field_pattern;
-mod filter_columns;
-mod filter_values;
-mod first_groups;
-mod first_jobs;
-mod groups;
-mod history;
-mod hits;
-mod id_gaps;
-mod inspect;
-mod job_log;
-mod last_count;
-mod library_workers;
-mod lookups;
-mod old_jobs;
-mod other_states;
-mod own_workers;
-mod page_reads;
-mod past;
-mod pauses;
-mod places;
-mod question;
-mod read;
-mod records;
-mod row_changes;
-mod scans;
-mod schedules;
-mod search;
-mod search_hints;
-mod slices;
-mod slow_claims;
+mod capabilities;
+mod circumstances;
+mod counts;
+mod filters;
+mod jobs;
+mod progress;
 mod sql;
-mod step_reader;
-mod subcounts;
-mod sums;
-mod table_size;
-mod terms;
-mod timings;
-mod unjudged;
-mod unserved;
-mod ways;
-mod worker_history;
+mod storage;
+mod workers;
 
-pub(crate) use activity_plan::ActivityPlan;
-pub(crate) use audit_trail::AuditTrail;
-pub(crate) use dead_rows::DeadPages;
+pub(crate) use capabilities::records::Fact;
+pub(super) use capabilities::records::Records;
+pub(crate) use circumstances::audit_trail::AuditTrail;
+pub(crate) use circumstances::history::{HistoryPoint, HistoryWatch};
+pub(in crate::queue) use circumstances::lookups::look_up;
+pub use counts::first_groups::{CappedCounts, Claimable};
+pub(crate) use counts::groups::{Bucket, Class, Group, Groups, PageTally};
 #[cfg(test)]
-pub(crate) use ends::OpenJob;
-pub(crate) use ends::{End, Ends, EndsOfType, OpenJobs, Outcome, Span, numbers_in_ends};
-pub(super) use filter_values::FilterValues;
-pub use first_groups::{CappedCounts, Claimable};
-pub(crate) use first_jobs::{FirstInLine, FirstJob, FoundJob};
-pub(crate) use groups::{Bucket, Class, Group, Groups, PageTally};
+pub(crate) use counts::groups::{Errors, Kind};
+pub(super) use counts::last_count::LastCount;
+pub(crate) use counts::question::{Detail, LeaseLimits, Question, Ranges, Rows, Scan, Thinning, Wanted};
+pub(crate) use counts::subcounts::{SUBCOUNTS, Subcounts};
+pub(crate) use counts::sums::{Share, sum_by_cause, sum_by_type};
+pub(super) use filters::filter_values::FilterValues;
+pub(crate) use jobs::search::{Search, SearchLimits};
+pub(crate) use progress::activity_plan::ActivityPlan;
 #[cfg(test)]
-pub(crate) use groups::{Errors, Kind};
-pub(crate) use history::{HistoryPoint, HistoryWatch};
+pub(crate) use progress::ends::OpenJob;
+pub(crate) use progress::ends::{End, Ends, EndsOfType, OpenJobs, Outcome, Span, numbers_in_ends};
+pub(crate) use progress::first_jobs::{FirstInLine, FirstJob, FoundJob};
 #[cfg(test)]
-pub(crate) use id_gaps::IdGap;
-pub(crate) use id_gaps::IdGaps;
-pub(super) use last_count::LastCount;
-pub(crate) use library_workers::Connected;
-pub(in crate::queue) use lookups::look_up;
-pub use own_workers::{server_now, workers};
-pub(crate) use page_reads::Extent;
+pub(crate) use progress::id_gaps::IdGap;
+pub(crate) use progress::id_gaps::IdGaps;
 #[cfg(test)]
-pub(crate) use past::TypeSums;
-pub(crate) use past::{EndSums, PastPart, PastSource, Times};
-pub(crate) use places::{Places, StatePlaces};
-pub(crate) use question::{Detail, LeaseLimits, Question, Ranges, Rows, Scan, Thinning, Wanted};
-pub(crate) use records::Fact;
-pub(super) use records::Records;
-pub(crate) use row_changes::RowChanges;
-pub(super) use scans::place_states;
-pub(crate) use schedules::{JobRange, StoredSchedule, zone_offsets};
-pub(crate) use search::{Search, SearchLimits};
+pub(crate) use progress::past::TypeSums;
+pub(crate) use progress::past::{EndSums, PastPart, PastSource, Times};
+pub(crate) use progress::schedules::{JobRange, StoredSchedule, zone_offsets};
+pub(crate) use progress::timings::timings;
 #[cfg(test)]
 pub(crate) use sql::Record;
 pub(super) use sql::{ActivityStatements, Additions, Test};
 pub(crate) use sql::{LISTED_JOBS, MOST_BUCKETS, ZONE_AGES};
-pub use step_reader::{StepReader, watch_workers};
-pub(crate) use subcounts::{SUBCOUNTS, Subcounts};
-pub(crate) use sums::{Share, sum_by_cause, sum_by_type};
-pub(crate) use timings::timings;
-pub(crate) use worker_history::{ReportedReconnect, WorkerPast, read_pasts};
+pub(crate) use storage::dead_rows::DeadPages;
+pub(crate) use storage::page_reads::Extent;
+pub(crate) use storage::places::{Places, StatePlaces};
+pub(crate) use storage::row_changes::RowChanges;
+pub(super) use storage::scans::place_states;
+pub(crate) use workers::library_workers::Connected;
+pub use workers::own_workers::{server_now, workers};
+pub use workers::step_reader::{StepReader, watch_workers};
+pub(crate) use workers::worker_history::{ReportedReconnect, WorkerPast, read_pasts};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::model::{Counting, JobState};
-use crate::queue::observe::records::Fact;
+use crate::queue::observe::capabilities::records::Fact;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::{LibraryBuilder, Origin};
 use crate::queue::statement::parameters::{

@@ -2,7 +2,7 @@
 
 use crate::model::JobState;
 use crate::postgres::fill;
-use crate::queue::observe::inspect::PAYLOAD;
+use crate::queue::observe::jobs::inspect::PAYLOAD;
 use crate::queue::plans::MissingFigures;
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
 use crate::queue::statement::Statement;

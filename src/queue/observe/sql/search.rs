@@ -3,7 +3,7 @@
 use super::job_match::{Additions, Test};
 use crate::model::JobState;
 use crate::postgres::fill;
-use crate::queue::observe::records::Fact;
+use crate::queue::observe::capabilities::records::Fact;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::{LibraryBuilder, NAME};

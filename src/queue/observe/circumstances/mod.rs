@@ -1,0 +1,7 @@
+//! Locks, pauses, fail-overs, and what people have done.
+
+pub(super) mod audit_trail;
+pub(super) mod evidence;
+pub(super) mod history;
+pub(super) mod lookups;
+mod pauses;

@@ -1,0 +1,10 @@
+//! Single jobs, lists of jobs, and the search.
+
+mod field_names;
+mod hits;
+pub(super) mod inspect;
+mod job_log;
+pub(super) mod search;
+pub(super) mod search_hints;
+pub(super) mod slices;
+mod unjudged;

@@ -1,0 +1,11 @@
+//! How attempts have ended, and which jobs move or can't start.
+
+pub(super) mod activity;
+pub(super) mod activity_plan;
+pub(super) mod ends;
+pub(super) mod first_jobs;
+pub(super) mod id_gaps;
+pub(super) mod past;
+pub(super) mod schedules;
+pub(super) mod timings;
+mod unserved;

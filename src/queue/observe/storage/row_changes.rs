@@ -1,0 +1,32 @@
+//! Reads the server's statistics of a table's rows.
+
+use tokio_postgres::types::Type;
+
+use crate::postgres::{Error, Session, column};
+use crate::queue::Queue;
+
+/// Sessions report these about once a second. All are 0 where the server counts nothing.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct RowChanges {
+    /// These two include what was rolled back.
+    pub inserted: i64,
+    pub deleted: i64,
+    /// It follows only the commits.
+    pub live: i64,
+    /// How often `VACUUM` or `ANALYZE` has set `live` anew.
+    pub recounts: i64,
+}
+
+impl Queue {
+    pub(crate) async fn row_changes(&self, session: &Session) -> Result<RowChanges, Error> {
+        let table = self.profile().relation();
+        let row =
+            session.query_one(include_str!("../sql/row_changes.sql"), &[(&table, Type::TEXT)]).await?;
+        Ok(RowChanges {
+            inserted: column(&row, "inserted")?,
+            deleted: column(&row, "deleted")?,
+            live: column(&row, "live")?,
+            recounts: column(&row, "recounts")?,
+        })
+    }
+}
