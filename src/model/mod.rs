@@ -2,136 +2,117 @@
 //!
 //! The part that talks to PostgreSQL sends an [`Event`] to the screen, and the screen sends an [`Intent`] back. Nothing
 //! else connects the two.
+//!
+//! * `values`: readings, times and limited lists.
+//! * `samples`: all figures of a queue at one time.
+//! * `progress`: how jobs have ended, lately and in the past.
+//! * `jobs`: sets and lists of jobs, and the terms of a search.
+//! * `workers`: workers, with their leases, steps and connections.
+//! * `servers`: servers, their sessions, pgwake's own connections, and the checkup.
+//! * `actions`: what a person can change, and the questions before that.
+//! * `messages`: events for the screen, and intents from it.
+//! * `teaching`: the demo's lessons and faults.
+//! * `roster`: the state of each worker, since when, and the evidence.
+//! * `constants`: the times and counts that decide a level.
 
-mod activity;
-mod age;
-mod backlog;
-mod checklist;
-mod clients;
-mod connection_state;
+mod actions;
 pub(crate) mod constants;
-mod deed;
-mod doctor;
-mod drain;
-mod event;
-mod evidence;
-mod failure_times;
-mod fault;
-mod fleet;
-mod intent;
-mod job_list;
-mod job_match;
-mod last_hour;
-mod last_jobs;
-mod lease;
-mod lesson;
-mod lesson_script;
-mod libpq_keyword;
-mod limited;
-mod missed_read;
-mod moment;
-mod operation;
-mod past;
-mod proof;
-mod reading;
+pub(crate) mod jobs;
+mod messages;
+mod progress;
 mod roster;
-mod row_locks;
-mod sample;
-pub(crate) mod search_terms;
-mod server;
-mod session;
-mod step;
-mod survey;
-mod table_reading;
+mod samples;
+mod servers;
+mod teaching;
 mod text_enum;
-mod unserved;
-mod watched;
-mod ways;
-mod worker;
+mod values;
+mod workers;
 
+pub(crate) use actions::deed::{Deed, OwnDeed, Resumed};
 #[doc(hidden)]
-pub use activity::*;
-pub(crate) use age::as_age;
+pub use actions::drain::{ColumnChange, DrainEvent, FirstJob, WorkReview};
+pub(crate) use actions::drain::{DueType, DueTypes, LeftOut, UnrecordedFailure};
 #[doc(hidden)]
-pub use backlog::*;
+pub use actions::operation::*;
 #[doc(hidden)]
-pub use checklist::*;
-pub use clients::*;
+pub use actions::table_reading::*;
 #[doc(hidden)]
-pub use connection_state::*;
-pub(crate) use deed::{Deed, OwnDeed, Resumed};
+pub use jobs::job_list::{JobList, JobQuery};
+pub(crate) use jobs::job_list::{SearchProgress, Sums};
+pub(crate) use jobs::job_match::ColumnValue;
+pub use jobs::job_match::JobMatch;
 #[doc(hidden)]
-pub use doctor::*;
+pub use messages::event::*;
 #[doc(hidden)]
-pub use drain::{ColumnChange, DrainEvent, FirstJob, WorkReview};
-pub(crate) use drain::{DueType, DueTypes, LeftOut, UnrecordedFailure};
+pub use messages::intent::*;
 #[doc(hidden)]
-pub use event::*;
+pub use progress::activity::*;
+pub(crate) use progress::failure_times::{FailureTimes, TimeSpan};
 #[doc(hidden)]
-pub use evidence::*;
-pub(crate) use failure_times::{FailureTimes, TimeSpan};
+pub use progress::last_hour::*;
 #[doc(hidden)]
-pub use fault::*;
+pub use progress::last_jobs::*;
 #[doc(hidden)]
-pub use fleet::*;
-#[doc(hidden)]
-pub use intent::*;
-#[doc(hidden)]
-pub use job_list::{JobList, JobQuery};
-pub(crate) use job_list::{SearchProgress, Sums};
-pub(crate) use job_match::ColumnValue;
-pub use job_match::JobMatch;
-#[doc(hidden)]
-pub use last_hour::*;
-#[doc(hidden)]
-pub use last_jobs::*;
-#[doc(hidden)]
-pub use lease::*;
-#[doc(hidden)]
-pub use lesson::*;
-pub use lesson_script::*;
-#[doc(hidden)]
-pub use libpq_keyword::*;
-pub(crate) use limited::{Limited, rows_to_read};
-pub(crate) use missed_read::{MissedRead, Subject};
-#[doc(hidden)]
-pub use moment::Moment;
-pub(crate) use moment::{clock_span, end_after, start_before};
-#[doc(hidden)]
-pub use operation::*;
-#[doc(hidden)]
-pub use past::Past;
-pub(crate) use past::{Deaths, EndedJobs, Reach, Recurring, RunResult, TypeRecord};
-pub(crate) use proof::Proof;
-#[doc(hidden)]
-pub use reading::*;
+pub use progress::past::Past;
+pub(crate) use progress::past::{Deaths, EndedJobs, Reach, Recurring, RunResult, TypeRecord};
+pub(crate) use progress::proof::Proof;
+pub(crate) use progress::unserved::Unserved;
 pub(crate) use roster::{
     Death, Roster, RosterChange, RosterEntry, RosterEvent, WorkerEvidence, WorkerState, WorkerStatus,
 };
 #[doc(hidden)]
-pub(crate) use row_locks::{RetakenJob, RowLocks};
-pub use sample::*;
+pub use samples::backlog::*;
 #[doc(hidden)]
-pub use server::*;
+pub use samples::evidence::*;
+pub(crate) use samples::missed_read::{MissedRead, Subject};
+pub use samples::sample::*;
 #[doc(hidden)]
-pub use session::*;
+pub use samples::survey::*;
 #[doc(hidden)]
-pub use step::*;
+pub(crate) use samples::watched::{Slowed, UnheardJob};
+pub use samples::ways::*;
 #[doc(hidden)]
-pub use survey::*;
+pub use servers::connection_state::*;
 #[doc(hidden)]
-pub use table_reading::*;
+pub use servers::doctor::*;
+#[doc(hidden)]
+pub use servers::fleet::*;
+#[doc(hidden)]
+pub use servers::libpq_keyword::*;
+#[doc(hidden)]
+pub use servers::server::*;
+#[doc(hidden)]
+pub use servers::session::*;
+#[doc(hidden)]
+pub use teaching::checklist::*;
+#[doc(hidden)]
+pub use teaching::fault::*;
+#[doc(hidden)]
+pub use teaching::lesson::*;
+pub use teaching::lesson_script::*;
 pub(crate) use text_enum::text_enum;
-pub(crate) use unserved::Unserved;
+pub(crate) use values::age::as_age;
+pub(crate) use values::limited::{Limited, rows_to_read};
 #[doc(hidden)]
-pub(crate) use watched::{Slowed, UnheardJob};
-pub use ways::*;
+pub use values::moment::Moment;
+pub(crate) use values::moment::{clock_span, end_after, start_before};
 #[doc(hidden)]
-pub use worker::*;
+pub use values::reading::*;
+pub use workers::clients::*;
+#[doc(hidden)]
+pub use workers::lease::*;
+#[doc(hidden)]
+pub(crate) use workers::row_locks::{RetakenJob, RowLocks};
+#[doc(hidden)]
+pub use workers::step::*;
+#[doc(hidden)]
+pub use workers::worker::*;
 
 // The events that an embedded worker reports.
-pub use event::{ErrorDetails, Event, Link, Listen, Note, Phases, Recovery, Sink, Wake, WorkerEvent};
-pub use worker::{BudgetState, ClaimOutcome, ScanReason};
+pub use messages::event::{
+    ErrorDetails, Event, Link, Listen, Note, Phases, Recovery, Sink, Wake, WorkerEvent,
+};
+pub use workers::worker::{BudgetState, ClaimOutcome, ScanReason};
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! What people bring to a search from SQL, mail programs and log viewers. What has no translation gets a hint.
 
-use crate::model::search_terms::{
+use crate::model::jobs::search_terms::{
     Bound, SearchTerms, is_filler, is_name, is_number, is_one_of, split_field, split_words,
 };
 

@@ -4,7 +4,7 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::search_dialects::translate;
 use super::times::{BadTime, parse_range_at};
-use crate::model::search_terms::{is_filler, is_one_of, split_field, split_words, unquoted};
+use crate::model::jobs::search_terms::{is_filler, is_one_of, split_field, split_words, unquoted};
 use crate::model::{JobQuery, Moment};
 
 pub(crate) const MAX_SEARCH_CHARS: usize = 200;
@@ -139,7 +139,7 @@ fn parse_span(text: &str, now: DateTime<Utc>) -> Result<Range, BadTime> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::search_terms::{SearchTerms, Term};
+    use crate::model::jobs::search_terms::{SearchTerms, Term};
 
     fn now() -> DateTime<Utc> {
         "2026-03-10T12:00:00Z".parse().unwrap()

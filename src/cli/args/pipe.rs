@@ -7,7 +7,7 @@ use clap::{Arg, ArgMatches, Command, CommandFactory};
 
 use super::Cli;
 use crate::model::JobAction;
-use crate::model::search_terms::SearchTerms;
+use crate::model::jobs::search_terms::SearchTerms;
 use crate::text::{clean, quote_shell, without_secrets};
 
 pub(super) const OF_LISTS: [&str; 2] = ["find", "since"];

@@ -7,7 +7,7 @@ use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
 
 use crate::cli::{Failure, print_warnings};
-use crate::model::search_terms::SearchTerms;
+use crate::model::jobs::search_terms::SearchTerms;
 use crate::model::{ColumnValue, JobAction, JobMatch, JobState, Moment, Which};
 use crate::operations::{TimeRange, ensure_few_enough, parse_ids, parse_moment, plain_id};
 use crate::postgres::Session;

@@ -10,7 +10,7 @@ use super::dialogs::dialog::JobView;
 use super::listing::lists::{List, arrange, type_lines};
 use super::listing::table::Table;
 use super::{App, Dialog, Screen, change_filter, ensure_connected, notice};
-use crate::model::search_terms::SearchTerms;
+use crate::model::jobs::search_terms::SearchTerms;
 use crate::model::{Event, Intent, JobList, JobQuery, JobState, Now};
 use crate::operations::parse_search;
 

@@ -6,7 +6,7 @@ use chrono::Utc;
 
 use super::field_pattern::{Sought, Value};
 use super::filter_values::FilterValues;
-use crate::model::search_terms::SearchTerms;
+use crate::model::jobs::search_terms::SearchTerms;
 use crate::model::{JobMatch, JobQuery, JobState};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;

@@ -4,7 +4,7 @@ use super::conditions::Conditions;
 use super::field_pattern::{Sought, Value};
 use super::filter_columns::Column;
 use super::filter_values::FilterValues;
-use crate::model::search_terms::{Bound, SearchTerms, Term, after_number_sign, is_number, is_one_of};
+use crate::model::jobs::search_terms::{Bound, SearchTerms, Term, after_number_sign, is_number, is_one_of};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::observe::capabilities::records::Fact;

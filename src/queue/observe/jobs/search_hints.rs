@@ -1,6 +1,6 @@
 //! What may help after a search that has found nothing. Another search is only suggested once it has found a job.
 
-use crate::model::search_terms::{
+use crate::model::jobs::search_terms::{
     Bound, SearchTerms, Term, is_filler, is_one_of, looks_like_value, split_field, split_words, unquoted,
 };
 use crate::model::{JobMatch, JobState};

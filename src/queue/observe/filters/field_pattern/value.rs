@@ -1,7 +1,7 @@
 //! The value that is searched for, in the ways that a payload may spell it.
 
 use super::syntax::{plain_words, spellings};
-use crate::model::search_terms::after_number_sign;
+use crate::model::jobs::search_terms::after_number_sign;
 use crate::queue::observe::filters::filter_values::FilterValues;
 
 /// A value, and the patterns for it inside and outside quotes.

@@ -1,0 +1,5 @@
+//! Sets and lists of jobs, and the terms of a search.
+
+pub(super) mod job_list;
+pub(super) mod job_match;
+pub(crate) mod search_terms;

@@ -1,0 +1,9 @@
+//! All figures of a queue at one time.
+
+pub(super) mod backlog;
+pub(super) mod evidence;
+pub(super) mod missed_read;
+pub(super) mod sample;
+pub(super) mod survey;
+pub(super) mod watched;
+pub(super) mod ways;

@@ -1,0 +1,108 @@
+//! Other sessions of the server, from `pg_stat_activity` and `pg_locks`.
+
+use chrono::{DateTime, Utc};
+use serde::{Deserialize, Serialize};
+
+use crate::model::LockWait;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SessionMark {
+    LongTransaction,
+    /// The session was seen to run LISTEN. The server doesn't show the channels of other sessions, so this is a
+    /// guess.
+    ProbableListener,
+    /// The client doesn't read its socket (wait event ClientWrite), and the session keeps a snapshot.
+    NotReading,
+    IdleInTransaction,
+    NotifyHolder,
+    NotifyWaiter,
+    Blocking,
+    Blocked,
+    /// It has advisory locks, by which a queue's workers hold jobs.
+    HoldsLocks,
+    /// It holds jobs by row locks, in a table that doesn't mark running jobs.
+    HoldsRows,
+    /// It's idle and has an advisory lock, while no job starts. A relay may wait for that lock.
+    IdleWithLock,
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Session {
+    pub pid: i32,
+    pub user: String,
+    pub application: String,
+    pub state: Option<String>,
+    /// Wait event as `Type/event`.
+    pub wait: Option<String>,
+    /// In seconds.
+    pub transaction_age: Option<f64>,
+    /// Current or last statement, shortened.
+    pub query: Option<String>,
+    pub marks: Vec<SessionMark>,
+    /// Identifies the session together with the pid, because the server reuses pids.
+    pub started: Option<DateTime<Utc>>,
+    /// The database, if it isn't the one with the queue.
+    pub database: Option<String>,
+    /// This role may not see the session's activity, so empty fields are unknown.
+    #[serde(default)]
+    pub hidden: bool,
+    pub lock: Option<LockWait>,
+}
+
+/// The lock that serializes the commits of transactions that sent a NOTIFY (in `pg_locks`: an object lock on
+/// `pg_database` with database 0).
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct NotifyLock {
+    pub holder: Option<i32>,
+    pub waiters: u64,
+    pub application: String,
+    /// Wait event of the holder as `Type/event`. `IPC/SyncRep` means that a standby isn't responding.
+    pub wait: Option<String>,
+    /// Seconds since the holder's last statement began, which is usually its COMMIT.
+    pub committing_s: Option<f64>,
+    /// This role may not see the activity of the holder.
+    pub hidden: bool,
+    /// Longest wait in seconds. Unknown before PostgreSQL 14.
+    pub longest: Option<f64>,
+    /// Pids, longest wait first.
+    pub waiting: Vec<i32>,
+}
+
+/// Commits normally take milliseconds, even with a synchronous standby.
+const LONG_COMMIT_S: f64 = 2.0;
+
+impl NotifyLock {
+    /// Whether producers are waiting for the lock, or it has been held so long that the next producer will have to.
+    pub fn is_stuck(&self) -> bool {
+        self.waiters > 0 || self.holder.is_some() && self.committing_s.is_some_and(|s| s >= LONG_COMMIT_S)
+    }
+}
+
+impl Session {
+    pub(crate) fn is_listener_of_pgwake(&self) -> bool {
+        self.application.starts_with("pgwake") && self.application.ends_with("/listen")
+    }
+}
+
+/// The name of pgwake's worker, which it appends to the application_name of its sessions.
+pub(crate) fn worker_of_session(application: &str) -> Option<&str> {
+    application.split_once("/work ").map(|(_, name)| name)
+}
+
+/// `pid 4711 (report)`, or only the pid if the session isn't in the list.
+pub fn session_name(sessions: &[Session], pid: i32) -> String {
+    let application = sessions.iter().find(|s| s.pid == pid).map_or("", |s| s.application.as_str());
+    locker_name(Some(pid), None, application)
+}
+
+/// `pid 4711 (report)`, or the prepared transaction's name.
+pub fn locker_name(pid: Option<i32>, prepared: Option<&String>, application: &str) -> String {
+    match (pid, prepared) {
+        (Some(pid), _) if application.is_empty() => format!("pid {pid}"),
+        (Some(pid), _) => format!("pid {pid} ({application})"),
+        (None, Some(gid)) => format!("prepared transaction {gid}"),
+        (None, None) => "a prepared transaction".to_owned(),
+    }
+}
