@@ -13,46 +13,29 @@
 //! database. Only a worker that's killed with SIGKILL leaves its commands running.
 //!
 //! A Rust service embeds it with a [`Handler`] of its own; see `examples/embed.rs`.
+//!
+//! * `waking`: decides when to look for jobs.
+//! * `claiming`: takes jobs, and fetches their payloads.
+//! * `running`: handlers, and the commands that they start.
+//! * `finishing`: keeps the leases of claimed jobs, records their results, and deletes old jobs.
+//! * `reporting`: heartbeats and their figures.
+//! * `changes`: notices a migration, a fail-over or a restore.
+//! * `row_lock`: holds jobs by row locks, on tables without leases.
+//! * `opening`: chooses the queues, before anything runs.
+//! * `run`: the main loop, with its `sessions`, a `served_queue` for each queue, and its `shutdown`.
 
-mod at_limit;
-#[cfg(test)]
-mod bookkeeping_test;
-mod budget;
-mod catalog_check;
-mod claim;
-mod claim_suspect;
-mod debounce;
-mod exec;
-mod handler;
-mod heartbeat;
-mod history;
-mod history_check;
-mod inflight;
-mod leases;
-mod listening;
-mod lookbacks;
+mod changes;
+mod claiming;
+mod finishing;
 mod opening;
-mod payload;
-mod poll;
-mod process_group;
-mod prune;
-mod reconnects;
-mod record_results;
-mod report;
-mod results;
-mod row_file;
+mod reporting;
 mod row_lock;
 mod run;
+mod running;
 mod served_queue;
 mod sessions;
 mod shutdown;
-mod stats;
-mod steps;
-mod suspects;
-mod table_changes;
-mod trial;
-mod unfinished;
-mod wakeups;
+mod waking;
 
 use std::sync::Arc;
 
@@ -60,12 +43,12 @@ use futures_util::future::join_all;
 use tokio::sync::watch;
 use tokio::try_join;
 
-pub use exec::{Exec, ExecError};
-use handler::AnyHandler;
-pub use handler::{Handler, HandlerError, Practice};
-pub(crate) use inflight::time_asleep;
+pub(crate) use finishing::inflight::time_asleep;
 pub(crate) use opening::{Concurrency, Scope};
 use opening::{Opened, announce, open};
+pub use running::exec::{Exec, ExecError};
+use running::handler::AnyHandler;
+pub use running::handler::{Handler, HandlerError, Practice};
 
 use crate::config;
 use crate::model::{Event, Listen, Note, Sink, WorkReview};
@@ -308,7 +291,7 @@ async fn run_any(
             return Ok(Summary::default());
         }
     };
-    let changes = catalog_check::CatalogCheck::before_opening(&session).await;
+    let changes = changes::catalog_check::CatalogCheck::before_opening(&session).await;
     let Opened { queues, reviews } =
         Box::pin(open(&session, &setup, scope, handler.as_ref(), sink.as_ref())).await?;
     session.name_served_tables(&table_words(&queues));
@@ -333,16 +316,17 @@ async fn run_any(
             Arc::new(Listener::start(config, Arc::new(filtered)))
         }
     };
-    let pruner = prune::Pruner::start(&setup, if scope.is_trial { &[] } else { &queues }, &sink);
+    let pruner = finishing::prune::Pruner::start(&setup, if scope.is_trial { &[] } else { &queues }, &sink);
     let mut setup = Setup { until_empty: setup.until_empty || scope.is_trial, ..setup };
     if scope.concurrency == Concurrency::Nowhere && !reviews.is_empty() {
         setup.settings.concurrency = 1;
     }
     let mut run = run::Run::prepare(setup, handler, session, queues, listener, sink, stop).await;
-    run.trial = scope.is_trial.then(trial::Trial::default);
+    run.trial = scope.is_trial.then(running::trial::Trial::default);
     run.changes = changes;
     for served in &mut run.served {
-        served.poll = (scope.polls && served.queue.profile().is_hand_written()).then(poll::Poll::default);
+        served.poll =
+            (scope.polls && served.queue.profile().is_hand_written()).then(waking::poll::Poll::default);
         let skipped = scope.skipped.iter().filter(|job| job.queue == served.queue.name());
         served.skipped = skipped.map(|job| job.id.clone()).collect();
         let left_out = scope.left_out.iter().filter(|left| left.queue == served.queue.name());

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use super::handler::AnyHandler;
-use super::{Setup, WorkerError, row_file, row_lock};
+use super::running::handler::AnyHandler;
+use super::running::row_file;
+use super::{Setup, WorkerError, row_lock};
 use crate::model::{Event, LeftOut, Note, Sink, UnrecordedFailure, WorkReview};
 use crate::postgres::{Session, Used};
 use crate::queue::profile::Profile;

@@ -9,12 +9,12 @@
 
 use std::time::{Duration, Instant};
 
-use super::debounce::Debounce;
-use super::lookbacks::Lookbacks;
-use super::poll::Poll;
+use super::reporting::stats::Stats;
+use super::reporting::steps::Moments;
 use super::sessions::SentClaim;
-use super::stats::Stats;
-use super::steps::Moments;
+use super::waking::debounce::Debounce;
+use super::waking::lookbacks::Lookbacks;
+use super::waking::poll::Poll;
 use crate::model::{ScanReason, Step, Wake};
 use crate::queue::{Claim, Mark, Queue};
 

@@ -12,10 +12,10 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::timeout;
 
 use super::Setup;
-use super::handler::HandlerError;
-use super::inflight::Key;
-use super::results::JobResults;
+use super::finishing::inflight::Key;
+use super::finishing::results::JobResults;
 use super::row_lock::{Connections, Taken};
+use super::running::handler::HandlerError;
 use crate::model::ScanReason;
 use crate::postgres::{Backoff, DEADLINE, Error, Outages, Session};
 use crate::queue::{ClaimRequest, Finished, HistoryPoint, NextDue, ServerClock};

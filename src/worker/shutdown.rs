@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
 
 use super::Summary;
-use super::inflight::{RETRY_PAUSE, Stage};
+use super::finishing::inflight::{RETRY_PAUSE, Stage};
+use super::finishing::unfinished::name;
 use super::run::Run;
 use super::sessions::stop_patience;
-use super::unfinished::name;
 use crate::model::WorkerEvent;
 use crate::postgres::Error;
 use crate::queue::{self, Giveback};

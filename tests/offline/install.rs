@@ -205,7 +205,7 @@ fn the_pages_name_every_variable_that_the_program_reads_or_sets() {
         quoted
     };
     for (file, page) in
-        [("cli/options/settings.rs", &whole), ("cli/logging.rs", &whole), ("worker/exec.rs", &work)]
+        [("cli/options/settings.rs", &whole), ("cli/logging.rs", &whole), ("worker/running/exec.rs", &work)]
     {
         for name in source(file) {
             assert!(page.contains(&name), "{name} of {file}");

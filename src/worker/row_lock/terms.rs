@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::model::WorkReview;
 
 use crate::text::time_text;
-use crate::worker::handler::AnyHandler;
+use crate::worker::running::handler::AnyHandler;
 
 /// An open transaction holds back VACUUM and migrations.
 const TIME_LIMIT: Duration = Duration::from_secs(300);

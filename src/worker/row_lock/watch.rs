@@ -10,7 +10,7 @@ use crate::model::{Event, Note, Sink};
 use crate::postgres::{DEADLINE, Error, random_u64};
 use crate::queue::{Job, Waiter, read_waiters};
 use crate::text::{clean, time_text};
-use crate::worker::handler::{AnyHandler, HandlerError};
+use crate::worker::running::handler::{AnyHandler, HandlerError};
 
 tokio::task_local! {
     /// The name under which this job's command connects, so that its sessions can be recognized.

@@ -1,0 +1,10 @@
+//! Keeps the leases of claimed jobs, records their results, and deletes old jobs.
+
+#[cfg(test)]
+mod bookkeeping_test;
+pub(super) mod inflight;
+mod leases;
+pub(super) mod prune;
+mod record_results;
+pub(super) mod results;
+pub(super) mod unfinished;

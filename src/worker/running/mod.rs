@@ -1,0 +1,7 @@
+//! Handlers, and the commands that they start.
+
+pub(super) mod exec;
+pub(super) mod handler;
+mod process_group;
+pub(super) mod row_file;
+pub(super) mod trial;
