@@ -1,54 +1,20 @@
 //! Subcommands: what they print, and their exit codes.
+//!
+//! * `usage`: arguments, files, passwords, and what a command leaves in the server.
+//! * `reports`: which queues a report covers, and what it says about the rest.
+//! * `jobs`: finds jobs, and explains them.
+//! * `changes`: retries, give-ups, their undo, and pauses.
+//! * `guesses`: recognizes hand-written tables, and checks their profiles.
+//! * `writes`: what pgwake writes to a hand-written table.
+//! * `checkups`: `pgwake doctor`, roles and schemas.
+//! * `fleets`: many databases at once.
 
-mod assumed;
-mod assumed_leases;
-mod cancelled;
-mod choosing_queues;
-mod cli;
-mod copied_schemas;
-mod creation_time;
-mod doctor;
-mod doctor_decay;
-mod doctor_fixes;
-mod doctor_queues;
-mod draining;
-mod error_causes;
-mod failing_outbox;
-mod failures;
-mod find;
-mod first_contact;
-mod fleet;
-mod fleet_closed;
-mod fleet_logins;
-mod fleet_servers;
-mod guessed_by_rows;
-mod guessed_rules;
-mod guessed_tables;
-mod hand_over;
-mod inputs;
-mod job;
-mod job_log;
-mod job_sets;
-mod large_rows;
-mod library_pauses;
-mod like_the_application;
-mod migrated_tables;
-mod null_times;
-mod own_profiles;
-pub mod partner_tables;
-mod pauses;
-mod piped_ids;
-mod profile;
-mod quiet_guest;
-pub(crate) mod repeated_checks;
+mod changes;
+mod checkups;
+mod fleets;
+mod guesses;
+mod jobs;
 mod repeating;
-mod roles;
-mod rotation;
-mod saved_writes;
-mod secrets;
-mod session_count;
-mod time_zones;
-mod undo;
-mod unread;
-mod unrecorded;
-mod whole_rows;
+mod reports;
+mod usage;
+mod writes;

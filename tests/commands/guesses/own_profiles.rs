@@ -2,7 +2,7 @@
 
 use crate::support::own_table::{MAILS, Own};
 
-const DOCUMENT: &str = include_str!("../../docs/reference/profiles.md");
+const DOCUMENT: &str = include_str!("../../../docs/reference/profiles.md");
 
 #[tokio::test]
 async fn the_table_and_the_meaning_of_ready_are_enough() {

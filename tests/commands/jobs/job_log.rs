@@ -69,9 +69,9 @@ async fn good_jobs_executions_are_read_unless_a_large_table_lacks_its_index() {
 #[tokio::test]
 async fn every_log_of_attempts_can_be_read() {
     let others = [
-        ("bullmq", include_str!("../libraries/fixtures/bullmq.sql")),
-        ("hangfire", include_str!("../libraries/fixtures/hangfire.sql")),
-        ("django-tasks", include_str!("../libraries/fixtures/django-tasks.sql")),
+        ("bullmq", include_str!("../../libraries/fixtures/bullmq.sql")),
+        ("hangfire", include_str!("../../libraries/fixtures/hangfire.sql")),
+        ("django-tasks", include_str!("../../libraries/fixtures/django-tasks.sql")),
     ];
     let libraries = ["oban", "awa", "chancy", "underway", "absurd"].map(|name| (name, fixture(name)));
     for (library, tables) in libraries.into_iter().chain(others) {

@@ -111,7 +111,7 @@ async fn only_status_and_the_dashboard_fall_back_on_database_url() {
 #[tokio::test]
 async fn a_job_of_solid_queue_is_found_by_the_id_that_rails_logs() {
     let (fixture, id) =
-        (include_str!("../libraries/fixtures/solid-queue.sql"), "6f1c0f0e-3b0a-4c57-9d0e-5a8f6c2b7e11");
+        (include_str!("../../libraries/fixtures/solid-queue.sql"), "6f1c0f0e-3b0a-4c57-9d0e-5a8f6c2b7e11");
     let own =
         Own::new(&format!("{fixture}; update solid_queue_jobs set active_job_id = '{id}' where id = 2"))
             .await;

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use tokio_postgres::Client;
 
-use super::repeating::while_repeating;
+use crate::commands::repeating::while_repeating;
 use crate::program::{self, Ran};
 use crate::support::library_scene::come_to_rest;
 use crate::support::own_table::Own;

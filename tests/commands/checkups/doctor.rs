@@ -1,7 +1,7 @@
 //! `pgwake doctor` on real servers. The tests cause a problem, check that it's found, and run the suggested SQL.
 
-use super::repeating::while_repeating;
 use crate::checkup::{doctor, migrated_on, paste, plain_jobs, server};
+use crate::commands::repeating::while_repeating;
 use crate::program;
 use crate::support;
 use crate::support::queue::{migrated, number, run as sql};

@@ -443,7 +443,7 @@ async fn an_invalid_profile_is_reported_with_a_hint() {
     let db = database().await;
     run(&["migrate", db.conninfo()], &[], "");
     let folder = tempfile::tempdir().unwrap();
-    let jobs = include_str!("../../src/queue/profile/builtin/jobs.toml");
+    let jobs = include_str!("../../../src/queue/profile/builtin/jobs.toml");
     let file = |name: &str, text: String| {
         let path = folder.path().join(name);
         std::fs::write(&path, text).unwrap();

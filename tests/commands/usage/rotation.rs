@@ -4,7 +4,7 @@ use std::os::unix::fs::PermissionsExt;
 
 use pgwake::demo::Options;
 
-use super::migrated_tables::LARAVEL;
+use crate::commands::reports::migrated_tables::LARAVEL;
 use crate::exporter::Exporter;
 use crate::support::{self, PASSWORD};
 

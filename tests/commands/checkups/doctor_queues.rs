@@ -79,7 +79,7 @@ async fn queues_that_share_a_channel_are_reported() {
     let db = migrated_on(&server).await;
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("shared.toml");
-    let outbox = include_str!("../../src/queue/profile/builtin/outbox.toml");
+    let outbox = include_str!("../../../src/queue/profile/builtin/outbox.toml");
     assert!(outbox.contains("\"pgwake_outbox\""));
     std::fs::write(&file, outbox.replace("\"pgwake_outbox\"", "\"pgwake_work\"")).unwrap();
     let shared = ["--profile", "jobs", "--profile", file.to_str().unwrap()];

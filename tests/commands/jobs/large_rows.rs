@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::migrated_tables::LARAVEL;
+use crate::commands::reports::migrated_tables::LARAVEL;
 use crate::support::own_table::{MAILS, Own};
 
 #[tokio::test]

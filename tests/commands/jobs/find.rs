@@ -150,7 +150,7 @@ async fn a_suggested_search_finds_jobs() {
 async fn a_search_knows_the_words_of_lists_whatever_the_columns_are_called() {
     let db = database().await;
     let client = db.connect().await;
-    client.batch_execute(include_str!("../libraries/fixtures/river.sql")).await.unwrap();
+    client.batch_execute(include_str!("../../libraries/fixtures/river.sql")).await.unwrap();
     let tag = r##"update river_job set args = '{"queue": "paper", "attempts": 77, "ticket": "#123"}' where id = 1"##;
     client.batch_execute(tag).await.unwrap();
     let list = |options: &[&str]| {
@@ -174,7 +174,7 @@ async fn a_search_knows_the_words_of_lists_whatever_the_columns_are_called() {
 async fn quartz_is_filtered_by_any_column_of_its_triggers() {
     let db = database().await;
     let client = db.connect().await;
-    client.batch_execute(include_str!("../libraries/fixtures/quartz.sql")).await.unwrap();
+    client.batch_execute(include_str!("../../libraries/fixtures/quartz.sql")).await.unwrap();
     let list = |options: &[&str]| {
         ids(&program::run(&[&["job", "-d", db.conninfo(), "--ids"], options].concat(), &[], ""))
     };

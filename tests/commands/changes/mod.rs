@@ -1,0 +1,8 @@
+//! Retries, give-ups, their undo, and pauses.
+
+mod cancelled;
+mod job_sets;
+mod library_pauses;
+mod pauses;
+mod piped_ids;
+mod undo;

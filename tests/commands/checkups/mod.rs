@@ -1,0 +1,8 @@
+//! `pgwake doctor`, roles and schemas.
+
+mod copied_schemas;
+mod doctor;
+mod doctor_decay;
+mod doctor_fixes;
+mod doctor_queues;
+mod roles;

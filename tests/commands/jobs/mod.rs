@@ -1,0 +1,9 @@
+//! Finds jobs, and explains them.
+
+mod error_causes;
+pub(super) mod failures;
+mod find;
+mod job;
+mod job_log;
+mod large_rows;
+mod unrecorded;

@@ -1,0 +1,8 @@
+//! Which queues a report covers, and what it says about the rest.
+
+mod choosing_queues;
+mod failing_outbox;
+mod hand_over;
+pub(super) mod migrated_tables;
+mod partner_tables;
+mod unread;
