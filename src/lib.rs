@@ -47,6 +47,7 @@ pub use {postgres as pg, queue as ledger, queue::profile};
 struct Embedding;
 
 mod estimate;
+mod search;
 
 #[cfg(test)]
 extern crate self as pgwake;

@@ -5,7 +5,6 @@ use std::collections::{HashMap, HashSet};
 
 use super::batches::{NAMED, Tally};
 use super::one_job::{DECLINED, Scene, add_live, changed_text, describe};
-use super::times::TimeRange;
 use crate::model::{
     ActionEvent, Event, JobAction, JobFacts, JobMatch, JobResult, JobState, ListedJob, Preview, ShownJob,
     Sink,
@@ -13,6 +12,7 @@ use crate::model::{
 use crate::postgres::Error;
 use crate::queue::Fate;
 use crate::queue::profile::ActionCase;
+use crate::search::TimeRange;
 use crate::text::{clean, counted};
 
 pub(super) async fn preview(scene: Scene<'_>, preview: &mut Preview, only: &JobMatch) -> Result<(), Error> {

@@ -5,12 +5,12 @@ use chrono::{DateTime, Utc};
 use super::batches::NAMED;
 use super::caveats::sentence;
 use super::one_job::Scene;
-use super::times::TimeRange;
 use super::{careful_retry, caveats, examples, ids, near_misses};
 use crate::model::{JobAction, JobMatch, JobState, Preview, ShownJob};
 use crate::postgres::{Error, Session};
 use crate::queue::Queue;
 use crate::queue::profile::ActionCase;
+use crate::search::TimeRange;
 use crate::text::{age, clean, count, counted, did_you_mean};
 
 const MAX_JOBS: i64 = ids::MAX_JOBS as i64;

@@ -17,10 +17,7 @@ mod near_misses;
 mod one_job;
 mod pauses;
 mod release;
-mod search_dialects;
-mod search_text;
 mod sessions;
-mod times;
 mod undo;
 mod undo_file;
 
@@ -46,9 +43,7 @@ pub(crate) use failed_preview::failed_preview;
 pub(crate) use ids::{ensure_few_enough, parse_ids, plain_id};
 pub(crate) use one_job::add_live;
 pub(crate) use release::note_dead_workers;
-pub(crate) use search_text::{MAX_SEARCH_CHARS, parse_search};
 pub use sessions::preview_end;
-pub(crate) use times::{TimeRange, parse_moment, parse_time_range};
 pub(crate) use undo_file::UndoReader;
 
 /// Stops an operation on many jobs after the current batch.

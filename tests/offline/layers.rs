@@ -8,7 +8,7 @@ use std::path::Path;
 /// From the lowest layer to the highest. Modules in the same layer don't import each other.
 const LAYERS: &[&[&str]] = &[
     &["model", "text"],
-    &["config", "recording", "postgres"],
+    &["config", "recording", "postgres", "search"],
     &["queue"],
     &["estimate", "diagnosis"],
     &["sampler", "worker", "operations", "export"],

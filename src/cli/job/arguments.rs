@@ -9,9 +9,10 @@ use clap::builder::NonEmptyStringValueParser;
 use crate::cli::{Failure, print_warnings};
 use crate::model::jobs::search_terms::SearchTerms;
 use crate::model::{ColumnValue, JobAction, JobMatch, JobState, Moment, Which};
-use crate::operations::{TimeRange, ensure_few_enough, parse_ids, parse_moment, plain_id};
+use crate::operations::{ensure_few_enough, parse_ids, plain_id};
 use crate::postgres::Session;
 use crate::queue::server_now;
+use crate::search::{TimeRange, parse_moment};
 use crate::text::parse_long_time;
 
 /// The options by which lists and actions choose jobs.

@@ -9,10 +9,10 @@ use crate::cli::options::hints::same_queue;
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, print, print_warnings};
 use crate::diagnosis::views::why_job_waits::describe_cause;
 use crate::model::{Backlog, Cause, Causes, JobAction, JobMatch, Moment, Quality, Reading, Trouble};
-use crate::operations::{TimeRange, parse_moment};
 use crate::postgres::Session;
 use crate::queue::{Fact, Queue, SearchLimits};
 use crate::sampler::SlowSampler;
+use crate::search::{TimeRange, parse_moment};
 use crate::text::{clean, count, counted, quote_shell};
 
 #[derive(Debug, Args)]

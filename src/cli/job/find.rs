@@ -3,9 +3,9 @@
 use chrono::{DateTime, Utc};
 
 use crate::model::{JobMatch, JobQuery};
-use crate::operations::parse_search;
 use crate::postgres::Session;
 use crate::queue::{Queue, SearchLimits};
+use crate::search::parse_search;
 use crate::text::{clean, quote_shell};
 
 /// The jobs that match both.

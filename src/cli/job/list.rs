@@ -10,9 +10,9 @@ use super::same_ids::ensure_unambiguous;
 use crate::cli::{Connect, Failure, Options, Outcome, first_contact, open_queues, print, print_warnings};
 use crate::export::job_list::{self, Listed};
 use crate::model::{JobMatch, JobRow, JobState, Moment, SearchProgress};
-use crate::operations::{TimeRange, parse_moment, parse_search};
 use crate::postgres::Session;
 use crate::queue::{Fact, Queue, Reach, SearchLimits, server_now};
+use crate::search::{TimeRange, parse_moment, parse_search};
 use crate::text::{count, counted};
 
 const USUAL_LIMIT: u32 = 100;

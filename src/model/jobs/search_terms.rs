@@ -1,4 +1,4 @@
-//! The words of a search, and what each asks for. Its times have been taken out by `operations::parse_search`.
+//! The words of a search, and what each asks for. Its times have been taken out by `search::parse_search`.
 
 use crate::model::JobState::{self, Blocked, Cancelled, Done, Failed, Ready, Running, Scheduled};
 

@@ -12,7 +12,7 @@ use super::listing::table::Table;
 use super::{App, Dialog, Screen, change_filter, ensure_connected, notice};
 use crate::model::jobs::search_terms::SearchTerms;
 use crate::model::{Event, Intent, JobList, JobQuery, JobState, Now};
-use crate::operations::parse_search;
+use crate::search::parse_search;
 
 /// A sample has an open list of jobs read again once it's this old.
 pub(super) const LIST_EVERY: Duration = Duration::from_millis(1_500);

@@ -41,7 +41,7 @@ use crate::model::{
 use crate::tui::state::{arrange_lists, change_filter, note_result, notice, refuse};
 
 /// With one more character, a search that's too long is refused and not cut.
-const MOST_FILTERED: usize = crate::operations::MAX_SEARCH_CHARS + 1;
+const MOST_FILTERED: usize = crate::search::MAX_SEARCH_CHARS + 1;
 
 /// Handles one message. The caller carries out the returned intents.
 pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {

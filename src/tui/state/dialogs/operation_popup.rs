@@ -5,7 +5,7 @@ use crate::config::keys::Key;
 use crate::model::{
     ActionEvent, Burst, Ending, Intent, JobAction, JobMatch, JobState, Moment, Operation, Preview, Which,
 };
-use crate::operations::parse_time_range;
+use crate::search::parse_time_range;
 use crate::tui::state::editor::Cursor;
 
 /// Long enough for any id.

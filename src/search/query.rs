@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use super::search_dialects::translate;
+use super::dialects::translate;
 use super::times::{BadTime, parse_range_at};
 use crate::model::jobs::search_terms::{is_filler, is_one_of, split_field, split_words, unquoted};
 use crate::model::{JobQuery, Moment};

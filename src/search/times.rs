@@ -264,7 +264,7 @@ impl TimeRange {
         }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         matches!((self.since, self.before), (Some(since), Some(before)) if before <= since)
     }
 
