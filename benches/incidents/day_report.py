@@ -4,7 +4,6 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby, pairwise
 
-from .figures import AGE
 from .judge import Grade, Run
 from .statements import Statement, View
 
@@ -29,12 +28,11 @@ class Tally:
 
 
 def by_hand(run: Run) -> list[Statement]:
-    """It goes by the age that the watcher read."""
+    """It goes by the true waits, and looks as often as the watcher."""
     timeline = []
     for said in run.timelines[View.WATCHER]:
-        if AGE in said.figures or "ready" in said.figures:
-            is_late = AGE in said.figures and said.figures[AGE].value > BY_HAND
-            timeline.append(replace(said, level="critical" if is_late else "ok", names=()))
+        is_late = run.longest_wait(said.at, said.at) > BY_HAND
+        timeline.append(replace(said, level="critical" if is_late else "ok", names=()))
     return timeline
 
 

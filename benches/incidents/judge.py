@@ -4,7 +4,8 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from itertools import groupby
 
-from .figures import AGE, UntrueFigure
+from .figures import UntrueFigure
+from .ledger import Wait
 from .scenario import Scenario, is_among
 from .stage import Excuse
 from .statements import Statement, View
@@ -13,6 +14,8 @@ from .statements import Statement, View
 GOAL = 15
 #: The right answer counts once it has stood for this many seconds.
 STANDS = 4
+#: From then on, it must be this share of the statements.
+STAYS = 0.75
 #: A statement may lag behind the facts by this many seconds.
 LAG = 3
 #: A healthy workload is vague if a larger share of its statements is "unknown".
@@ -23,6 +26,8 @@ LATE = 60
 
 class Grade(StrEnum):
     RIGHT = "right"
+    #: It named the cause, but only as pending. That alerts nobody.
+    HINT = "hint"
     VAGUE = "vague"
     SILENT = "silent"
     WRONG = "wrong"
@@ -31,6 +36,10 @@ class Grade(StrEnum):
     NOT_ASKED = "not asked"
     #: The scenario didn't take place as written.
     BROKEN = "broken"
+
+    @property
+    def names_cause(self) -> bool:
+        return self in (Grade.RIGHT, Grade.HINT)
 
 
 @dataclass
@@ -42,6 +51,8 @@ class Run:
     fault_at: float | None = None
     culprit: str = ""
     excuses: list[Excuse] = field(default_factory=list)
+    #: Only a healthy day has them.
+    waits: list[Wait] = field(default_factory=list)
     untrue_figures: list[UntrueFigure] = field(default_factory=list)
     error: str | None = None
 
@@ -60,9 +71,19 @@ class Run:
     def lacked_workers(self, at: float) -> bool:
         return any(said.workers == 0 for said in self.timelines[View.WATCHER] if at - LAG <= said.at <= at)
 
+    def longest_wait(self, start: float, end: float) -> float:
+        """The highest age that a waiting job really had between two moments."""
+        return max((min(wait.end, end) - wait.start for wait in self.waits if wait.end >= start), default=0)
+
     def had_late_job(self, at: float) -> bool:
-        recent = [said for said in self.timelines[View.WATCHER] if at - LATE <= said.at <= at + LAG]
-        return any(AGE in said.figures and said.figures[AGE].value > LATE for said in recent)
+        return self.longest_wait(at - LATE, at + LAG) > LATE
+
+    def always_hinted(self, view: View) -> set[str]:
+        """The findings that were pending throughout the healthy time. Such a hint says nothing."""
+        healthy = [said for said in self.timelines[view] if self.fault_at is None or said.at < self.fault_at]
+        if len(healthy) < 2:
+            return set()
+        return set(healthy[0].pending).intersection(*(said.pending for said in healthy))
 
     def grade_while_healthy(self, said: Statement) -> Grade:
         if not said.is_alarm:
@@ -87,10 +108,12 @@ class Run:
         if truth is None or self.fault_at is None or said.at < self.fault_at:
             return self.grade_while_healthy(said)
         if said.pending and not said.is_alarm:
-            names_cause = any(is_among(name, truth.causes) for name in said.pending)
-            if names_cause and (view is View.METRICS or self.culprit in said.text):
-                return Grade.RIGHT
-            if names_cause or any(self.is_true_symptom(said, name) for name in said.pending):
+            hinted = {name for name in said.pending if is_among(name, truth.causes)}
+            are_true = [name in hinted or self.is_true_symptom(said, name) for name in said.pending]
+            names_culprit = view is View.METRICS or self.culprit in said.text
+            if hinted - self.always_hinted(view) and all(are_true) and names_culprit:
+                return Grade.HINT
+            if any(are_true):
                 return Grade.VAGUE
         if said.level == "ok" and said.at > self.told_at + GOAL:
             return Grade.FALSE_GREEN
@@ -110,14 +133,16 @@ class Run:
         ]
 
     def named_at(self, view: View) -> float | None:
-        """The start of the first right answer that stood."""
+        """The start of the first right alarm or hint that stood, and mostly stayed to the end."""
         if self.scenario.is_day:
             return None
-        for grade, stretch in groupby(self.during_fault(view), lambda said: self.grade_statement(view, said)):
-            times = [said.at for said in stretch]
-            # `check` answers only once, so its answer can't stand for longer.
-            stands = 0 if view is View.CHECK else STANDS
-            if grade is Grade.RIGHT and times[-1] - times[0] >= stands:
+        is_named = {said.at: self.grade_statement(view, said).names_cause for said in self.during_fault(view)}
+        # `check` answers only once, so its answer can't stand for longer.
+        stands = 0 if view is View.CHECK else STANDS
+        for names_cause, stretch in groupby(is_named, is_named.get):
+            times = list(stretch)
+            later = [is_named[at] for at in is_named if at >= times[0]]
+            if names_cause and times[-1] - times[0] >= stands and sum(later) >= STAYS * len(later):
                 return times[0]
         return None
 
@@ -140,13 +165,16 @@ class Run:
         if self.scenario.truth is None:
             if Grade.WRONG in grades:
                 return Grade.WRONG
+            if self.always_hinted(view):
+                return Grade.VAGUE
             return Grade.VAGUE if grades.count(Grade.VAGUE) > MOST_UNKNOWN * len(grades) else Grade.RIGHT
         if Grade.FALSE_GREEN in grades:
             return Grade.FALSE_GREEN
         if Grade.WRONG in grades:
             return Grade.WRONG
         if self.named_at(view) is not None:
-            return Grade.RIGHT
+            during = [self.grade_statement(view, said) for said in self.during_fault(view)]
+            return Grade.RIGHT if Grade.RIGHT in during else Grade.HINT
         if any(said.is_alarm or said.pending for said in self.during_fault(view)):
             return Grade.VAGUE
         return Grade.SILENT
@@ -166,7 +194,7 @@ class Run:
         return bool(greens) and all(said.saw_no_start for said in greens)
 
     def is_in_time(self, view: View) -> bool:
-        return self.grade(view) is Grade.RIGHT and round(self.delay(view) or 0) <= GOAL
+        return self.grade(view).names_cause and round(self.delay(view) or 0) <= GOAL
 
     @property
     def check_agrees(self) -> bool:

@@ -7,7 +7,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from .figures import find_untrue_figures
-from .judge import GOAL, STANDS, Grade, Run
+from .judge import GOAL, STANDS, Run
 from .options import Options
 from .processes import BrokenRun, Processes
 from .scenario import Scenario
@@ -37,6 +37,8 @@ def play(scenario: Scenario, template: Template, pgwake: Path, options: Options)
             # Ending the stage is a fault of its own, so later statements don't count.
             run.timelines = {view: list(timeline) for view, timeline in run.timelines.items()}
             stage.end()
+        if scenario.is_day:
+            run.waits = stage.read_waits()
         if scenario.library.has_ledger:
             ledger = stage.read_ledger()
             for view in (View.WATCHER, View.LATECOMER):
@@ -82,7 +84,7 @@ def wait_for_latecomer(stage: Stage, run: Run) -> None:
     timeline = run.timelines[View.LATECOMER]
     while run.named_at(View.LATECOMER) is None:
         # A right answer that comes at the last moment still gets the time to stand.
-        is_right = run.grade_statement(View.LATECOMER, timeline[-1]) is Grade.RIGHT
+        is_right = run.grade_statement(View.LATECOMER, timeline[-1]).names_cause
         if time.monotonic() > timeline[0].at + GOAL + (STANDS + 1 if is_right else 0):
             return
         stage.wait(0.5)

@@ -16,6 +16,7 @@ NAMED_SHARE = 0.9
 AGREEING_SHARE = 0.95
 LETTERS = {
     Grade.RIGHT: ".",
+    Grade.HINT: "h",
     Grade.VAGUE: "v",
     Grade.SILENT: "s",
     Grade.WRONG: "W",
@@ -158,7 +159,7 @@ class Scorecard:
         if not seconds:
             return []
         times = f"{median(seconds):.0f} s in the median, and {max(seconds):.0f} s at most"
-        return [f"From the fault itself, the watcher's {len(seconds)} right answers took {times}.", ""]
+        return [f"From the fault itself, the watcher's {len(seconds)} right alarms or hints took {times}.", ""]
 
     def markdown(self) -> str:
         goals = [["goal", "result", ""]]

@@ -9,7 +9,7 @@ from math import inf
 from pathlib import Path
 
 from .copies import NO_TRIGGERS, copy_only_job
-from .ledger import Ledger
+from .ledger import Ledger, Wait
 from .libraries import Library
 from .pooler import PORT, start_pooler
 from .processes import APPLICATION, BrokenRun, Process, Processes
@@ -215,6 +215,19 @@ class Stage:
 
     def read_ledger(self) -> Ledger:
         return Ledger(self.processes.ledger, copies=max(0, self.variant.backlog - 1))
+
+    def read_waits(self) -> list[Wait]:
+        """On the monotonic clock. pgwake's own worker writes no ledger, so the rows give its jobs' last waits."""
+        waits = self.read_ledger().waits()
+        if not self.library.has_ledger:
+            rows = self.sql(
+                f"""select concat_ws(' ', extract(epoch from run_at),
+                      extract(epoch from case when {self.library.waiting} then 'infinity' else started_at end))
+                    from {self.library.table}"""
+            )
+            waits = [Wait(*map(float, row.split())) for row in rows.splitlines()]
+        offset = time.monotonic() - time.time()
+        return [Wait(wait.start + offset, wait.end + offset) for wait in waits]
 
     def ensure_workers_keep_up(self, most_waiting: int) -> None:
         self.ensure_producer_lives()

@@ -1,13 +1,20 @@
 """The judge gives credit only for the cause, and counts every green: python3 -m unittest benches.incidents.test_judge"""
 
+import tempfile
 import unittest
+from collections.abc import Callable
 from dataclasses import replace
+from pathlib import Path
 
+from .day_report import by_hand
+from .figures import AGE
 from .judge import Grade, Run
+from .ledger import Ledger
 from .libraries import PGWAKE
 from .report import grade_rows
 from .scenario import Scenario, Truth
-from .statements import View, from_check
+from .statements import Figure, Statement, View, from_check
+from .titles import names_by_title
 
 TRUTH = Truth(causes=("no-worker",), symptoms=("nothing-starts",), told_after=5, why="", needs_past=True)
 
@@ -28,7 +35,7 @@ class Check(unittest.TestCase):
             (1, "PGWAKE WARNING - jobs ready is 900", Grade.VAGUE),
             (1, "PGWAKE WARNING - jobs: probably no worker serves these jobs, mail", Grade.WRONG),
             (2, "PGWAKE CRITICAL - jobs: table locked, by pid 7", Grade.WRONG),
-            (0, "PGWAKE OK - jobs: no worker alive, 3 jobs wait (pending)", Grade.RIGHT),
+            (0, "PGWAKE OK - jobs: no worker alive, 3 jobs wait (pending)", Grade.HINT),
             (0, "PGWAKE OK - jobs: no job starts, 3 jobs wait (pending)", Grade.VAGUE),
             (0, "PGWAKE OK - jobs: jobs fail, 2 of 3 (pending)", Grade.FALSE_GREEN),
             (3, "PGWAKE UNKNOWN - no answer within 10 s", Grade.SILENT),
@@ -52,3 +59,55 @@ class Check(unittest.TestCase):
         self.assertEqual(counts[Grade.FALSE_GREEN], "3")
         self.assertEqual(counts["of these: no trace in the table"], "1")
         self.assertEqual(counts["of these: said that it saw no job start"], "1")
+
+
+OK = Statement(0, "ok", (), "", workers=1)
+UNKNOWN = replace(OK, level="unknown")
+ALARM = replace(OK, level="warning", names=("no-worker",))
+HINT = replace(OK, level="pending", pending=("no-worker",))
+EVERY_HINT = replace(HINT, pending=tuple(set(names_by_title().values())))
+
+
+def scraped(program: Callable[[int], Statement], truth: Truth | None = TRUTH) -> Grade:
+    """The grade of an exporter that's scraped for an hour. A fault begins at second 0."""
+    run = Run(Scenario(lambda _stage: None, PGWAKE, truth), fault_at=0 if truth else None)
+    run.timelines[View.METRICS] = [replace(program(at), at=at) for at in range(-20, 3600, 4)]
+    return run.grade(View.METRICS)
+
+
+class StupidPrograms(unittest.TestCase):
+    def test_a_sensible_one_passes(self) -> None:
+        self.assertEqual(scraped(lambda at: OK if at < 8 else HINT if at < 60 else ALARM), Grade.RIGHT)
+        self.assertEqual(scraped(lambda _at: OK, truth=None), Grade.RIGHT)
+
+    def test_a_hint_is_no_alarm(self) -> None:
+        self.assertEqual(scraped(lambda at: OK if at < 8 else HINT), Grade.HINT)
+
+    def test_a_constant_page_fails(self) -> None:
+        self.assertEqual(scraped(lambda _at: EVERY_HINT), Grade.VAGUE)
+        self.assertEqual(scraped(lambda _at: EVERY_HINT, truth=None), Grade.VAGUE)
+        self.assertEqual(scraped(lambda _at: HINT), Grade.VAGUE)
+        self.assertEqual(scraped(lambda _at: ALARM), Grade.WRONG)
+
+    def test_listing_every_finding_names_none(self) -> None:
+        self.assertEqual(scraped(lambda at: OK if at < 8 else EVERY_HINT), Grade.VAGUE)
+
+    def test_four_right_seconds_are_not_enough(self) -> None:
+        self.assertEqual(scraped(lambda at: OK if at < 8 else ALARM if at <= 12 else UNKNOWN), Grade.VAGUE)
+
+    def test_only_the_ledger_makes_a_job_late(self) -> None:
+        said = replace(ALARM, at=400, figures={AGE: Figure(400, "exact", 400)})
+        for later_lines, grade, baseline in [
+            ("1 began 7\n2 failed 7\n410 began 7\n", Grade.WRONG, "ok"),
+            ("100 began 7\n", Grade.WRONG, "ok"),
+            ("390 began 7\n", Grade.RIGHT, "ok"),
+            ("", Grade.RIGHT, "critical"),
+        ]:
+            with self.subTest(later_lines), tempfile.TemporaryDirectory() as folder:
+                file = Path(folder, "ledger")
+                file.write_text(f"0 added 7\n{later_lines}")
+                run = Run(Scenario(lambda _stage: None, PGWAKE, None, is_day=True))
+                run.waits = Ledger(file, copies=0).waits()
+                run.timelines[View.WATCHER].append(said)
+                self.assertEqual(run.grade(View.WATCHER), grade)
+                self.assertEqual(by_hand(run)[0].level, baseline)
