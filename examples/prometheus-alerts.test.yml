@@ -222,7 +222,7 @@ tests:
             exp_annotations:
               summary: Something 2M transactions old keeps dead rows, and claims get slower.
               description: "`pgwake status` and the Sessions screen name it."
-              runbook: pgwake runbook claim-slow
+              runbook: pgwake runbook old-snapshot
       - eval_time: 20m
         alertname: PgwakePreparedTransaction
         exp_alerts:
@@ -230,7 +230,7 @@ tests:
             exp_annotations:
               summary: A prepared transaction has been open for 15 minutes. Commit it or roll it back.
               description: "`pgwake status` and the Sessions screen name it."
-              runbook: pgwake runbook claim-slow
+              runbook: pgwake runbook old-snapshot
       - eval_time: 20m
         alertname: PgwakeSlotUnread
         exp_alerts: []

@@ -108,7 +108,7 @@ groups:
         annotations:
           summary: Something {{ $value | humanize }} transactions old keeps dead rows, and claims get slower.
           description: "`pgwake status` and the Sessions screen name it."
-          runbook: pgwake runbook claim-slow
+          runbook: pgwake runbook old-snapshot
       - alert: PgwakePreparedTransaction
         expr: pgwake_prepared_transactions > 0
         for: 15m
@@ -117,7 +117,7 @@ groups:
         annotations:
           summary: A prepared transaction has been open for 15 minutes. Commit it or roll it back.
           description: "`pgwake status` and the Sessions screen name it."
-          runbook: pgwake runbook claim-slow
+          runbook: pgwake runbook old-snapshot
       - alert: PgwakeSlotUnread
         expr: pgwake_unread_slots > 0
         for: 15m
@@ -126,7 +126,7 @@ groups:
         annotations:
           summary: A replication slot keeps log files that nobody reads, and the disk fills up.
           description: "`pgwake status` and the Sessions screen name it."
-          runbook: pgwake runbook claim-slow
+          runbook: pgwake runbook old-snapshot
       - alert: PgwakeRowsLeftOver
         expr: pgwake_inconsistent_rows > 0
         for: 15m
