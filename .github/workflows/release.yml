@@ -11,7 +11,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        machine: [ubuntu-24.04, ubuntu-24.04-arm, macos-15-intel, macos-latest]
+        machine: [ubuntu-24.04, ubuntu-24.04-arm, macos-latest]
     runs-on: ${{ matrix.machine }}
     timeout-minutes: 60
     steps:
@@ -44,7 +44,8 @@ jobs:
           if-no-files-found: error
 
   release:
-    if: github.event_name == 'push'
+    # A platform that has failed is left out.
+    if: ${{ !cancelled() && github.event_name == 'push' }}
     needs: packages
     runs-on: ubuntu-24.04
     permissions:
@@ -61,14 +62,15 @@ jobs:
       - name: Attach the files and their checksums to the release
         run: |
           mkdir files
-          # Each machine has made the package pgwake for npm, so one of them is enough.
-          for machine in target/package/*; do cp "$machine"/* files; done
+          # Each machine has made the package pgwake for npm, so one of them is enough. Without any package, this step fails.
+          find target/package -type f -exec cp {} files \;
           (cd files && sha256sum -- pgwake* >SHA256SUMS)
           gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file CHANGELOG.md files/*
         env:
           GH_TOKEN: ${{ github.token }}
 
   publish:
+    if: ${{ !cancelled() && needs.release.result == 'success' }}
     needs: release
     strategy:
       fail-fast: false
@@ -96,6 +98,7 @@ jobs:
         if: matrix.registry == 'npm'
         run: |
           gh release download "$GITHUB_REF_NAME" --pattern '*.tgz' --dir dist
+          shopt -s nullglob
           for package in dist/pgwake-{linux,darwin}-*.tgz "dist/pgwake-${GITHUB_REF_NAME#v}.tgz"; do
             npm publish "./$package"
           done

@@ -20,8 +20,8 @@ function fail(line) {
 /** @returns {string} */
 function findProgram() {
   const name = `pgwake-${process.platform}-${process.arch}`;
-  if (!["linux", "darwin"].includes(process.platform) || !["x64", "arm64"].includes(process.arch)) {
-    fail(`there is no package for ${process.platform} on ${process.arch}; on Windows, use WSL`);
+  if (!["pgwake-linux-x64", "pgwake-linux-arm64", "pgwake-darwin-arm64"].includes(name)) {
+    fail(`there is no package for ${process.platform} on ${process.arch}; build it with cargo, or on Windows, use WSL`);
   }
   try {
     return require.resolve(`${name}/pgwake`);
