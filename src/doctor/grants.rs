@@ -70,7 +70,8 @@ pub(super) async fn of_open_queue(
         grants.push(role.grant("select", &format!("sequence {name}")));
     }
     let name = clean(&role.quoted);
-    let check = if grants.is_empty() {
+    let can_watch = grants.is_empty();
+    let check = if can_watch {
         to_act(session, queue, unfitted, &role).await?
     } else if queue.profile().library.is_none() {
         role.cannot_watch().sql_all(grants)
@@ -83,7 +84,26 @@ pub(super) async fn of_open_queue(
             .advice("ask the owner of the tables to run")
             .sql_all(grants)
     };
-    Ok(vec![check, role.row_security(&tables)])
+    let mut checks = vec![check, role.row_security(&tables)];
+    if can_watch && queue.profile().library.is_none() && !queue.profile().is_hand_written() {
+        checks.extend(to_drain(session, queue, &role).await?);
+    }
+    Ok(checks)
+}
+
+/// On pgwake's own queues, the actions change only a few columns, and a worker needs more.
+async fn to_drain(session: &Session, queue: &Queue, role: &Role) -> Result<Option<Check>, Error> {
+    let mut used = mentions(&format!("update {}", queue.profile().relation()), None);
+    for verb in [Verb::Insert, Verb::Update, Verb::Delete] {
+        used.extend(in_pgwake(&["workers"], verb));
+    }
+    let tables = rights::of_tables(session, queue.profile(), &used, None).await?;
+    let sql = [role.grants(&tables), role.policies(&tables)].concat();
+    if sql.is_empty() {
+        return Ok(None);
+    }
+    let check = Check::pass("drain", format!("{} lacks the rights of a worker", clean(&role.quoted)));
+    Ok(Some(check.advice("only to run jobs with w or pgwake work, ask the owner to run").sql_all(sql)))
 }
 
 /// The profiles are of the same table.

@@ -156,7 +156,7 @@ impl Progress {
             (self.succeeded, "succeeded"),
             (self.failed, "failed again"),
             (self.waiting, "not ended yet"),
-            (self.skipped, "skipped, because they changed or were locked"),
+            (self.skipped, "skipped, because they changed or were locked, or may not be changed"),
         ];
         let parts = parts.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!(", {} {what}", count(*n)));
         let parts: String = parts.collect();

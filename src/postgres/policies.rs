@@ -16,3 +16,11 @@ pub(crate) fn hides_rows() -> String {
          from pg_policy p where {APPLIES} and p.polcmd in ('r', '*')) is not true"
     )
 }
+
+/// Whether row security may keep this role from updating or locking rows that it can read.
+pub(crate) fn limits_updates() -> String {
+    format!(
+        "row_security_active(c.oid) and (select bool_or(p.polpermissive and {IS_OPEN}) and bool_and(p.polpermissive or {IS_OPEN}) \
+         from pg_policy p where {APPLIES} and p.polcmd in ('w', '*')) is not true"
+    )
+}

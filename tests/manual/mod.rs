@@ -121,7 +121,6 @@ macro_rules! pages {
 }
 
 pages! {
-    install: "install.md" on [OBAN, SHOP, "create role watch login in role pg_monitor"],
     first_look: "first-look.md" on [OBAN, SHOP],
     fixing: "fixing.md" on [OBAN, SHOP, include_str!("flood.sql")],
     find_a_job: "find-a-job.md" on [OBAN, SHOP],
@@ -129,6 +128,30 @@ pages! {
     your_own_table: "your-own-table.md" on [include_str!("outbox.sql")],
     own_queue: "own-queue.md" on [],
     safety: "safety.md" on [OBAN, SHOP],
+}
+
+fn blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
+    page.split("```").filter_map(|block| block.strip_prefix(language)).collect()
+}
+
+#[tokio::test]
+async fn the_guide_makes_a_role_that_watches_and_then_one_that_acts() {
+    let page = fs::read_to_string(docs().join("install.md")).unwrap();
+    let secure = "alter table oban_jobs enable row level security";
+    let terminal = Terminal::open(&[OBAN, SHOP, secure, blocks(&page, "sql\n")[0]]).await;
+    let owner = connect(&terminal.server.conninfo("shop")).await;
+    let excerpts = blocks(&page, "text\n");
+    assert_eq!(excerpts.len(), 2);
+    for (excerpt, result) in excerpts.into_iter().zip(["may not update", "2 jobs released"]) {
+        let printed = terminal.run("pgwake doctor -U watch shop || true");
+        assert!(printed.contains(excerpt), "{printed}");
+        for sql in excerpt.lines().filter(|line| line.ends_with(';')) {
+            owner.batch_execute(sql).await.unwrap();
+        }
+        assert!(terminal.run("pgwake job leases -U watch -d shop").contains("4711"));
+        let released = terminal.run("pgwake job release --expired -U watch -d shop --yes || true");
+        assert!(released.contains(result), "{released}");
+    }
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! What the actions on a queue may write, so that a role can be given just those rights.
 
+use crate::model::JobState;
 use crate::queue::Queue;
 use crate::queue::profile::ActionCase;
 
@@ -12,7 +13,7 @@ pub(crate) struct Changes {
 }
 
 impl Queue {
-    /// `None` if no action is offered.
+    /// `None` if no action is offered. On an application's table, a drain counts as one.
     pub(crate) fn changes(&self) -> Option<Changes> {
         let library = &self.inner.library;
         let mut parts = Vec::new();
@@ -38,6 +39,12 @@ impl Queue {
         for pauses in self.inner.pauses.iter() {
             parts
                 .extend([&pauses.pause, &pauses.resume].into_iter().filter(|sql| !sql.is_empty()).cloned());
+        }
+        if self.profile().is_hand_written() && self.profile().layout.is_some() {
+            // The profile may say how a job ends only once somebody has answered the drain's questions.
+            let deletes = self.deletes_done() || library.sources(JobState::Done).is_empty();
+            let verb = if deletes { "delete from" } else { "update" };
+            parts.push(locking(&format!("{verb} {}", self.profile().relation())));
         }
         let is_offered = !parts.is_empty() && !self.is_view();
         is_offered.then(|| Changes { sql: parts, columns: has_only_columns.then_some(columns) })

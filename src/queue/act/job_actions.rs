@@ -4,10 +4,11 @@
 use std::collections::{BTreeMap, HashSet};
 
 use tokio_postgres::Row;
+use tokio_postgres::types::Type;
 
 use super::saved::Saver;
 use crate::model::{JobAction, JobState, ShownJob};
-use crate::postgres::{Error, Param, Session, column, texts_column};
+use crate::postgres::{Error, Param, Session, column, policies, texts_column};
 use crate::queue::Queue;
 use crate::queue::profile::{ActionCase, ActionSql};
 use crate::queue::statement::Named;
@@ -57,6 +58,10 @@ pub struct Outcomes {
     /// Jobs that are ready or running.
     pub waiting: u64,
 }
+
+/// A row that another session has locked looks the same.
+const HIDDEN_BY_POLICY: &str =
+    "row security probably forbids this role the change; pgwake doctor says which policy it needs";
 
 /// Jobs that an action treats differently, counted by the text that the profile has for them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -281,7 +286,7 @@ impl Queue {
             Some(saver) => self.give_up_saving(session, case, &values, saver).await?,
             None => sql.row(session, &values).await?,
         };
-        let changed = read_counts(&row)?;
+        let mut changed = read_counts(&row)?;
         let mut found = read_found(&row, self.case(case))?;
         let mut tried: Vec<&mut Found> =
             found.iter_mut().filter(|job| matches!(job.fate, Fate::Changed { .. })).collect();
@@ -295,7 +300,24 @@ impl Queue {
                 job.fate = Fate::Declined;
             }
         }
+        if found.len() < jobs.len() && self.limits_updates(session).await.unwrap_or(false) {
+            // The server leaves such rows out without an error. They're still as they were shown.
+            for left in self.foresee(session, change.action, jobs).await.unwrap_or_default() {
+                if found.iter().all(|job| job.version != left.version) {
+                    changed.found += 1;
+                    found.push(Found { fate: Fate::Skipped(Skip::new(HIDDEN_BY_POLICY, "")), ..left });
+                }
+            }
+        }
         Ok(FoundJobs { changed, jobs: found })
+    }
+
+    async fn limits_updates(&self, session: &Session) -> Result<bool, Error> {
+        let sql = format!(
+            "select from pg_class c where c.oid = to_regclass($1) and {}",
+            policies::limits_updates()
+        );
+        Ok(!session.query_catalog(&sql, &[(&self.profile().relation(), Type::TEXT)]).await?.is_empty())
     }
 
     /// The values of a change, other than its jobs.

@@ -5,4 +5,5 @@ mod doctor;
 mod doctor_decay;
 mod doctor_fixes;
 mod doctor_queues;
+mod drain_rights;
 mod roles;
