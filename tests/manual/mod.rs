@@ -126,6 +126,7 @@ pages! {
     find_a_job: "find-a-job.md" on [OBAN, SHOP],
     verdict: "verdict.md" on [OBAN, SHOP],
     your_own_table: "your-own-table.md" on [include_str!("outbox.sql")],
+    draining: "draining.md" on [include_str!("outbox.sql")],
     own_queue: "own-queue.md" on [],
     safety: "safety.md" on [OBAN, SHOP],
 }
