@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use pgwake::config::Keymap;
 use pgwake::config::keys::Scope;
 use pgwake::export::metrics::FAMILIES;
-use pgwake::model::{Fencing, JobAction, JobState};
+use pgwake::model::JobState;
 use pgwake::queue::profile::{ActionSql, Compared, Library, Profile, all_builtin};
 
 /// The table of keys, with the names that the configuration file uses.
@@ -29,6 +29,7 @@ pub fn metrics() -> String {
         "# Metrics\n\n\
          The metrics that `pgwake metrics` exports to Prometheus. [Monitoring](../verdict.md#page-through-prometheus) says how to set it up.\n\n\
          When a value isn't known, its metric is missing. It's never exported as 0.\n\n\
+         The label `ledger` is the older name of `queue`, and has the same value. It's there for existing rules, so use `queue`.\n\n\
          | metric | kind | labels | meaning |\n|---|---|---|---|\n",
     );
     for f in FAMILIES {
@@ -54,20 +55,14 @@ pub fn libraries() -> String {
             continue;
         }
         table += &table_row(p, l);
-        sections += &format!("\n## {}\n\n{}\n\n", l.library, introduce(p, l));
-        let mut said = notes(p, l);
-        for note in &said {
-            sections += &format!("* {note}\n");
+        sections += &format!("* **{}**: {}", l.library, introduce(p, l));
+        let older =
+            libraries.iter().filter(|(old, release)| release.library == l.library && old.name != p.name);
+        let older: Vec<String> = older.map(|(old, _)| format!("`{}`", old.name)).collect();
+        if !older.is_empty() {
+            sections += &format!(" Older releases: {}.", older.join(", "));
         }
-        for (old, release) in &libraries {
-            if release.library != l.library || old.name == p.name {
-                continue;
-            }
-            let mut differences = notes(old, release);
-            differences.retain(|note| !said.contains(note));
-            sections += &format!("* **`{}`**: {}\n", old.name, differences.join(" "));
-            said.extend(differences);
-        }
+        sections += "\n";
     }
     format!(
         "# Queue libraries\n\n\
@@ -88,11 +83,11 @@ pub fn libraries() -> String {
          * **The last three** are evidence for [the verdict](../verdict.md). Without the times, pgwake has to watch for a while. \
          Without a record of workers, it can't prove that one is dead.\n\n\
          An action's preview, or `--dry-run`, says exactly what it does. `pgwake doctor` prints the indexes that make the figures \
-         of a [large table](../large-tables.md) exact. `pgwake profile show NAME` has both, and needs no database.\n\n\
+         of a [large table](../large-tables.md) exact.\n\n\
          Commands change the jobs of `{first_new}`, the rows below it and older releases only with `--profile` or `--queue`, if \
          the database also has a queue from the rows above, or pgwake's own.\n\n\
-         Below, a *late result* is that of a worker that finishes a job after its release. An older release has a profile of its \
-         own, and its line says how it differs from the next newer one.\n\
+         ## Each library\n\n\
+         **`pgwake profile show NAME` lists what pgwake can't see in a library**, under `limits`. It needs no database.\n\n\
          {sections}{GENERATED}",
         names.len()
     )
@@ -123,9 +118,8 @@ fn table_row(p: &Profile, l: &Library) -> String {
         "no"
     };
     format!(
-        "| [{}](#{}) | `{}` | {} | {} | {} | {} | {claims} | {ended} | {} | {workers} |\n",
+        "| {} | `{}` | {} | {} | {} | {} | {claims} | {ended} | {} | {workers} |\n",
         l.library,
-        l.library.to_lowercase().replace(' ', "-").replace('.', ""),
         p.name,
         l.version.as_deref().unwrap_or("a copy of its table"),
         [&l.release, &l.retry, &l.give_up, &l.run_now].map(mark).join(" | "),
@@ -164,32 +158,6 @@ fn introduce(p: &Profile, l: &Library) -> String {
     out + "."
 }
 
-/// A profile's limits. For an older release, also the actions that it has lost.
-fn notes(p: &Profile, l: &Library) -> Vec<String> {
-    let mut notes = l.limits.clone();
-    for (state, why) in &l.unknown {
-        let always = if l.sources(*state).is_empty() { "" } else { " always" };
-        notes.push(format!("pgwake doesn't{always} show {} jobs: {why}.", state.word()));
-    }
-    if let Some(why) = serde_json::to_value(l).unwrap()["claim"]["unknown"].as_str() {
-        notes.push(format!("Claim success is unknown: {why}."));
-    }
-    if l.release.is_offered() {
-        notes.insert(
-            0,
-            l.late_result.clone().unwrap_or(format!("A late result {}.", late_result(p.fencing))),
-        );
-    }
-    if let Some(newer) = newer_release(p, l).and_then(|newer| newer.library) {
-        for action in JobAction::ALL {
-            if newer.action(action).is_offered() && !l.action(action).is_offered() {
-                notes.push(format!("It has no \"{}\".", action.word()));
-            }
-        }
-    }
-    notes
-}
-
 /// The profile of the same library that this one starts from.
 fn newer_release(p: &Profile, l: &Library) -> Option<Profile> {
     let keys = serde_json::to_value(l).unwrap();
@@ -206,14 +174,5 @@ fn mark(action: &ActionSql) -> &'static str {
         (true, Some(Compared::Running)) => "yes",
         (true, Some(Compared::Reading)) => "yes, from its source",
         (true, None) => "yes, unchecked",
-    }
-}
-
-/// What happens when a worker finishes a job that was released.
-fn late_result(fencing: Fencing) -> &'static str {
-    match fencing {
-        Fencing::Token | Fencing::HolderAttempts | Fencing::Ignored => "is ignored",
-        Fencing::None | Fencing::May => "may end the new run",
-        Fencing::Will => "ends the new run",
     }
 }

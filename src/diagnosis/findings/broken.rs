@@ -7,7 +7,7 @@ finding! {
     name: "broken",
     title: "nearly all have failed for minutes",
     when_over: "{subject} jobs no longer fail nearly every time",
-    fires_when: "90 % of the last jobs of a type or of the queue failed: at least 20, spread over at least 5 minutes",
+    fires_when: "[nearly all jobs of a type or of the queue keep failing](../verdict.md#what-pages)",
     gauge: Gauge::None,
     policy: Policy::Harm(Harm::Broken),
     kind: Kind::Failures,

@@ -11,7 +11,7 @@ finding! {
     name: "stopped",
     title: "work has stopped",
     when_over: "work no longer stands still",
-    fires_when: "for 5 minutes, or `oldest_ready` if that's longer, jobs have been due, 20 have been stuck or 5 have been stuck again and again, and none has succeeded",
+    fires_when: "jobs are due, and [none has succeeded for too long](../verdict.md#what-pages)",
     gauge: Gauge::Harm(figures::OLDEST),
     policy: Policy::Harm(Harm::Stopped),
     kind: Kind::Standstill,
