@@ -8,4 +8,5 @@ mod drill;
 mod drill_twins;
 mod lessons;
 mod light;
+mod past;
 mod running;

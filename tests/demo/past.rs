@@ -1,0 +1,32 @@
+//! The demo's first picture has a story.
+
+use crate::program::Screen;
+
+/// The heights of the bars in the first line with this label, in eighths.
+fn bars(screen: &str, label: &str) -> Vec<usize> {
+    let line = screen.lines().find(|line| line.contains(label)).unwrap_or_default();
+    line.chars().filter_map(|cell| Some("▁▂▃▄▅▆▇█".chars().position(|bar| bar == cell)? + 1)).collect()
+}
+
+#[test]
+fn the_demo_opens_healthy_on_ten_minutes_with_an_outage_and_failures() {
+    crate::support::turns::wait_for_turn();
+    let mut screen = Screen::start(&["demo", "--rate", "10"], &[], (160, 50));
+    screen.wait("an outage among the done jobs", |text| {
+        let done = bars(text, "│ Done ");
+        let Some(outage) = done.windows(3).position(|bars| bars.iter().all(|bar| *bar <= 2)) else {
+            return false;
+        };
+        done[..outage].contains(&8) && done[outage..].contains(&8)
+    });
+    screen.wait_for("✔ healthy");
+    screen.press("7");
+    let events = screen.wait_for("jobs: in the ");
+    let (_, past) = events.split_once("jobs: in the ").unwrap();
+    let minutes: u32 = past.split('m').next().unwrap().parse().unwrap();
+    assert!(minutes >= 10, "{events}");
+    screen.press("f");
+    screen.wait_for("the warehouse");
+    screen.press("q");
+    assert_eq!(screen.end().0, 0);
+}
