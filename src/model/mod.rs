@@ -33,80 +33,44 @@ pub(crate) use actions::deed::{Deed, OwnDeed, Resumed};
 pub use actions::drain::{ColumnChange, DrainEvent, FirstJob, WorkReview};
 pub(crate) use actions::drain::{DueType, DueTypes, LeftOut, UnrecordedFailure};
 #[doc(hidden)]
-pub use actions::operation::*;
-#[doc(hidden)]
-pub use actions::table_reading::*;
+pub use actions::{operation::*, table_reading::*};
 #[doc(hidden)]
 pub use jobs::job_list::{JobList, JobQuery};
 pub(crate) use jobs::job_list::{SearchProgress, Sums};
 pub(crate) use jobs::job_match::ColumnValue;
 pub use jobs::job_match::JobMatch;
 #[doc(hidden)]
-pub use messages::event::*;
-#[doc(hidden)]
-pub use messages::intent::*;
-#[doc(hidden)]
-pub use progress::activity::*;
+pub use messages::{event::*, intent::*};
 pub(crate) use progress::failure_times::{FailureTimes, TimeSpan};
-#[doc(hidden)]
-pub use progress::last_hour::*;
-#[doc(hidden)]
-pub use progress::last_jobs::*;
-#[doc(hidden)]
-pub use progress::past::Past;
 pub(crate) use progress::past::{Deaths, EndedJobs, Reach, Recurring, RunResult, TypeRecord};
 pub(crate) use progress::proof::Proof;
 pub(crate) use progress::unserved::Unserved;
+#[doc(hidden)]
+pub use progress::{activity::*, last_hour::*, last_jobs::*, past::Past};
 pub(crate) use roster::{
     Death, Roster, RosterChange, RosterEntry, RosterEvent, WorkerEvidence, WorkerState, WorkerStatus,
 };
-#[doc(hidden)]
-pub use samples::backlog::*;
-#[doc(hidden)]
-pub use samples::evidence::*;
 pub(crate) use samples::missed_read::{MissedRead, Subject};
 pub use samples::sample::*;
-#[doc(hidden)]
-pub use samples::survey::*;
-#[doc(hidden)]
 pub(crate) use samples::watched::{Slowed, UnheardJob};
 pub use samples::ways::*;
 #[doc(hidden)]
-pub use servers::connection_state::*;
+pub use samples::{backlog::*, evidence::*, survey::*};
 #[doc(hidden)]
-pub use servers::doctor::*;
-#[doc(hidden)]
-pub use servers::fleet::*;
-#[doc(hidden)]
-pub use servers::libpq_keyword::*;
-#[doc(hidden)]
-pub use servers::server::*;
-#[doc(hidden)]
-pub use servers::session::*;
-#[doc(hidden)]
-pub use teaching::checklist::*;
-#[doc(hidden)]
-pub use teaching::fault::*;
-#[doc(hidden)]
-pub use teaching::lesson::*;
+pub use servers::{connection_state::*, doctor::*, fleet::*, libpq_keyword::*, server::*, session::*};
 pub use teaching::lesson_script::*;
+#[doc(hidden)]
+pub use teaching::{checklist::*, fault::*, lesson::*};
 pub(crate) use text_enum::text_enum;
 pub(crate) use values::age::as_age;
 pub(crate) use values::limited::{Limited, rows_to_read};
-#[doc(hidden)]
-pub use values::moment::Moment;
 pub(crate) use values::moment::{clock_span, end_after, start_before};
 #[doc(hidden)]
-pub use values::reading::*;
+pub use values::{moment::Moment, reading::*};
 pub use workers::clients::*;
-#[doc(hidden)]
-pub use workers::lease::*;
-#[doc(hidden)]
 pub(crate) use workers::row_locks::{RetakenJob, RowLocks};
 #[doc(hidden)]
-pub use workers::step::*;
-#[doc(hidden)]
-pub use workers::worker::*;
+pub use workers::{lease::*, step::*, worker::*};
 
 // The events that an embedded worker reports.
 pub use messages::event::{

@@ -232,14 +232,14 @@ impl<T> Default for Reading<T> {
 mod maybe {
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-    pub(in crate::model) fn serialize<T: Serialize, S: Serializer>(
+    pub(super) fn serialize<T: Serialize, S: Serializer>(
         value: &Option<T>,
         s: S,
     ) -> Result<S::Ok, S::Error> {
         value.as_slice().serialize(s)
     }
 
-    pub(in crate::model) fn deserialize<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
+    pub(super) fn deserialize<'de, T: Deserialize<'de>, D: Deserializer<'de>>(
         d: D,
     ) -> Result<Option<T>, D::Error> {
         Ok(Vec::deserialize(d)?.pop())

@@ -39,18 +39,13 @@ impl Budget {
         limit.saturating_sub(self.spent)
     }
 
-    pub(in crate::worker) fn spend(&mut self, jobs: u64) {
+    pub(super) fn spend(&mut self, jobs: u64) {
         self.spent = self.spent.saturating_add(jobs);
     }
 
     /// Decides what to do after the budget is spent: open a new window at once, or wait for the end of this one.
     /// Returns the reason, or `None` if the worker is already waiting.
-    pub(in crate::worker) fn decide(
-        &mut self,
-        load: &Load,
-        claim_ms: Option<f64>,
-        now: Instant,
-    ) -> Option<String> {
+    pub(super) fn decide(&mut self, load: &Load, claim_ms: Option<f64>, now: Instant) -> Option<String> {
         match find_overload(load, claim_ms) {
             None => {
                 self.spent = 0;
@@ -77,7 +72,7 @@ impl Budget {
         self.state
     }
 
-    pub(in crate::worker) fn age(&self, now: Instant) -> Duration {
+    pub(super) fn age(&self, now: Instant) -> Duration {
         now.duration_since(self.opened)
     }
 

@@ -107,7 +107,7 @@ impl Run {
 
     /// How many more jobs to claim: one per free handler, plus some ahead. Unrecorded results count toward an overall
     /// limit, so that they don't pile up.
-    pub(in crate::worker) fn room(&self) -> usize {
+    pub(super) fn room(&self) -> usize {
         if let Some(trial) = &self.trial {
             return usize::from(!trial.has_job());
         }

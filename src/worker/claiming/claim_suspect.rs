@@ -9,7 +9,7 @@ use crate::worker::sessions::SentClaim;
 
 impl Run {
     /// Claims the next suspect, once the one before has ended and no other job is left.
-    pub(in crate::worker) fn claim_suspect(&mut self, now: Instant) {
+    pub(super) fn claim_suspect(&mut self, now: Instant) {
         if self.suspects.is_empty() || self.has_current_suspect() {
             return;
         }

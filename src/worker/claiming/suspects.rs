@@ -39,7 +39,7 @@ impl Suspects {
         self.hold_until.filter(|until| now < *until)
     }
 
-    pub(in crate::worker) fn ids_in(&self, queue: usize) -> impl Iterator<Item = String> {
+    pub(super) fn ids_in(&self, queue: usize) -> impl Iterator<Item = String> {
         self.waiting.iter().filter(move |(at, _)| *at == queue).map(|(_, id)| id.clone())
     }
 

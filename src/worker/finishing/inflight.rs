@@ -196,7 +196,7 @@ impl InFlight {
         self.jobs.keys().any(|key| self.terms(key.0).is_endless)
     }
 
-    pub(in crate::worker) fn set_token(&mut self, key: &Key, token: String) {
+    pub(super) fn set_token(&mut self, key: &Key, token: String) {
         if let Some(claimed) = self.jobs.get_mut(key) {
             claimed.token = token;
         }
@@ -221,7 +221,7 @@ impl InFlight {
     }
 
     /// Takes an ended job that still has its row lock, to record its result.
-    pub(in crate::worker) fn take_ended_lock(&mut self) -> Option<(Key, Arc<RowLock>)> {
+    pub(super) fn take_ended_lock(&mut self) -> Option<(Key, Arc<RowLock>)> {
         let has_lock = |key: &Key| {
             self.terms(key.0).locks_rows
                 && self.jobs.get(key).is_some_and(|job| job.lock.is_some() && job.stage.has_ended())
@@ -381,7 +381,7 @@ impl InFlight {
         true
     }
 
-    pub(in crate::worker) fn find_by_task(&self, task: Id) -> Option<Key> {
+    pub(super) fn find_by_task(&self, task: Id) -> Option<Key> {
         self.jobs.iter().find(|(_, job)| job.stage.is_run_by(task)).map(|(key, _)| key.clone())
     }
 
@@ -401,14 +401,14 @@ impl InFlight {
     }
 
     /// Removes a job unless it was claimed again under another token.
-    pub(in crate::worker) fn remove_claim(&mut self, key: &Key, token: &str) -> Option<ClaimedJob> {
+    pub(super) fn remove_claim(&mut self, key: &Key, token: &str) -> Option<ClaimedJob> {
         self.get_claim(key, token)?;
         self.remove(key)
     }
 
     /// Stores the result of the handler that ran as `task`. Drops it if that handler was stopped meanwhile, because the
     /// key may stand for a later claim by now.
-    pub(in crate::worker) fn set_handled(
+    pub(super) fn set_handled(
         &mut self,
         key: Key,
         task: Id,
@@ -441,7 +441,7 @@ impl InFlight {
     }
 
     /// How many results are waiting to be recorded, and since when. Includes results that are due for a retry.
-    pub(in crate::worker) fn results_to_record(&mut self, now: Instant) -> Option<(usize, Instant)> {
+    pub(super) fn results_to_record(&mut self, now: Instant) -> Option<(usize, Instant)> {
         if let Some(since) = self.retries_since.take_if(|since| *since + RETRY_PAUSE <= now) {
             self.ended.append(&mut self.retries);
             self.ended_since.get_or_insert(since);
@@ -449,16 +449,16 @@ impl InFlight {
         self.ended_since.filter(|_| !self.ended.is_empty()).map(|since| (self.ended.len(), since))
     }
 
-    pub(in crate::worker) fn next_retry(&self) -> Option<Instant> {
+    pub(super) fn next_retry(&self) -> Option<Instant> {
         self.retries_since.map(|since| since + RETRY_PAUSE)
     }
 
-    pub(in crate::worker) fn ended_since(&self) -> Option<Instant> {
+    pub(super) fn ended_since(&self) -> Option<Instant> {
         self.ended_since
     }
 
     /// Takes up to `most` ended jobs, to record their results.
-    pub(in crate::worker) fn take_ended(&mut self, most: usize) -> Vec<Key> {
+    pub(super) fn take_ended(&mut self, most: usize) -> Vec<Key> {
         let rest = self.ended.split_off(most.min(self.ended.len()));
         let mut taken = std::mem::replace(&mut self.ended, rest);
         if self.ended.is_empty() {
@@ -472,7 +472,7 @@ impl InFlight {
     }
 
     /// Queues a result that couldn't be recorded. All such results are sent again together after a pause.
-    pub(in crate::worker) fn record_again(&mut self, key: Key, token: &str, is_unanswered: bool) {
+    pub(super) fn record_again(&mut self, key: Key, token: &str, is_unanswered: bool) {
         let Some(claimed) = self.get_claim(&key, token).filter(|job| job.is_recording) else { return };
         claimed.is_recording = false;
         claimed.unanswered |= is_unanswered;
@@ -481,7 +481,7 @@ impl InFlight {
     }
 
     /// Moves deadlines earlier after the machine was suspended: leases kept running, but [`Instant`] stood still.
-    pub(in crate::worker) fn add_sleep(&mut self, slept: Duration) {
+    pub(super) fn add_sleep(&mut self, slept: Duration) {
         for job in self.jobs.values_mut() {
             let earlier = |at: Instant| at.checked_sub(slept).unwrap_or_else(Instant::now);
             (job.renew_at, job.stop_at) = (earlier(job.renew_at), earlier(job.stop_at));
@@ -489,16 +489,12 @@ impl InFlight {
         self.update_deadlines();
     }
 
-    pub(in crate::worker) fn leases_due(&self, now: Instant) -> bool {
+    pub(super) fn leases_due(&self, now: Instant) -> bool {
         self.leases_at.is_some_and(|at| at <= now)
     }
 
     /// Jobs that have waited a third of their lease for a handler, except jobs whose payload was fetched separately.
-    pub(in crate::worker) fn waiting_long(
-        &self,
-        queue: usize,
-        now: Instant,
-    ) -> impl Iterator<Item = Giveback> {
+    pub(super) fn waiting_long(&self, queue: usize, now: Instant) -> impl Iterator<Item = Giveback> {
         let waits = move |job: &ClaimedJob| {
             matches!(job.stage, Stage::Waiting) && job.renew_at <= now && job.fetched_bytes == 0
         };
@@ -518,7 +514,7 @@ impl InFlight {
 
     /// Ids and tokens of the jobs whose lease should be renewed. A job whose result is being recorded is left out,
     /// because its lease would look lost.
-    pub(in crate::worker) fn renewable(&self, queue: usize, now: Instant) -> Vec<(String, String)> {
+    pub(super) fn renewable(&self, queue: usize, now: Instant) -> Vec<(String, String)> {
         self.in_queue(queue)
             .filter(|(_, job)| job.renew_at <= now && !job.is_recording && !job.is_refused)
             .map(|(id, job)| (id.to_owned(), job.token.clone()))
@@ -526,7 +522,7 @@ impl InFlight {
     }
 
     /// Unfinished jobs, and jobs whose result was refused, if their lease has expired by this machine's clock.
-    pub(in crate::worker) fn overdue(&mut self, now: Instant) -> Vec<Key> {
+    pub(super) fn overdue(&mut self, now: Instant) -> Vec<Key> {
         if !self.leases_due(now) && self.first_stop.is_none_or(|at| at > now) {
             return Vec::new();
         }
@@ -536,7 +532,7 @@ impl InFlight {
     }
 
     /// Extends a job's deadlines after a renewal. `sent` is when the renewal statement was sent.
-    pub(in crate::worker) fn set_renewed(&mut self, key: &Key, sent: Instant, lease: Duration) {
+    pub(super) fn set_renewed(&mut self, key: &Key, sent: Instant, lease: Duration) {
         let terms = self.terms(key.0);
         if let Some(claimed) = self.jobs.get_mut(key) {
             claimed.renew_at = sent + terms.renew_after(lease);
@@ -545,7 +541,7 @@ impl InFlight {
     }
 
     /// Schedules a failed renewal to be retried in one second.
-    pub(in crate::worker) fn renew_again(&mut self, key: &Key) {
+    pub(super) fn renew_again(&mut self, key: &Key) {
         if let Some(claimed) = self.jobs.get_mut(key) {
             claimed.renew_at = Instant::now() + Duration::from_secs(1);
         }
@@ -553,7 +549,7 @@ impl InFlight {
 
     /// Lets a job's lease expire because the server refuses its result. Otherwise such jobs would use up the worker's
     /// capacity. Returns `false` if renewal had already stopped.
-    pub(in crate::worker) fn stop_renewing(&mut self, key: &Key, token: &str) -> bool {
+    pub(super) fn stop_renewing(&mut self, key: &Key, token: &str) -> bool {
         let Some(job) = self.get_claim(key, token) else { return false };
         !std::mem::replace(&mut job.is_refused, true)
     }

@@ -79,7 +79,7 @@ impl JobResults {
     }
 
     /// Whether some of the jobs are due again at once, for other workers.
-    pub(in crate::worker) fn has_due_jobs(&self) -> bool {
+    pub(super) fn has_due_jobs(&self) -> bool {
         self.kind == Kind::Deferred && self.all.iter().any(|result| result.delay.is_zero())
     }
 
@@ -120,18 +120,13 @@ impl Deferrals {
         self.0.retain(|(at, _), _| *at != queue);
     }
 
-    pub(in crate::worker) fn forget(&mut self, key: &Key) {
+    pub(super) fn forget(&mut self, key: &Key) {
         self.0.remove(key);
     }
 }
 
 /// Delay after failed attempt number `attempt`. Doubles up to `longest`, `jitter` (0 to 1) adds up to 50%. Never zero.
-pub(in crate::worker) fn retry_delay(
-    shortest: Duration,
-    longest: Duration,
-    attempt: i64,
-    jitter: f64,
-) -> Duration {
+pub(super) fn retry_delay(shortest: Duration, longest: Duration, attempt: i64, jitter: f64) -> Duration {
     let doublings = u32::try_from(attempt.saturating_sub(1).clamp(0, 30)).unwrap_or(0);
     let delay =
         shortest.max(Duration::from_millis(1)).saturating_mul(2_u32.saturating_pow(doublings)).min(longest);

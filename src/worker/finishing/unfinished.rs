@@ -26,7 +26,7 @@ pub(in crate::worker) struct Unfinished {
 }
 
 impl Unfinished {
-    pub(in crate::worker) fn note_refused(&mut self, id: &str) {
+    pub(super) fn note_refused(&mut self, id: &str) {
         self.refused.push(id.to_owned());
     }
 
@@ -38,7 +38,7 @@ impl Unfinished {
         &self.given_back
     }
 
-    pub(in crate::worker) fn note_lost(&mut self, job: LostJob) {
+    pub(super) fn note_lost(&mut self, job: LostJob) {
         self.lost.retain(|other| other.queue != job.queue || other.id != job.id);
         if self.lost.len() >= MOST {
             self.lost.remove(0);
@@ -50,7 +50,7 @@ impl Unfinished {
         &self.lost
     }
 
-    pub(in crate::worker) fn note_expired_result(&mut self) {
+    pub(super) fn note_expired_result(&mut self) {
         self.expired += 1;
     }
 

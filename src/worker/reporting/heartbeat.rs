@@ -73,7 +73,7 @@ pub(in crate::worker) struct Beat {
 
 impl Beat {
     /// Usually sends one statement for each queue. If the table of workers or that of pauses fails, the other is still used.
-    pub(in crate::worker) async fn send(&self, session: &Session) -> Outcome {
+    pub(super) async fn send(&self, session: &Session) -> Outcome {
         if self.is_local {
             let (clock, paused) =
                 tokio::join!(ServerClock::read(session), read_paused(&self.queues, session));

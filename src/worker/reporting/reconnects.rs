@@ -61,7 +61,7 @@ impl Reconnects {
         (of_listener + self.of_work_only).max(self.listed())
     }
 
-    pub(in crate::worker) fn dated(&self, clock: ServerClock) -> Vec<ReportedReconnect> {
+    pub(super) fn dated(&self, clock: ServerClock) -> Vec<ReportedReconnect> {
         let mut all = Vec::new();
         for NumberedOutage { number, outage } in &self.last {
             all.push(ReportedReconnect {

@@ -33,11 +33,11 @@ impl Groups {
         self.0.borrow().len()
     }
 
-    pub(in crate::worker) async fn wait_until_empty(&self) {
+    pub(super) async fn wait_until_empty(&self) {
         let _ = self.0.subscribe().wait_for(HashSet::is_empty).await;
     }
 
-    pub(in crate::worker) fn kill_all(&self) {
+    pub(super) fn kill_all(&self) {
         for pid in self.0.borrow().iter() {
             let _ = kill_process_group(*pid, Signal::KILL);
         }

@@ -58,7 +58,7 @@ impl RowFile {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    pub(in crate::worker) fn path(&self) -> &Path {
+    pub(super) fn path(&self) -> &Path {
         match self {
             Self::OnDisk(path) => path,
             #[cfg(target_os = "linux")]

@@ -15,7 +15,7 @@ use crate::text::error::{GAP, PYTHON_FRAME, cause_of, in_full};
 const MAX_EXAMPLES: usize = 100;
 
 impl Queue {
-    pub(in crate::queue::observe) async fn merge_by_cause(
+    pub(super) async fn merge_by_cause(
         &self,
         session: &Session,
         groups: Vec<Group>,

@@ -23,7 +23,7 @@ struct Built {
 }
 
 impl Queue {
-    pub(in crate::queue::observe) fn groups_sql(&self, question: &Question) -> Arc<GroupsSql> {
+    pub(super) fn groups_sql(&self, question: &Question) -> Arc<GroupsSql> {
         let of = self.groups_of();
         // Surveys and reads of errors come between the passes.
         if !question.is_of_pass {

@@ -57,7 +57,7 @@ impl Subcounts {
         }
     }
 
-    pub(in crate::queue::observe) fn subtract(&mut self, other: Self) {
+    pub(super) fn subtract(&mut self, other: Self) {
         for (jobs, less) in self.0.iter_mut().zip(other.0) {
             *jobs = jobs.saturating_sub(less);
         }

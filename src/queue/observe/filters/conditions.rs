@@ -102,11 +102,7 @@ impl Queue {
     }
 
     /// The queue must record payloads.
-    pub(in crate::queue::observe) fn payload_has(
-        &self,
-        sought: &Sought,
-        values: &mut FilterValues,
-    ) -> String {
+    pub(super) fn payload_has(&self, sought: &Sought, values: &mut FilterValues) -> String {
         let mut formats = Vec::new();
         for pattern in &sought.formats {
             let sign = values.bind(pattern.sign.to_owned());
@@ -144,7 +140,7 @@ impl Queue {
 }
 
 impl Conditions {
-    pub(in crate::queue::observe) fn keep_states(&mut self, mut states: Vec<JobState>) {
+    pub(super) fn keep_states(&mut self, mut states: Vec<JobState>) {
         if let [state] = states[..] {
             self.values.state.get_or_insert_with(|| state.word().to_owned());
         }

@@ -29,7 +29,7 @@ pub(in crate::queue::observe) struct Column {
 
 impl Column {
     /// Its text in a row `t` that may lack it. A subquery can pass on the job table's row as JSON, in `pgwake_row`.
-    pub(in crate::queue::observe) fn text_elsewhere(&self) -> String {
+    pub(super) fn text_elsewhere(&self) -> String {
         let name = quote_literal(&self.name);
         format!("coalesce(to_jsonb(t) -> 'pgwake_row' ->> {name}, to_jsonb(t) ->> {name})")
     }

@@ -32,7 +32,7 @@ struct Writer<'a> {
 }
 
 impl Queue {
-    pub(in crate::queue::observe) async fn add_terms(
+    pub(super) async fn add_terms(
         &self,
         session: &Session,
         text: &str,

@@ -19,7 +19,7 @@ pub(in crate::queue::observe) struct Doubt {
 
 impl Queue {
     /// `None` if payloads have the field. With `id`, the sample has the rows with the highest ids.
-    pub(in crate::queue::observe) async fn doubt_field(
+    pub(super) async fn doubt_field(
         &self,
         session: &Session,
         path: &str,

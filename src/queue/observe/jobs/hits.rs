@@ -100,7 +100,7 @@ impl Hits {
     }
 
     /// The ids of `found` that an earlier statement has found, too.
-    pub(in crate::queue::observe) fn ids_again(&self, found: &[Hit]) -> Vec<String> {
+    pub(super) fn ids_again(&self, found: &[Hit]) -> Vec<String> {
         let ids: HashSet<&String> = found.iter().map(|it| &it.job.id).collect();
         self.by_state
             .values()
@@ -112,7 +112,7 @@ impl Hits {
     }
 
     /// Drops the jobs that a second read of these states has found again.
-    pub(in crate::queue::observe) fn forget(&mut self, found: &[Hit], states: &[JobState]) {
+    pub(super) fn forget(&mut self, found: &[Hit], states: &[JobState]) {
         let ids: HashSet<&String> = found.iter().map(|it| &it.job.id).collect();
         for state in states {
             if let Some(known) = self.by_state.get_mut(&Some(*state)) {

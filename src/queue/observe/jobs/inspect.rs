@@ -155,7 +155,7 @@ impl Queue {
 }
 
 /// Reads the columns that are the same for a list and for one job.
-pub(in crate::queue::observe) fn job_row(r: &Row, counting: Counting) -> Result<JobRow, Error> {
+pub(super) fn job_row(r: &Row, counting: Counting) -> Result<JobRow, Error> {
     Ok(JobRow {
         id: text_column(r, "id")?.as_deref().map(shown_id).unwrap_or_default(),
         job_type: clean_column(r, "kind")?.unwrap_or_default(),

@@ -15,7 +15,7 @@ pub(in crate::queue::observe) enum Hint {
 }
 
 impl Hint {
-    pub(in crate::queue::observe) fn words(why: impl Into<String>, text: impl Into<String>) -> Self {
+    pub(super) fn words(why: impl Into<String>, text: impl Into<String>) -> Self {
         Self::Words { why: why.into(), text: text.into() }
     }
 
@@ -115,7 +115,7 @@ fn about_terms(text: &str, terms: &[Term]) -> Vec<Hint> {
     }
 }
 
-pub(in crate::queue::observe) fn as_one_word(value: &str) -> String {
+pub(super) fn as_one_word(value: &str) -> String {
     if value.contains(' ') { format!("\"{value}\"") } else { value.to_owned() }
 }
 

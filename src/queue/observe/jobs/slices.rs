@@ -182,7 +182,7 @@ impl Slicer {
     }
 
     /// Whether a row stays in its slice when it changes.
-    pub(in crate::queue::observe) fn keeps_rows(&self) -> bool {
+    pub(super) fn keeps_rows(&self) -> bool {
         matches!(self.order, Order::Ids(_) | Order::None)
     }
 

@@ -36,12 +36,7 @@ pub(in crate::queue::observe) struct Unjudged(BTreeMap<Fact, BTreeMap<JobState, 
 
 impl Unjudged {
     /// A sentence for each of these facts that some jobs lack. `is_partial`: not all rows were looked at.
-    pub(in crate::queue::observe) fn describe(
-        &self,
-        queue: &Queue,
-        facts: &[Fact],
-        is_partial: bool,
-    ) -> Vec<String> {
+    pub(super) fn describe(&self, queue: &Queue, facts: &[Fact], is_partial: bool) -> Vec<String> {
         let mut lines = Vec::new();
         for fact in facts {
             if let Some(reason) = queue.lack_of(*fact) {
@@ -132,7 +127,7 @@ impl Queue {
         Ok(lines)
     }
 
-    pub(in crate::queue::observe) fn gap_counts(
+    pub(super) fn gap_counts(
         &self,
         conditions: &Conditions,
         states: &[JobState],

@@ -111,10 +111,7 @@ impl Queue {
         Ok(last.map_or(Ok(None), Err))
     }
 
-    pub(in crate::queue::observe) async fn plan_held_back(
-        &self,
-        session: &Session,
-    ) -> Result<Choice<HeldBackSource>, Error> {
+    pub(super) async fn plan_held_back(&self, session: &Session) -> Result<Choice<HeldBackSource>, Error> {
         let mut first = None;
         for source in &self.inner.sql.activity.held_back {
             let trial =
