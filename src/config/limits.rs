@@ -33,11 +33,7 @@ pub(super) fn to_toml(all: &[Limits]) -> String {
     }
     let mut out = String::new();
     for limits in all {
-        out += &format!("\n[limits.{}", key(&limits.queue));
-        if let Some(job_type) = &limits.job_type {
-            out += &format!(".{}", key(job_type));
-        }
-        out += "]\n";
+        out += &format!("\n{}\n", limits_table(&limits.queue, limits.job_type.as_deref()));
         let values = [
             ("oldest_ready", limits.oldest_ready_s.as_ref().map(show_seconds)),
             ("longest_run", limits.longest_run_s.as_ref().map(show_seconds)),
@@ -57,6 +53,12 @@ pub(super) fn to_toml(all: &[Limits]) -> String {
 }
 
 /// A name as a key of TOML, in quotes if it needs them.
+/// `[limits.jobs.mail]`.
+pub(crate) fn limits_table(queue: &str, job_type: Option<&str>) -> String {
+    let path: Vec<String> = ["limits", queue].into_iter().chain(job_type).map(key).collect();
+    format!("[{}]", path.join("."))
+}
+
 fn key(name: &str) -> String {
     let is_bare =
         !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_' || c == '-');

@@ -7,7 +7,7 @@ mod key_names;
 mod keymap;
 #[doc(hidden)]
 pub mod keys;
-mod limits;
+pub(crate) mod limits;
 mod reader;
 mod settings;
 mod settings_table;

@@ -45,7 +45,7 @@ mod shrinking;
 mod slowdown;
 #[cfg(test)]
 mod tests;
-mod times;
+pub(crate) mod times;
 
 pub(crate) use claims::Calls;
 pub(crate) use estimator::Estimator;

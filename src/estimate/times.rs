@@ -15,7 +15,7 @@ pub(super) fn latest(times: impl IntoIterator<Item = Option<DateTime<Utc>>>) -> 
     times.into_iter().flatten().max()
 }
 
-pub(super) fn epoch_s(at: DateTime<Utc>) -> f64 {
+pub(crate) fn epoch_s(at: DateTime<Utc>) -> f64 {
     at.timestamp_micros() as f64 / 1e6
 }
 

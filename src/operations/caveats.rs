@@ -165,10 +165,5 @@ fn describe(found: Result<(u64, bool), Error>, noun: &str) -> Result<Option<Stri
 
 /// Makes a warning of a part of a result.
 pub(super) fn sentence(text: &str) -> String {
-    if text.starts_with("pgwake") {
-        return format!("{text}.");
-    }
-    let mut letters = text.chars();
-    let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
-    format!("{first}{}.", letters.as_str())
+    if text.starts_with("pgwake") { format!("{text}.") } else { crate::text::sentence(text) }
 }

@@ -253,6 +253,11 @@ pub(crate) fn column<'a, T: FromSql<'a>>(row: &'a Row, name: &str) -> Result<T, 
     }
 }
 
+/// Reads a count by its name. The sum of no rows is 0.
+pub(crate) fn count_column(row: &Row, name: &str) -> Result<u64, Error> {
+    Ok(column::<Option<i64>>(row, name)?.map_or(0, i64::unsigned_abs))
+}
+
 /// Reads a text by its name, as [`Fields::text`] does.
 pub(crate) fn text_column(row: &tokio_postgres::Row, name: &str) -> Result<Option<String>, Error> {
     Ok(column::<Option<LossyText>>(row, name)?.map(|text| text.0))

@@ -47,7 +47,7 @@ pub use conninfo::{Conninfo, ConninfoError, Options, TrustedOwners};
 pub use error::Error;
 #[doc(hidden)]
 pub use error::{Fields, UntrustedOwner, error_details, raw_text, sqlstate};
-pub(crate) use error::{NO_SOCKET, clean_column, column, text_column, texts_column};
+pub(crate) use error::{NO_SOCKET, clean_column, column, count_column, text_column, texts_column};
 pub(crate) use late_commit::{Planned, Transaction};
 #[doc(hidden)]
 pub use listen::ListenState;

@@ -1,6 +1,7 @@
 //! The lines of configuration that tell pgwake that a problem is normal here.
 
 use crate::config::ignore::{NEVER, OF_TYPES};
+use crate::config::limits::limits_table;
 use crate::diagnosis::assessment::problem::{Problem, Stage};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::Level;
@@ -78,12 +79,6 @@ impl Problem {
     }
 }
 
-/// `[limits.jobs.mail]`.
-pub(super) fn limits_table(queue: &str, job_type: Option<&str>) -> String {
-    let path: Vec<String> = ["limits", queue].into_iter().chain(job_type).map(key).collect();
-    format!("[{}]", path.join("."))
-}
-
 /// Twice the time so far, rounded up.
 fn limit(name: &str, so_far_s: f64) -> Option<String> {
     match so_far_s * 2.0 {
@@ -91,11 +86,4 @@ fn limit(name: &str, so_far_s: f64) -> Option<String> {
         seconds @ ..WEEK_S => Some(format!("{name} = \"{}h\"", (seconds / 3600.0).ceil())),
         _ => None,
     }
-}
-
-fn key(name: &str) -> String {
-    if name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '-')) {
-        return name.to_owned();
-    }
-    format!("\"{}\"", name.replace('\\', "\\\\").replace('"', "\\\""))
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::diagnosis::leases::standing::{Basis, LeaseJudge, Standing};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::{Lease, WorkerState};
-use crate::text::{ago, count};
+use crate::text::{ago, count, sentence};
 
 /// The surest come first.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -37,7 +37,7 @@ pub(crate) fn describe<'a>(facts: Facts<'a>, leases: &[&'a Lease], jobs: usize) 
         let text = word(facts, *ground, group);
         sentences.push(match group.leases.len() {
             some if some < jobs => format!("For {} of them, {text}.", count(some as u64)),
-            _ => format!("{}{}.", text[..1].to_uppercase(), &text[1..]),
+            _ => sentence(&text),
         });
     }
     sentences

@@ -66,7 +66,7 @@ pub struct TypeCount {
     pub is_estimate: bool,
 }
 
-fn is_zero(jobs: &u64) -> bool {
+pub(in crate::model) fn is_zero(jobs: &u64) -> bool {
     *jobs == 0
 }
 

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::model::samples::backlog::is_zero;
 use crate::model::text_enum::text_enum;
 
 /// Most queues of one kind that pgwake reads: its own, or those of one library. A queue that the user names is always read.
@@ -172,8 +173,4 @@ fn list_names<'a>(queues: impl IntoIterator<Item = &'a UnreadQueue>, most: usize
         return format!("{} and {} more", names[..most].join(", "), names.len() - most);
     }
     names.join(", ")
-}
-
-fn is_zero(n: &u64) -> bool {
-    *n == 0
 }

@@ -1,6 +1,7 @@
 //! Connection strings as applications have them: other schemes, `Key=Value;` lists, and the parameters of drivers.
 
 use super::settings::{ConninfoError, Settings, Source, err};
+use crate::model::jobs::search_terms::unquoted;
 use crate::model::keyword;
 
 const SCHEMES: [&str; 7] = ["postgres", "postgresql", "postgis", "ecto", "pgsql", "pdo-pgsql", "pdo_pgsql"];
@@ -137,15 +138,6 @@ pub(super) fn without_wrapping(text: &str) -> &str {
     let inner = unquoted(line);
     // Spaces and quotes may belong to a database's name, and a space to the last value of a pair.
     if is_uri(inner) || inner != line && inner.contains('=') { inner } else { text }
-}
-
-fn unquoted(text: &str) -> &str {
-    for quote in ['"', '\''] {
-        if let Some(inner) = text.strip_prefix(quote).and_then(|rest| rest.strip_suffix(quote)) {
-            return inner;
-        }
-    }
-    text
 }
 
 pub(super) fn is_without_effect(key: &str) -> bool {

@@ -8,7 +8,7 @@ use tokio_postgres::types::Type;
 
 use super::saved::Saver;
 use crate::model::{JobAction, JobState, ShownJob};
-use crate::postgres::{Error, Param, Session, column, policies, texts_column};
+use crate::postgres::{Error, Param, Session, column, count_column, policies, texts_column};
 use crate::queue::Queue;
 use crate::queue::profile::{ActionCase, ActionSql};
 use crate::queue::statement::Named;
@@ -220,7 +220,7 @@ impl Queue {
         let ids: Vec<&str> = jobs.iter().map(|job| job.id.as_str()).collect();
         let outcomes = self.builder().outcomes();
         let row = outcomes.row(session, &[WANTED_IDS.is(&ids)]).await?;
-        Ok(Outcomes { failed: count(&row, "failed")?, waiting: count(&row, "waiting")? })
+        Ok(Outcomes { failed: count_column(&row, "failed")?, waiting: count_column(&row, "waiting")? })
     }
 
     /// Finds out what the action would do to those of these jobs that are still as they were shown. Changes nothing.
@@ -335,14 +335,10 @@ impl Queue {
 
 pub(super) fn read_counts(row: &Row) -> Result<Changed, Error> {
     Ok(Changed {
-        jobs: count(row, "changed")?,
-        found: count(row, "found")?,
-        wakeups: count(row, "wakeups")?,
+        jobs: count_column(row, "changed")?,
+        found: count_column(row, "found")?,
+        wakeups: count_column(row, "wakeups")?,
     })
-}
-
-fn count(row: &Row, name: &str) -> Result<u64, Error> {
-    Ok(column::<i64>(row, name)?.unsigned_abs())
 }
 
 fn case_of(action: JobAction, jobs: &[ShownJob]) -> ActionCase {

@@ -10,7 +10,7 @@ use crate::model::{JobAction, WorkReview, WriteNeed};
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::Queue;
 use crate::queue::profile::{Clocks, Layout, LayoutSql, Role, Shape, Transition};
-use crate::text::clean;
+use crate::text::{clean, sentence};
 
 /// What the rows say against some writes, in sentences.
 #[derive(Debug, Default)]
@@ -173,10 +173,4 @@ async fn binary_format(session: &Session) -> Result<&'static str, Error> {
     let is_hex =
         session.query_catalog_one("select current_setting('bytea_output') = 'hex'", &[]).await?.field(0)?;
     Ok(if is_hex { "\\x and hexadecimal digits" } else { "text in PostgreSQL's escape format" })
-}
-
-fn sentence(text: &str) -> String {
-    let mut letters = text.chars();
-    let first = letters.next().unwrap_or_default();
-    format!("{}{}.", first.to_uppercase(), letters.as_str())
 }

@@ -6,6 +6,7 @@ use ratatui::layout::Rect;
 use super::rows::{Rows, key_hints, push_wrapped};
 use crate::config::keys::Action;
 use crate::model::{Expected, Guide, Screen};
+use crate::text::sentence;
 use crate::tui::paint;
 use crate::tui::{Role, Ui};
 
@@ -70,9 +71,7 @@ fn lesson_rows(ui: Ui<'_>, guide: &Guide, shown_s: f64, cells: usize, keeps_chec
         }
     }
     if is_concluded {
-        let mut letters = guide.title.chars();
-        let first: String = letters.next().into_iter().flat_map(char::to_uppercase).collect();
-        push_wrapped(ui, &mut rows, &format!("{first}{}.", letters.as_str()), Role::Title, cells);
+        push_wrapped(ui, &mut rows, &sentence(&guide.title), Role::Title, cells);
     }
     if is_over {
         push_wrapped(ui, &mut rows, &guide.advice, Role::Dim, cells);

@@ -4,6 +4,7 @@ use super::assumed::AssumedZone;
 use super::evidence::Evidence;
 use super::offsets;
 use super::probe::Probe;
+use crate::config::limits::limits_table;
 use crate::model::JobState;
 use crate::postgres::{Error, Fields, Session};
 use crate::queue::profile::{Clock, Column, Library, Profile, Shape};
@@ -218,10 +219,8 @@ async fn holds(session: &Session, condition: Option<&str>) -> Result<bool, Error
 /// Where a person sets the zone of this profile.
 pub(in crate::queue) fn zone_setting(profile: &Profile) -> String {
     let name = clean(profile.usual_name().split(':').next().unwrap_or_default());
-    let is_bare = name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c));
-    match (profile.is_guessed(), is_bare) {
-        (true, _) => "in a saved profile".to_owned(),
-        (false, true) => format!("under [limits.{name}]"),
-        (false, false) => format!("under [limits.{name:?}]"),
+    if profile.is_guessed() {
+        return "in a saved profile".to_owned();
     }
+    format!("under {}", limits_table(&name, None))
 }

@@ -9,7 +9,7 @@ use super::question::{Detail, Question, Rows};
 use super::read::lease;
 use super::subcounts::{EXPIRED, Subcounts};
 use crate::model::{Holder, JobState, Lease, TimeSpan};
-use crate::postgres::{Error, Session, column, text_column};
+use crate::postgres::{Error, Session, column, count_column, text_column};
 use crate::queue::observe::sql::{GroupsOf, GroupsSql};
 use crate::queue::plans::AS_MONITOR;
 use crate::queue::sql::LibraryBuilder;
@@ -290,11 +290,6 @@ fn rest_of(mut total: Group, listed: &[Group]) -> Option<Group> {
     (total.jobs > 0).then_some(total)
 }
 
-/// A count or a page. Null is 0.
-fn number(row: &Row, name: &str) -> Result<u64, Error> {
-    Ok(column::<Option<i64>>(row, name)?.map_or(0, i64::unsigned_abs))
-}
-
 fn flag(row: &Row, name: &str) -> Result<bool, Error> {
     Ok(column::<Option<bool>>(row, name)? == Some(true))
 }
@@ -341,12 +336,12 @@ fn read_group(row: &Row, question: &Question, now: f64) -> Result<Group, Error> 
     }
     Ok(Group {
         class,
-        jobs: number(row, "jobs")?,
-        subcounts: Subcounts::read(|key| number(row, key))?,
+        jobs: count_column(row, "jobs")?,
+        subcounts: Subcounts::read(|key| count_column(row, key))?,
         waited_s: first_due(row)?.map(|due| now - due),
         version: column::<Option<i64>>(row, "version")?.unwrap_or(0),
-        ranges: number(row, "ranges")?,
-        bytes: number(row, "bytes")?,
+        ranges: count_column(row, "ranges")?,
+        bytes: count_column(row, "bytes")?,
         errors,
     })
 }
@@ -364,8 +359,8 @@ fn read_spans(row: &Row) -> Result<Vec<TimeSpan>, Error> {
 fn read_holder(row: &Row) -> Result<Holder, Error> {
     Ok(Holder {
         name: clean(&text_column(row, "held_by")?.unwrap_or_default()),
-        held: number(row, "jobs")?,
-        expired: number(row, EXPIRED.key)?,
+        held: count_column(row, "jobs")?,
+        expired: count_column(row, EXPIRED.key)?,
         oldest_since: column(row, "first_start")?,
         next_expiry: column(row, "first_expiry")?,
         ..Holder::default()
@@ -374,11 +369,11 @@ fn read_holder(row: &Row) -> Result<Holder, Error> {
 
 fn read_tally(row: &Row) -> Result<PageTally, Error> {
     Ok(PageTally {
-        start: number(row, "start")?,
+        start: count_column(row, "start")?,
         bucket: if flag(row, "is_paused")? { Bucket::Paused } else { Bucket::Of(read_state(row)?) },
-        jobs: number(row, "jobs")?,
-        first_page: number(row, "first_page")?,
-        last_page: number(row, "last_page")?,
+        jobs: count_column(row, "jobs")?,
+        first_page: count_column(row, "first_page")?,
+        last_page: count_column(row, "last_page")?,
         due: first_due(row)?,
     })
 }

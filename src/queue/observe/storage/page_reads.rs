@@ -1,9 +1,8 @@
 //! Reads how large a queue's tables are, and where its key says that jobs move.
 
-use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use crate::postgres::{Error, Param, Session};
+use crate::postgres::{Error, Param, Session, count_column};
 use crate::queue::observe::sql::EXTENT;
 use crate::queue::plans::{AS_MONITOR, Affordable, flaw, relations, sizes};
 use crate::queue::statement::parameters::LIMIT;
@@ -48,10 +47,10 @@ impl Queue {
         let deleted: i64 = row.try_get("deleted")?;
         let updated: i64 = row.try_get("updated")?;
         Ok(Extent {
-            pages: number(&row, "pages")?,
-            all_pages: number(&row, "all_pages")?,
-            live_rows: number(&row, "live_rows")?,
-            dead_rows: number(&row, "dead_rows")?,
+            pages: count_column(&row, "pages")?,
+            all_pages: count_column(&row, "all_pages")?,
+            live_rows: count_column(&row, "live_rows")?,
+            dead_rows: count_column(&row, "dead_rows")?,
             files: row.try_get::<_, Option<i64>>("files")?.unwrap_or(0),
             deleted: has_counters.then_some(deleted),
             changed: has_counters.then_some(deleted + updated),
@@ -71,11 +70,6 @@ impl Queue {
     pub(crate) async fn pages_by_key(&self, session: &Session) -> Result<Vec<u64>, Error> {
         let Some(sql) = self.builder().pages_by_key() else { return Ok(Vec::new()) };
         let rows = sql.rows(session, &[LIMIT.is(&KEY_ROWS)]).await?;
-        rows.iter().map(|row| number(row, "page")).collect()
+        rows.iter().map(|row| count_column(row, "page")).collect()
     }
-}
-
-/// A count or a page. Null is 0.
-fn number(row: &Row, column: &str) -> Result<u64, Error> {
-    Ok(row.try_get::<_, Option<i64>>(column)?.map_or(0, i64::unsigned_abs))
 }

@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
+use crate::estimate::times::epoch_s;
 use crate::model::JobState;
 use crate::queue::{Bucket, PageTally, StatePlaces};
 
@@ -40,16 +41,11 @@ impl Slice {
 
     /// The due time of the oldest job that was ready, or has become due since.
     fn head(&self, now: DateTime<Utc>) -> Option<f64> {
-        let ready = self.tally(READY).map(|tally| tally.due.unwrap_or(epoch(now)));
+        let ready = self.tally(READY).map(|tally| tally.due.unwrap_or(epoch_s(now)));
         let scheduled = self.tally(SCHEDULED).and_then(|tally| tally.due);
-        let became_due = scheduled.filter(|due| (epoch(self.read_at)..epoch(now)).contains(due));
+        let became_due = scheduled.filter(|due| (epoch_s(self.read_at)..epoch_s(now)).contains(due));
         ready.into_iter().chain(became_due).min_by(f64::total_cmp)
     }
-}
-
-/// Seconds since 1970.
-pub(super) fn epoch(at: DateTime<Utc>) -> f64 {
-    at.timestamp_micros() as f64 / 1e6
 }
 
 /// The buckets of the jobs that a list of this state shows.
@@ -174,7 +170,7 @@ impl PageMap {
     /// The earliest due time of a scheduled job that's still to come.
     pub(super) fn next_due(&self, now: DateTime<Utc>) -> Option<f64> {
         let dues = self.known().filter_map(|(_, slice)| slice.tally(SCHEDULED)?.due);
-        dues.filter(|due| *due >= epoch(now) - SAME_S).min_by(f64::total_cmp)
+        dues.filter(|due| *due >= epoch_s(now) - SAME_S).min_by(f64::total_cmp)
     }
 
     /// The due time of the oldest ready job in the slices that were read `now`. Any other may be gone.

@@ -4,9 +4,10 @@ use std::ops::Range;
 
 use chrono::{DateTime, Utc};
 
-use super::page_map::{epoch, listed_buckets};
+use super::page_map::listed_buckets;
 use super::spread::Estimate;
 use super::sweep::Sweep;
+use crate::estimate::times::epoch_s;
 use crate::model::{JobState, Quality, Reading};
 use crate::queue::{Bucket, StatePlaces};
 
@@ -73,7 +74,7 @@ impl StateSweeps<'_> {
     /// The age of the oldest ready job. `None` if nothing is known of it.
     pub(super) fn oldest(&self) -> Option<Reading<Option<f64>>> {
         let heads = self.sweeps.iter().filter_map(|sweep| sweep.map.confirmed_head(self.now));
-        let waited = heads.min_by(f64::total_cmp).map(|due| (epoch(self.now) - due).max(0.0));
+        let waited = heads.min_by(f64::total_cmp).map(|due| (epoch_s(self.now) - due).max(0.0));
         let has_doubts = self.sweeps.iter().any(|sweep| !sweep.map.doubtful_heads(self.now, 1).is_empty());
         let quality = if has_doubts { Quality::AtLeast } else { self.quality() };
         (waited.is_some() || quality != Quality::AtLeast).then(|| Reading::new(waited, quality, self.now))
@@ -85,7 +86,7 @@ impl StateSweeps<'_> {
         let due =
             self.sweeps.iter().filter_map(|sweep| sweep.map.next_due(self.now)).min_by(f64::total_cmp);
         let has_jobs = self.sweeps.iter().any(|sweep| sweep.map.jobs(Bucket::Of(self.state)) > 0);
-        let seconds = due.map(|due| (due - epoch(self.now)).max(0.0));
+        let seconds = due.map(|due| (due - epoch_s(self.now)).max(0.0));
         (seconds.is_some() || !has_jobs).then(|| Reading::new(seconds, self.quality(), since))
     }
 
