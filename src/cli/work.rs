@@ -276,14 +276,15 @@ impl Worker {
         let mut backoff = Backoff::default();
         loop {
             let (setup, handler, sink) = (self.setup.clone(), self.handler.clone(), self.sink.clone());
-            let error = match worker::run_on(setup, scope, handler, None, sink, stopped.clone()).await {
-                Err(WorkerError::Pg(error) | WorkerError::Queue(QueueError::Pg(error)))
-                    if was_suspended =>
-                {
-                    error
-                }
-                result => return result,
-            };
+            let error =
+                match worker::run_on(setup, scope, Arc::new(handler), None, sink, stopped.clone()).await {
+                    Err(WorkerError::Pg(error) | WorkerError::Queue(QueueError::Pg(error)))
+                        if was_suspended =>
+                    {
+                        error
+                    }
+                    result => return result,
+                };
             if sampler::pause(&mut backoff, error.details(), self.sink.as_ref(), &mut stopped).await {
                 return Ok(Summary::default());
             }

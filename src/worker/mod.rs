@@ -231,7 +231,7 @@ pub async fn run(
     sink: Arc<dyn Sink>,
     stop: watch::Receiver<bool>,
 ) -> Result<Summary, WorkerError> {
-    run_any(setup, Scope::default(), Arc::new(handler), listener, sink, stop).await
+    run_on(setup, Scope::default(), Arc::new(handler), listener, sink, stop).await
 }
 
 /// Says what a worker would do on the hand-written ones of these queues. Fails if it wouldn't start.
@@ -265,17 +265,6 @@ pub(crate) async fn review(
 
 /// Like [`run()`], for some of the setup's queues.
 pub(crate) async fn run_on(
-    setup: Setup,
-    scope: Scope<'_>,
-    handler: impl Handler,
-    listener: Option<Arc<Listener>>,
-    sink: Arc<dyn Sink>,
-    stop: watch::Receiver<bool>,
-) -> Result<Summary, WorkerError> {
-    run_any(setup, scope, Arc::new(handler), listener, sink, stop).await
-}
-
-async fn run_any(
     setup: Setup,
     scope: Scope<'_>,
     handler: Arc<dyn AnyHandler>,

@@ -416,7 +416,8 @@ impl EmbeddedWorker {
                 polls: !handler.handling.is_fallback_set,
                 concurrency,
             };
-            let ended = worker::run_on(setup, scope, handler, listener, sink.clone(), stopped).await;
+            let ended =
+                worker::run_on(setup, scope, Arc::new(handler), listener, sink.clone(), stopped).await;
             status.is_running.store(false, Ordering::Relaxed);
             if let Err(error) = ended {
                 let trouble = Some(error.to_string());

@@ -6,7 +6,7 @@ use crate::postgres::Session;
 use crate::queue::CatalogStamp;
 
 #[derive(Default)]
-pub(in crate::worker) struct CatalogCheck {
+pub(crate) struct CatalogCheck {
     /// The catalog as it was before the queues were last opened.
     pub stamp: Option<CatalogStamp>,
     /// Whether a statement has failed since the last look.
@@ -15,7 +15,7 @@ pub(in crate::worker) struct CatalogCheck {
 }
 
 impl CatalogCheck {
-    pub(in crate::worker) async fn before_opening(session: &Session) -> Self {
+    pub(crate) async fn before_opening(session: &Session) -> Self {
         Self { stamp: CatalogStamp::read(session).await.ok(), ..Self::default() }
     }
 }

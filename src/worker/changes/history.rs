@@ -7,7 +7,7 @@ use crate::worker::run::Run;
 use crate::worker::sessions::Outcome;
 
 impl Run {
-    pub(in crate::worker) fn check_history(&mut self) {
+    pub(crate) fn check_history(&mut self) {
         if !self.history.is_due || self.history.is_in_flight {
             return;
         }
@@ -19,7 +19,7 @@ impl Run {
         });
     }
 
-    pub(in crate::worker) fn history_read(&mut self, point: HistoryPoint) {
+    pub(crate) fn history_read(&mut self, point: HistoryPoint) {
         self.history.is_in_flight = false;
         let (queues, now) = (self.queues(), Instant::now());
         let change = self.history.watch.update(point, &queues);
@@ -34,7 +34,7 @@ impl Run {
         }
     }
 
-    pub(in crate::worker) fn queues(&self) -> Vec<Queue> {
+    pub(crate) fn queues(&self) -> Vec<Queue> {
         self.served.iter().map(|served| served.queue.clone()).collect()
     }
 }

@@ -3,14 +3,14 @@
 use crate::queue::HistoryWatch;
 
 #[derive(Default)]
-pub(in crate::worker) struct HistoryCheck {
+pub(crate) struct HistoryCheck {
     pub watch: HistoryWatch,
     pub is_due: bool,
     pub is_in_flight: bool,
 }
 
 impl HistoryCheck {
-    pub(in crate::worker) fn check_soon(&mut self) {
+    pub(crate) fn check_soon(&mut self) {
         self.is_due = true;
     }
 }

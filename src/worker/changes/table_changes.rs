@@ -11,15 +11,15 @@ use crate::worker::{WorkerError, connect};
 
 const BETWEEN_LOOKS: Duration = Duration::from_secs(1);
 /// A statement that the server has refused for this long won't work again by itself.
-pub(in crate::worker) const HOPELESS_AFTER: Duration = Duration::from_secs(15);
+pub(crate) const HOPELESS_AFTER: Duration = Duration::from_secs(15);
 
 impl Run {
-    pub(in crate::worker) fn suspect_change(&mut self, at: usize) {
+    pub(crate) fn suspect_change(&mut self, at: usize) {
         self.changes.is_suspected |= self.served[at].queue.profile().is_hand_written();
     }
 
     /// Takes the error of a claim. A missing grant needs no new statement, so the worker waits for that.
-    pub(in crate::worker) fn note_claim_error(&mut self, at: usize, error: &Error) {
+    pub(crate) fn note_claim_error(&mut self, at: usize, error: &Error) {
         let is_passing = error.needs_new_session()
             || matches!(error.trouble(), Trouble::Locked | Trouble::TimedOut | Trouble::NoPrivilege);
         if is_passing || !self.served[at].queue.profile().is_hand_written() {
@@ -33,7 +33,7 @@ impl Run {
         }
     }
 
-    pub(in crate::worker) async fn follow_tables(&mut self, now: Instant) {
+    pub(crate) async fn follow_tables(&mut self, now: Instant) {
         let changes = &mut self.changes;
         if !changes.is_suspected || changes.looked_at.is_some_and(|at| now < at + BETWEEN_LOOKS) {
             return;

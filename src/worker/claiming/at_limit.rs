@@ -6,7 +6,7 @@ use crate::worker::run::Run;
 
 impl Run {
     /// `None` if they can't be read.
-    pub(in crate::worker) async fn jobs_at_limit(&self, at: usize) -> Option<Vec<String>> {
+    pub(crate) async fn jobs_at_limit(&self, at: usize) -> Option<Vec<String>> {
         let served = &self.served[at];
         if !served.queue.skips_jobs_at_limit() {
             return Some(Vec::new());
@@ -22,13 +22,13 @@ impl Run {
     }
 
     /// Names those that were there before the worker.
-    pub(in crate::worker) async fn name_earlier_jobs_at_limit(&self) {
+    pub(crate) async fn name_earlier_jobs_at_limit(&self) {
         for at in 0..self.served.len() {
             self.name_jobs_at_limit(at, &self.jobs_at_limit(at).await.unwrap_or_default());
         }
     }
 
-    pub(in crate::worker) fn name_jobs_at_limit(&self, at: usize, ids: &[String]) {
+    pub(crate) fn name_jobs_at_limit(&self, at: usize, ids: &[String]) {
         if !ids.is_empty() {
             self.warn(
                 at,

@@ -15,7 +15,7 @@ const QUEUE_USAGE: f64 = 0.10;
 
 /// Allows `limit` jobs per window. After that, the server's load decides whether the next window opens early.
 #[derive(Debug)]
-pub(in crate::worker) struct Budget {
+pub(crate) struct Budget {
     limit: Option<u64>,
     window: Duration,
     spent: u64,
@@ -24,12 +24,12 @@ pub(in crate::worker) struct Budget {
 }
 
 impl Budget {
-    pub(in crate::worker) fn new(limit: Option<u64>, window: Duration, now: Instant) -> Self {
+    pub(crate) fn new(limit: Option<u64>, window: Duration, now: Instant) -> Self {
         Self { limit, window, spent: 0, opened: now, state: BudgetState::Open }
     }
 
     /// Returns how many more jobs may be claimed. Opens the next window when this one is over.
-    pub(in crate::worker) fn left(&mut self, now: Instant) -> u64 {
+    pub(crate) fn left(&mut self, now: Instant) -> u64 {
         let Some(limit) = self.limit else { return u64::MAX };
         if now.duration_since(self.opened) >= self.window {
             self.spent = 0;
@@ -58,17 +58,17 @@ impl Budget {
     }
 
     /// Pauses claims until the window ends. Returns `why`, or `None` if the worker is already waiting.
-    pub(in crate::worker) fn wait(&mut self, why: String) -> Option<String> {
+    pub(crate) fn wait(&mut self, why: String) -> Option<String> {
         let first = self.state != BudgetState::Waiting;
         self.state = BudgetState::Waiting;
         first.then_some(why)
     }
 
-    pub(in crate::worker) fn is_waiting(&self) -> bool {
+    pub(crate) fn is_waiting(&self) -> bool {
         self.state == BudgetState::Waiting
     }
 
-    pub(in crate::worker) fn state(&self) -> BudgetState {
+    pub(crate) fn state(&self) -> BudgetState {
         self.state
     }
 
@@ -76,7 +76,7 @@ impl Budget {
         now.duration_since(self.opened)
     }
 
-    pub(in crate::worker) fn reopens(&self) -> Instant {
+    pub(crate) fn reopens(&self) -> Instant {
         self.opened + self.window
     }
 }

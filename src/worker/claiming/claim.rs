@@ -25,7 +25,7 @@ const MOST_SKIPPED: usize = 1000;
 impl Run {
     /// Sends claims for the queues that are being drained, on all free sessions, so that handlers don't wait for jobs
     /// while there's a backlog.
-    pub(in crate::worker) async fn send_claims(&mut self, now: Instant) {
+    pub(crate) async fn send_claims(&mut self, now: Instant) {
         // Opens the next window, even if nothing can be claimed now.
         self.budget.left(now);
         self.claim_suspect(now);
@@ -73,7 +73,7 @@ impl Run {
             .or_else(|| self.sessions.free_for_second_claim().filter(|_| may_follow))
     }
 
-    pub(in crate::worker) fn send_claim(&mut self, id: SessionId, session: Arc<Session>, sent: SentClaim) {
+    pub(crate) fn send_claim(&mut self, id: SessionId, session: Arc<Session>, sent: SentClaim) {
         self.sessions.slots[id.slot].claiming += 1;
         let served = &mut self.served[sent.queue];
         served.claims.push(sent.clone());
@@ -162,7 +162,7 @@ impl Run {
         ids
     }
 
-    pub(in crate::worker) fn claim_answered(
+    pub(crate) fn claim_answered(
         &mut self,
         id: SessionId,
         sent: SentClaim,
@@ -304,7 +304,7 @@ impl Run {
     }
 
     /// Starts waiting jobs, as many as may run at once.
-    pub(in crate::worker) fn start_handlers(&mut self) {
+    pub(crate) fn start_handlers(&mut self) {
         while self.tasks.len() < self.setup.settings.concurrency {
             let lease = self.setup.settings.lease;
             let watch = self.inflight.next_lock().map(|lock| Watch {
@@ -334,7 +334,7 @@ impl Run {
     }
 
     /// Makes claims skip a type that the handler doesn't know.
-    pub(in crate::worker) fn skip_type(&mut self, at: usize, job_type: String, now: Instant) {
+    pub(crate) fn skip_type(&mut self, at: usize, job_type: String, now: Instant) {
         let unknown = &mut self.served[at].unknown_types;
         if unknown.len() < MOST_SKIPPED && !unknown.iter().any(|(known, _)| *known == job_type) {
             unknown.push((job_type.clone(), now + SKIP_TYPE));
@@ -373,7 +373,7 @@ impl Run {
     }
 
     /// Ends the scan if no job is due. Postpones the scan if other sessions have locked the due jobs.
-    pub(in crate::worker) fn next_due_checked(
+    pub(crate) fn next_due_checked(
         &mut self,
         id: SessionId,
         check: &NextDueCheck,

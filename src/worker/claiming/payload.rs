@@ -22,7 +22,7 @@ const TRIES: u32 = 3;
 const TIMEOUT: &[(&str, &str)] = &[("statement_timeout", "'6h'")];
 
 impl Run {
-    pub(in crate::worker) fn fetch_payload(&mut self) {
+    pub(crate) fn fetch_payload(&mut self) {
         if !self.inflight.has_large() {
             return;
         }
@@ -37,7 +37,7 @@ impl Run {
         });
     }
 
-    pub(in crate::worker) fn payload_fetched(
+    pub(crate) fn payload_fetched(
         &mut self,
         key: Key,
         token: &str,

@@ -16,7 +16,7 @@ const LONGEST_HOLD: Duration = Duration::from_secs(30);
 const MOST: usize = 10_000;
 
 #[derive(Debug, Default)]
-pub(in crate::worker) struct Suspects {
+pub(crate) struct Suspects {
     pub waiting: VecDeque<Key>,
     /// The suspect that is being claimed or run.
     pub current: Option<Key>,
@@ -25,7 +25,7 @@ pub(in crate::worker) struct Suspects {
 }
 
 impl Suspects {
-    pub(in crate::worker) fn add(&mut self, queue: usize, ids: Vec<String>, now: Instant) {
+    pub(crate) fn add(&mut self, queue: usize, ids: Vec<String>, now: Instant) {
         for key in ids.into_iter().map(|id| (queue, id)) {
             if self.waiting.len() < MOST && !self.waiting.contains(&key) {
                 self.waiting.push_back(key);
@@ -35,7 +35,7 @@ impl Suspects {
     }
 
     /// The end of the time in which only suspects are claimed, if that time is now.
-    pub(in crate::worker) fn holds_claims_until(&self, now: Instant) -> Option<Instant> {
+    pub(crate) fn holds_claims_until(&self, now: Instant) -> Option<Instant> {
         self.hold_until.filter(|until| now < *until)
     }
 
@@ -43,11 +43,11 @@ impl Suspects {
         self.waiting.iter().filter(move |(at, _)| *at == queue).map(|(_, id)| id.clone())
     }
 
-    pub(in crate::worker) fn forget_queue(&mut self, queue: usize) {
+    pub(crate) fn forget_queue(&mut self, queue: usize) {
         self.waiting.retain(|(at, _)| *at != queue);
     }
 
-    pub(in crate::worker) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.hold_until.is_none()
     }
 }

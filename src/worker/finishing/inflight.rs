@@ -15,13 +15,13 @@ use crate::worker::row_lock::RowLock;
 use crate::worker::running::handler::HandlerError;
 
 /// Pause before a result that could not be recorded is sent again.
-pub(in crate::worker) const RETRY_PAUSE: Duration = Duration::from_millis(250);
+pub(crate) const RETRY_PAUSE: Duration = Duration::from_millis(250);
 
 /// A job by queue index and id.
-pub(in crate::worker) type Key = (usize, String);
+pub(crate) type Key = (usize, String);
 
 #[derive(Debug)]
-pub(in crate::worker) enum Stage {
+pub(crate) enum Stage {
     /// The job is waiting for a handler, or for its payload.
     Waiting,
     /// The job's payload is being fetched.
@@ -32,12 +32,12 @@ pub(in crate::worker) enum Stage {
 }
 
 impl Stage {
-    pub(in crate::worker) fn is_unstarted(&self) -> bool {
+    pub(crate) fn is_unstarted(&self) -> bool {
         matches!(self, Self::Waiting | Self::Fetching(_))
     }
 
     /// The worker's last step, for the event of a lost lease.
-    pub(in crate::worker) fn last_step(&self) -> &'static str {
+    pub(crate) fn last_step(&self) -> &'static str {
         match self {
             Self::Ended(Ok(())) => "done",
             Self::Ended(Err(error)) if error.is_later() => "later",
@@ -50,13 +50,13 @@ impl Stage {
         matches!(self, Self::Running(handler) if handler.id() == task)
     }
 
-    pub(in crate::worker) fn has_ended(&self) -> bool {
+    pub(crate) fn has_ended(&self) -> bool {
         matches!(self, Self::Ended(_))
     }
 }
 
 #[derive(Debug)]
-pub(in crate::worker) struct ClaimedJob {
+pub(crate) struct ClaimedJob {
     pub token: String,
     /// Attempt number, for the back-off.
     pub attempt: i64,
@@ -107,7 +107,7 @@ impl ClaimedJob {
 
 /// Time that a stopped command has between TERM and KILL. It's part of the lease, so that the command has ended before
 /// another worker can get the job.
-pub(in crate::worker) fn cleanup_time(lease: Duration) -> Duration {
+pub(crate) fn cleanup_time(lease: Duration) -> Duration {
     (lease / 4).min(Duration::from_secs(2))
 }
 
@@ -144,7 +144,7 @@ impl Terms {
 }
 
 #[derive(Debug, Default)]
-pub(in crate::worker) struct InFlight {
+pub(crate) struct InFlight {
     /// By queue index.
     terms: Vec<Terms>,
     jobs: HashMap<Key, ClaimedJob>,
@@ -161,7 +161,7 @@ pub(in crate::worker) struct InFlight {
     /// No lease needs attention before this.
     leases_at: Option<Instant>,
     /// No job has to stop before this.
-    pub(in crate::worker) first_stop: Option<Instant>,
+    pub(crate) first_stop: Option<Instant>,
 }
 
 /// How long this machine has been suspended since boot. Always zero except on Linux.
@@ -178,7 +178,7 @@ pub(crate) fn time_asleep() -> Duration {
 }
 
 impl InFlight {
-    pub(in crate::worker) fn for_queues(queues: &[Queue]) -> Self {
+    pub(crate) fn for_queues(queues: &[Queue]) -> Self {
         let terms = queues.iter().map(|queue| Terms {
             has_heartbeat: queue.has_heartbeat_column(),
             locks_rows: queue.locks_rows(),
@@ -192,7 +192,7 @@ impl InFlight {
     }
 
     /// Whether a job stays running unless this worker gives it back.
-    pub(in crate::worker) fn has_endless_lease(&self) -> bool {
+    pub(crate) fn has_endless_lease(&self) -> bool {
         self.jobs.keys().any(|key| self.terms(key.0).is_endless)
     }
 
@@ -202,20 +202,20 @@ impl InFlight {
         }
     }
 
-    pub(in crate::worker) fn set_row(&mut self, key: &Key, row: String) {
+    pub(crate) fn set_row(&mut self, key: &Key, row: String) {
         if let Some(claimed) = self.jobs.get_mut(key) {
             claimed.row = Some(row);
         }
     }
 
-    pub(in crate::worker) fn set_lock(&mut self, key: &Key, lock: Arc<RowLock>) {
+    pub(crate) fn set_lock(&mut self, key: &Key, lock: Arc<RowLock>) {
         if let Some(claimed) = self.jobs.get_mut(key) {
             claimed.lock = Some(lock);
         }
     }
 
     /// The lock of the job that [`Self::start_next`] would start.
-    pub(in crate::worker) fn next_lock(&self) -> Option<Arc<RowLock>> {
+    pub(crate) fn next_lock(&self) -> Option<Arc<RowLock>> {
         let key = self.queue.front().filter(|key| self.terms(key.0).locks_rows)?;
         self.jobs.get(key)?.lock.clone()
     }
@@ -235,28 +235,28 @@ impl InFlight {
         Some((key, job.lock.take()?))
     }
 
-    pub(in crate::worker) fn is_recording_under_lock(&self) -> bool {
+    pub(crate) fn is_recording_under_lock(&self) -> bool {
         self.jobs.iter().any(|(key, job)| job.is_recording && self.terms(key.0).locks_rows)
     }
 
-    pub(in crate::worker) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.jobs.len()
     }
 
-    pub(in crate::worker) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.jobs.is_empty()
     }
 
     /// Whether a payload must still be fetched.
-    pub(in crate::worker) fn has_large(&self) -> bool {
+    pub(crate) fn has_large(&self) -> bool {
         !self.large.is_empty()
     }
 
-    pub(in crate::worker) fn waiting(&self) -> usize {
+    pub(crate) fn waiting(&self) -> usize {
         self.queue.len()
     }
 
-    pub(in crate::worker) fn get(&self, key: &Key) -> Option<&ClaimedJob> {
+    pub(crate) fn get(&self, key: &Key) -> Option<&ClaimedJob> {
         self.jobs.get(key)
     }
 
@@ -264,7 +264,7 @@ impl InFlight {
         self.jobs.get_mut(key).filter(|job| job.token == token)
     }
 
-    pub(in crate::worker) fn in_queue(&self, queue: usize) -> impl Iterator<Item = (&str, &ClaimedJob)> {
+    pub(crate) fn in_queue(&self, queue: usize) -> impl Iterator<Item = (&str, &ClaimedJob)> {
         self.jobs.iter().filter(move |((at, _), _)| *at == queue).map(|((_, id), job)| (id.as_str(), job))
     }
 
@@ -273,12 +273,7 @@ impl InFlight {
     ///
     /// Without unique tokens that's every job, because a new claim of the same id could get the same token. Otherwise it's
     /// the finished jobs whose lease may have expired, which would run again for no reason.
-    pub(in crate::worker) fn ids_to_skip(
-        &self,
-        queue: usize,
-        has_unique_tokens: bool,
-        now: Instant,
-    ) -> Vec<String> {
+    pub(crate) fn ids_to_skip(&self, queue: usize, has_unique_tokens: bool, now: Instant) -> Vec<String> {
         let is_skipped =
             |job: &ClaimedJob| !has_unique_tokens || job.stage.has_ended() && job.stop_at <= now;
         self.in_queue(queue).filter(|(_, job)| is_skipped(job)).map(|(id, _)| id.to_owned()).collect()
@@ -286,7 +281,7 @@ impl InFlight {
 
     /// Adds a job whose claim was sent at `sent`. Returns an earlier claim of the same id, whose handler is stopped and
     /// whose result is dropped: after a fail-over or a restore, it may have been another job.
-    pub(in crate::worker) fn insert(
+    pub(crate) fn insert(
         &mut self,
         queue: usize,
         job: Job,
@@ -322,7 +317,7 @@ impl InFlight {
     }
 
     /// Marks a queue's jobs after its history has changed, and has their leases checked at once.
-    pub(in crate::worker) fn set_rewound(&mut self, queue: usize, now: Instant) {
+    pub(crate) fn set_rewound(&mut self, queue: usize, now: Instant) {
         for (_, job) in self.jobs.iter_mut().filter(|((at, _), _)| *at == queue) {
             job.may_be_rewound = true;
             if matches!(job.stage, Stage::Running(_)) {
@@ -338,11 +333,7 @@ impl InFlight {
     }
 
     /// Starts fetching the next payload, unless a fetch is in flight or fetched payloads already use `most` bytes.
-    pub(in crate::worker) fn fetch_next(
-        &mut self,
-        most: usize,
-        start: impl FnOnce(Key, String) -> AbortHandle,
-    ) {
+    pub(crate) fn fetch_next(&mut self, most: usize, start: impl FnOnce(Key, String) -> AbortHandle) {
         let in_memory = |job: &&ClaimedJob| matches!(job.stage, Stage::Waiting | Stage::Running(_));
         let bytes = self.jobs.values().filter(in_memory).map(|job| job.fetched_bytes).sum::<usize>();
         if bytes >= most || self.jobs.values().any(|job| matches!(job.stage, Stage::Fetching(_))) {
@@ -356,7 +347,7 @@ impl InFlight {
     }
 
     /// Stores a fetched payload and queues the job for a handler.
-    pub(in crate::worker) fn set_payload(&mut self, key: Key, token: &str, payload: String) {
+    pub(crate) fn set_payload(&mut self, key: Key, token: &str, payload: String) {
         let Some(claimed) = self.jobs.get_mut(&key).filter(|job| job.is_fetched_with(token)) else {
             return;
         };
@@ -368,7 +359,7 @@ impl InFlight {
     }
 
     /// Passes the next waiting job and its row to `start`. Returns whether there was one.
-    pub(in crate::worker) fn start_next(
+    pub(crate) fn start_next(
         &mut self,
         start: impl FnOnce(Key, Job, Option<String>) -> AbortHandle,
     ) -> bool {
@@ -386,7 +377,7 @@ impl InFlight {
     }
 
     /// Removes a job and stops its handler.
-    pub(in crate::worker) fn remove(&mut self, key: &Key) -> Option<ClaimedJob> {
+    pub(crate) fn remove(&mut self, key: &Key) -> Option<ClaimedJob> {
         let claimed = self.jobs.remove(key)?;
         match &claimed.stage {
             Stage::Running(task) | Stage::Fetching(task) => task.abort(),
@@ -421,14 +412,14 @@ impl InFlight {
     }
 
     /// Whether a payload is being fetched for this claim.
-    pub(in crate::worker) fn is_fetching(&self, key: &Key, token: &str) -> bool {
+    pub(crate) fn is_fetching(&self, key: &Key, token: &str) -> bool {
         self.jobs
             .get(key)
             .is_some_and(|job| job.is_fetched_with(token) && matches!(job.stage, Stage::Fetching(_)))
     }
 
     /// Ends a job whose handler can't start.
-    pub(in crate::worker) fn set_failed(&mut self, key: Key, error: HandlerError, now: Instant) {
+    pub(crate) fn set_failed(&mut self, key: Key, error: HandlerError, now: Instant) {
         self.set_ended(key, Err(error), now);
     }
 
@@ -502,11 +493,11 @@ impl InFlight {
         waiting.map(|(id, job)| Giveback { id: id.to_owned(), token: job.token.clone(), started: false })
     }
 
-    pub(in crate::worker) fn next_lease(&self) -> Option<Instant> {
+    pub(crate) fn next_lease(&self) -> Option<Instant> {
         self.leases_at.filter(|_| !self.jobs.is_empty())
     }
 
-    pub(in crate::worker) fn update_deadlines(&mut self) {
+    pub(crate) fn update_deadlines(&mut self) {
         let at_work = self.jobs.values().filter(|job| !job.stage.has_ended());
         self.first_stop = at_work.map(|job| job.stop_at).min();
         self.leases_at = self.jobs.values().map(ClaimedJob::next_deadline).min();

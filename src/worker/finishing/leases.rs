@@ -22,7 +22,7 @@ const LOOKUP_TIME: Duration = Duration::from_secs(5);
 
 impl Run {
     /// Names the lost jobs that are still running and that no other worker has taken, and returns how many they are.
-    pub(in crate::worker) async fn name_jobs_left_running(&mut self) -> u64 {
+    pub(crate) async fn name_jobs_left_running(&mut self) -> u64 {
         let Some((_, session)) = self.sessions.any() else { return 0 };
         let mut running = Vec::new();
         let look = async {
@@ -46,7 +46,7 @@ impl Run {
 
     /// Renews each lease after a third of its length, or gives the job back if it hasn't started. Stops jobs whose
     /// lease is lost.
-    pub(in crate::worker) async fn renew_leases(&mut self, now: Instant) {
+    pub(crate) async fn renew_leases(&mut self, now: Instant) {
         if !self.inflight.leases_due(now) {
             return;
         }
@@ -120,7 +120,7 @@ impl Run {
     }
 
     /// Stops jobs whose lease has run out by this machine's clock.
-    pub(in crate::worker) fn stop_overdue(&mut self) {
+    pub(crate) fn stop_overdue(&mut self) {
         let slept = time_asleep().saturating_sub(self.asleep);
         if slept > Duration::from_millis(100) {
             self.asleep += slept;
@@ -142,7 +142,7 @@ impl Run {
     }
 
     /// Stops a job whose lease is lost. `what` names the step that failed, such as "renew".
-    pub(in crate::worker) fn stop_lost(&mut self, at: usize, id: &str, what: &str) {
+    pub(crate) fn stop_lost(&mut self, at: usize, id: &str, what: &str) {
         if let Some(job) = self.inflight.remove(&(at, id.to_owned())) {
             self.report_lost(at, id, &job, what);
         }
@@ -151,7 +151,7 @@ impl Run {
     /// Counts and reports a lost lease. No other worker can take the job before the lease expires. So if the lease is
     /// gone earlier and a result was sent without a response, that result must have been recorded, unless the server's
     /// history has changed.
-    pub(in crate::worker) fn report_lost(&mut self, at: usize, id: &str, job: &ClaimedJob, what: &str) {
+    pub(crate) fn report_lost(&mut self, at: usize, id: &str, job: &ClaimedJob, what: &str) {
         self.history.check_soon();
         let served = &mut self.served[at];
         // Claims may have skipped this id.
@@ -182,11 +182,11 @@ impl Run {
         self.emit(WorkerEvent::Lost { queue, id, what: what.to_owned(), unanswered: job.unanswered });
     }
 
-    pub(in crate::worker) fn has_open_claims(&self) -> bool {
+    pub(crate) fn has_open_claims(&self) -> bool {
         self.served.iter().any(|s| !s.claims.is_empty() || s.undoing > 0)
     }
 
-    pub(in crate::worker) fn undo_claims(&mut self) {
+    pub(crate) fn undo_claims(&mut self) {
         let open: Vec<_> = self.served.iter_mut().flat_map(|s| std::mem::take(&mut s.claims)).collect();
         for sent in open {
             self.undo_claim(sent);
@@ -194,7 +194,7 @@ impl Run {
     }
 
     /// Abandons a claim's response, and gives back the jobs that the claim took or may still take.
-    pub(in crate::worker) fn undo_claim(&mut self, sent: SentClaim) {
+    pub(crate) fn undo_claim(&mut self, sent: SentClaim) {
         let at = sent.queue;
         // Its lock ends with its connection, or when its answer is dropped.
         if self.served[at].queue.locks_rows() {
@@ -214,7 +214,7 @@ impl Run {
         });
     }
 
-    pub(in crate::worker) fn claim_undone(&mut self, at: usize, jobs: u64) {
+    pub(crate) fn claim_undone(&mut self, at: usize, jobs: u64) {
         let served = &mut self.served[at];
         served.undoing -= 1;
         if jobs > 0 {

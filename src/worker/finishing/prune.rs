@@ -37,7 +37,7 @@ const FIRST_PASS: Duration = Duration::from_secs(10);
 const STOP_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// Handle of the tasks that prune, one for each queue. Dropping it stops them at once.
-pub(in crate::worker) struct Pruner {
+pub(crate) struct Pruner {
     tasks: JoinSet<()>,
     stop: watch::Sender<bool>,
     deleted: Arc<AtomicU64>,
@@ -45,7 +45,7 @@ pub(in crate::worker) struct Pruner {
 
 impl Pruner {
     /// Starts the tasks if jobs are kept for a limited time.
-    pub(in crate::worker) fn start(setup: &Setup, queues: &[Queue], sink: &Arc<dyn Sink>) -> Self {
+    pub(crate) fn start(setup: &Setup, queues: &[Queue], sink: &Arc<dyn Sink>) -> Self {
         let (stop, stopped) = watch::channel(false);
         let deleted: Arc<AtomicU64> = Arc::default();
         let mut tasks = JoinSet::new();
@@ -72,7 +72,7 @@ impl Pruner {
     }
 
     /// Stops after the current pages. Returns how many jobs were deleted.
-    pub(in crate::worker) async fn stop(mut self) -> u64 {
+    pub(crate) async fn stop(mut self) -> u64 {
         self.stop.send_replace(true);
         let _ = timeout(STOP_TIMEOUT, async { while self.tasks.join_next().await.is_some() {} }).await;
         self.deleted.load(Ordering::Relaxed)

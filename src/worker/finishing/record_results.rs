@@ -31,7 +31,7 @@ const MOST: usize = 1000;
 
 impl Run {
     /// Collects the results of all handlers that have finished, starting with `first`, to record them together.
-    pub(in crate::worker) fn handlers_ended(&mut self, first: Result<(Id, HandlerResult), JoinError>) {
+    pub(crate) fn handlers_ended(&mut self, first: Result<(Id, HandlerResult), JoinError>) {
         self.handler_ended(first);
         while let Some(next) = self.tasks.try_join_next_with_id() {
             self.handler_ended(next);
@@ -114,7 +114,7 @@ impl Run {
 
     /// Records results when there are enough for a statement, when the oldest has waited long enough, or when no
     /// further result is about to come.
-    pub(in crate::worker) fn record_results(&mut self, now: Instant) {
+    pub(crate) fn record_results(&mut self, now: Instant) {
         self.record_under_locks();
         while let Some((n, since)) = self.inflight.results_to_record(now) {
             let has_backlog = self.has_backlog();
@@ -138,7 +138,7 @@ impl Run {
         if self.has_backlog() { FLUSH_WITH_BACKLOG } else { FLUSH }
     }
 
-    pub(in crate::worker) fn next_record(&self) -> Option<Instant> {
+    pub(crate) fn next_record(&self) -> Option<Instant> {
         let first = self
             .inflight
             .ended_since()
@@ -204,12 +204,7 @@ impl Run {
         job.is_last_attempt && self.served[at].queue.skips_jobs_at_limit()
     }
 
-    pub(in crate::worker) fn results_recorded(
-        &mut self,
-        at: usize,
-        results: &JobResults,
-        finished: &Finished,
-    ) {
+    pub(crate) fn results_recorded(&mut self, at: usize, results: &JobResults, finished: &Finished) {
         let counters = &mut self.served[at].stats.counters;
         let n = finished.recorded.len() as i64;
         match results.kind {
@@ -321,7 +316,7 @@ impl Run {
     }
 
     /// Keeps results that couldn't be recorded, and sends them again with the same tokens.
-    pub(in crate::worker) fn recording_failed(
+    pub(crate) fn recording_failed(
         &mut self,
         session: SessionId,
         at: usize,

@@ -8,7 +8,7 @@ use crate::postgres::{Error, Session};
 use crate::queue::{Failure, Finished, Queue};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(in crate::worker) enum Kind {
+pub(crate) enum Kind {
     Done,
     /// Done, and deleted at once because no history is kept.
     Deleted,
@@ -17,7 +17,7 @@ pub(in crate::worker) enum Kind {
     Deferred,
 }
 
-pub(in crate::worker) struct JobResults {
+pub(crate) struct JobResults {
     pub kind: Kind,
     /// Done jobs have neither an error nor a delay.
     pub all: Vec<Failure>,
@@ -26,11 +26,7 @@ pub(in crate::worker) struct JobResults {
 impl JobResults {
     /// Records the results, skipping rows that PostgreSQL refuses, so that one bad row doesn't hold up the others.
     /// Fails if an error isn't specific to a row and nothing is recorded yet, or if done jobs can't be deleted.
-    pub(in crate::worker) async fn record(
-        &self,
-        queue: &Queue,
-        session: &Session,
-    ) -> Result<Finished, Error> {
+    pub(crate) async fn record(&self, queue: &Queue, session: &Session) -> Result<Finished, Error> {
         let claims: Vec<_> =
             self.all.iter().map(|result| (result.id.clone(), result.token.clone())).collect();
         let mut all = Finished::default();
@@ -84,7 +80,7 @@ impl JobResults {
     }
 
     /// The word for events and log lines.
-    pub(in crate::worker) fn word(&self) -> &'static str {
+    pub(crate) fn word(&self) -> &'static str {
         match self.kind {
             Kind::Done | Kind::Deleted => "done",
             Kind::Failed => "failed",
@@ -101,14 +97,14 @@ const MOST_DEFERRED: usize = 10_000;
 /// The table doesn't count deferrals as attempts, so each worker counts them in memory. Losing a count only shortens
 /// some delays.
 #[derive(Debug, Default)]
-pub(in crate::worker) struct Deferrals(HashMap<Key, u32>);
+pub(crate) struct Deferrals(HashMap<Key, u32>);
 
 impl Deferrals {
-    pub(in crate::worker) fn count(&self, key: &Key) -> u32 {
+    pub(crate) fn count(&self, key: &Key) -> u32 {
         self.0.get(key).copied().unwrap_or(0)
     }
 
-    pub(in crate::worker) fn add(&mut self, key: Key) {
+    pub(crate) fn add(&mut self, key: Key) {
         if self.0.len() >= MOST_DEFERRED && !self.0.contains_key(&key) {
             self.0.clear();
         }
@@ -116,7 +112,7 @@ impl Deferrals {
         *count = count.saturating_add(1);
     }
 
-    pub(in crate::worker) fn forget_queue(&mut self, queue: usize) {
+    pub(crate) fn forget_queue(&mut self, queue: usize) {
         self.0.retain(|(at, _), _| *at != queue);
     }
 

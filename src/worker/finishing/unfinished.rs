@@ -6,7 +6,7 @@ use crate::text::{clean, count, counted};
 const MOST: usize = 100;
 
 /// A job that had started when its lease was lost.
-pub(in crate::worker) struct LostJob {
+pub(crate) struct LostJob {
     pub queue: usize,
     pub id: String,
     pub token: String,
@@ -14,7 +14,7 @@ pub(in crate::worker) struct LostJob {
 }
 
 #[derive(Default)]
-pub(in crate::worker) struct Unfinished {
+pub(crate) struct Unfinished {
     /// Jobs whose result the table has refused.
     refused: Vec<String>,
     /// Jobs that were given back at the end, because their result couldn't be recorded in time.
@@ -30,11 +30,11 @@ impl Unfinished {
         self.refused.push(id.to_owned());
     }
 
-    pub(in crate::worker) fn note_given_back(&mut self, id: &str) {
+    pub(crate) fn note_given_back(&mut self, id: &str) {
         self.given_back.push(id.to_owned());
     }
 
-    pub(in crate::worker) fn given_back(&self) -> &[String] {
+    pub(crate) fn given_back(&self) -> &[String] {
         &self.given_back
     }
 
@@ -46,7 +46,7 @@ impl Unfinished {
         self.lost.push(job);
     }
 
-    pub(in crate::worker) fn lost(&self) -> &[LostJob] {
+    pub(crate) fn lost(&self) -> &[LostJob] {
         &self.lost
     }
 
@@ -54,12 +54,12 @@ impl Unfinished {
         self.expired += 1;
     }
 
-    pub(in crate::worker) fn refused_jobs(&self) -> u64 {
+    pub(crate) fn refused_jobs(&self) -> u64 {
         self.refused.len() as u64 + self.expired
     }
 
     /// Continues the error with which the worker ends.
-    pub(in crate::worker) fn about_refused(&self) -> String {
+    pub(crate) fn about_refused(&self) -> String {
         if self.refused.is_empty() {
             return String::new();
         }
@@ -71,7 +71,7 @@ impl Unfinished {
 }
 
 /// Such as `3 jobs (7, 8, 9)`.
-pub(in crate::worker) fn name(ids: &[String]) -> String {
+pub(crate) fn name(ids: &[String]) -> String {
     let mut named: Vec<String> = ids.iter().take(MOST).map(|id| clean(id)).collect();
     named.sort_by(|a, b| crate::queue::compare_ids(a, b));
     if ids.len() > MOST {

@@ -10,7 +10,7 @@ use crate::postgres::{Error, Session};
 use crate::queue::{self, HeartbeatAnswer, LocalReports, NumberedOutage, Queue, ServerClock};
 use crate::worker::sessions::Outcome;
 
-pub(in crate::worker) struct Heartbeat {
+pub(crate) struct Heartbeat {
     pub at: Instant,
     /// Whether the worker writes a row about itself.
     pub reports: bool,
@@ -25,7 +25,7 @@ pub(in crate::worker) struct Heartbeat {
 }
 
 impl Heartbeat {
-    pub(in crate::worker) async fn new(session: &Session, queues: &[Queue]) -> Self {
+    pub(crate) async fn new(session: &Session, queues: &[Queue]) -> Self {
         // A schema may have no table of workers, or the role may not write it. The worker then runs without a row.
         let reports = queue::has_workers(session).await.unwrap_or(false);
         let is_needed = reports || queues.iter().any(|queue| queue.pauses_table().is_some());
@@ -40,27 +40,24 @@ impl Heartbeat {
         }
     }
 
-    pub(in crate::worker) fn report_locally(&mut self, local: Option<&LocalReports>) {
+    pub(crate) fn report_locally(&mut self, local: Option<&LocalReports>) {
         self.local = local.filter(|_| !self.reports).cloned();
         self.is_needed |= self.local.is_some();
     }
 
     /// When the next heartbeat is due. Only one runs at a time: it may wait for a lock, and results queue up behind it.
-    pub(in crate::worker) fn next_at(&self) -> Option<Instant> {
+    pub(crate) fn next_at(&self) -> Option<Instant> {
         (self.is_needed && !self.is_in_flight).then_some(self.at)
     }
 }
 
 /// The paused types of each queue, if they can be read.
-pub(in crate::worker) async fn read_paused(
-    queues: &[Queue],
-    session: &Session,
-) -> Vec<Option<Vec<String>>> {
+pub(crate) async fn read_paused(queues: &[Queue], session: &Session) -> Vec<Option<Vec<String>>> {
     join_all(queues.iter().map(|queue| async move { queue.paused_types(session).await.ok() })).await
 }
 
 /// One heartbeat. `rows` and `moments` have an entry for each queue.
-pub(in crate::worker) struct Beat {
+pub(crate) struct Beat {
     pub queues: Vec<Queue>,
     pub rows: Vec<WorkerRow>,
     pub moments: Vec<Option<Vec<TimedStep>>>,

@@ -9,7 +9,7 @@ const KEEP: usize = 10;
 /// Outages of the listen session and of the work sessions that are this close have one cause, and count once.
 const SAME_CAUSE: Duration = Duration::from_secs(1);
 
-pub(in crate::worker) struct Reconnects {
+pub(crate) struct Reconnects {
     last: Vec<NumberedOutage>,
     /// Outages of the work sessions in which the listen session stayed up.
     of_work_only: i64,
@@ -20,7 +20,7 @@ pub(in crate::worker) struct Reconnects {
 }
 
 impl Reconnects {
-    pub(in crate::worker) fn new(now: Instant) -> Self {
+    pub(crate) fn new(now: Instant) -> Self {
         Self {
             last: Vec::new(),
             of_work_only: 0,
@@ -31,7 +31,7 @@ impl Reconnects {
     }
 
     /// Adds the outages that have ended. Returns the list if it has to be written.
-    pub(in crate::worker) fn update(
+    pub(crate) fn update(
         &mut self,
         listener: &Listener,
         is_listener_lost: bool,
@@ -57,7 +57,7 @@ impl Reconnects {
     }
 
     /// The number of all reconnects, given that of the listen session.
-    pub(in crate::worker) fn count(&self, of_listener: i64) -> i64 {
+    pub(crate) fn count(&self, of_listener: i64) -> i64 {
         (of_listener + self.of_work_only).max(self.listed())
     }
 

@@ -29,7 +29,7 @@ fn better_clock(known: Option<ServerClock>, new: ServerClock, now: Instant) -> S
 }
 
 impl Run {
-    pub(in crate::worker) fn send_heartbeat(&mut self, now: Instant) {
+    pub(crate) fn send_heartbeat(&mut self, now: Instant) {
         if self.heartbeat.next_at().is_none_or(|at| now < at) {
             return;
         }
@@ -74,7 +74,7 @@ impl Run {
         }
     }
 
-    pub(in crate::worker) fn reported(
+    pub(crate) fn reported(
         &mut self,
         id: SessionId,
         report: Result<Option<ServerClock>, Error>,

@@ -6,18 +6,18 @@ use std::time::{Duration, Instant};
 use crate::model::{Counters, Percentiles};
 
 /// A short window, because claims are frequent and a slow-claim alert must clear soon after they speed up.
-pub(in crate::worker) const CLAIMS_WINDOW: Duration = Duration::from_secs(20);
+pub(crate) const CLAIMS_WINDOW: Duration = Duration::from_secs(20);
 /// Long enough for a monitoring system to see a slow recovery, and short enough for its alert to end soon.
-pub(in crate::worker) const RECOVERY_WINDOW: Duration = Duration::from_secs(60);
+pub(crate) const RECOVERY_WINDOW: Duration = Duration::from_secs(60);
 /// Maximum number of durations in `Times`.
 const MOST: usize = 5_000;
 
 /// The newest durations of one kind.
 #[derive(Debug, Default)]
-pub(in crate::worker) struct Times(VecDeque<(Instant, Duration)>);
+pub(crate) struct Times(VecDeque<(Instant, Duration)>);
 
 impl Times {
-    pub(in crate::worker) fn record(&mut self, took: Duration) {
+    pub(crate) fn record(&mut self, took: Duration) {
         if self.0.len() == MOST {
             self.0.pop_front();
         }
@@ -25,7 +25,7 @@ impl Times {
     }
 
     /// Percentiles of the durations that were recorded within the last `window`.
-    pub(in crate::worker) fn percentiles(&self, window: Duration) -> Percentiles {
+    pub(crate) fn percentiles(&self, window: Duration) -> Percentiles {
         let now = Instant::now();
         let recent = self.0.iter().filter(|(at, _)| now.duration_since(*at) <= window);
         let mut sorted: Vec<u128> = recent.map(|(_, took)| took.as_micros()).collect();
@@ -40,23 +40,23 @@ impl Times {
 
 /// Moving average of how long handlers take.
 #[derive(Debug, Default)]
-pub(in crate::worker) struct Pace(Option<f64>);
+pub(crate) struct Pace(Option<f64>);
 
 impl Pace {
-    pub(in crate::worker) fn record(&mut self, took: Duration) {
+    pub(crate) fn record(&mut self, took: Duration) {
         let new = took.as_secs_f64();
         self.0 = Some(self.0.map_or(new, |mean| mean + (new - mean) / 16.0));
     }
 
     /// How many jobs `handlers` concurrent handlers can start within `time`; 0 until the first job has finished.
-    pub(in crate::worker) fn begun_within(&self, time: Duration, handlers: usize) -> usize {
+    pub(crate) fn begun_within(&self, time: Duration, handlers: usize) -> usize {
         const LEAST: f64 = 1e-6;
         self.0.map_or(0, |mean| (handlers as f64 * time.as_secs_f64() / mean.max(LEAST)) as usize)
     }
 }
 
 #[derive(Debug, Default)]
-pub(in crate::worker) struct Stats {
+pub(crate) struct Stats {
     pub counters: Counters,
     /// From the wake-up to the first claim after it.
     pub wake: Times,

@@ -16,13 +16,13 @@ const MERGE: Duration = Duration::from_millis(50);
 const REPEAT_S: i64 = 3;
 
 #[derive(Debug, Default)]
-pub(in crate::worker) struct Moments {
+pub(crate) struct Moments {
     new: VecDeque<(Instant, Step)>,
     reported: VecDeque<TimedStep>,
 }
 
 impl Moments {
-    pub(in crate::worker) fn add(&mut self, now: Instant, step: Step) {
+    pub(crate) fn add(&mut self, now: Instant, step: Step) {
         let recent = self.new.iter_mut().rev().take(2);
         let mut recent = recent.filter(|(at, _)| now.saturating_duration_since(*at) < MERGE);
         if recent.any(|(_, earlier)| merge(earlier, &step)) {
@@ -35,7 +35,7 @@ impl Moments {
     }
 
     /// Adds a step for jobs recorded as `done`, `failed` or `later`. `left` is how many jobs the worker still holds.
-    pub(in crate::worker) fn finished(&mut self, now: Instant, ids: &[String], how: &str, left: u64) {
+    pub(crate) fn finished(&mut self, now: Instant, ids: &[String], how: &str, left: u64) {
         if ids.is_empty() {
             return;
         }
@@ -50,7 +50,7 @@ impl Moments {
     }
 
     /// Adds a step for a scan that found no job, unless it was only a follow-up to a scan that found jobs.
-    pub(in crate::worker) fn found_nothing(&mut self, now: Instant) {
+    pub(crate) fn found_nothing(&mut self, now: Instant) {
         let last = self.new.back().map(|(_, step)| step).or(self.reported.back().map(|m| &m.step));
         if matches!(last, Some(Step::Looked(_) | Step::Heard(_))) {
             self.add(now, Step::FoundNothing);
@@ -58,7 +58,7 @@ impl Moments {
     }
 
     /// The steps to report. `None` if there's no new one.
-    pub(in crate::worker) fn report(&mut self, clock: ServerClock) -> Option<Vec<TimedStep>> {
+    pub(crate) fn report(&mut self, clock: ServerClock) -> Option<Vec<TimedStep>> {
         if self.new.is_empty() {
             return None;
         }

@@ -93,7 +93,7 @@ pub trait Handler: Send + Sync + 'static {
 }
 
 /// A type-erased [`Handler`], so that the worker isn't compiled once per handler type.
-pub(in crate::worker) trait AnyHandler: Send + Sync {
+pub(crate) trait AnyHandler: Send + Sync {
     fn start(&self, job: Job) -> BoxFuture<'_, Result<(), HandlerError>>;
     fn types(&self) -> &[String];
     fn is_practice(&self) -> bool;

@@ -26,10 +26,10 @@ const PIPE_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Process groups of one handler that haven't ended completely.
 #[derive(Debug, Default)]
-pub(in crate::worker) struct Groups(watch::Sender<HashSet<Pid>>);
+pub(crate) struct Groups(watch::Sender<HashSet<Pid>>);
 
 impl Groups {
-    pub(in crate::worker) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.0.borrow().len()
     }
 
@@ -124,7 +124,7 @@ impl Drop for Leader {
 
 /// Starts a command in a new process group. `pipes` spawns the tasks that read and write the command's pipes. The
 /// returned task ends when the group does. Dropping the returned sender stops the group with TERM, then KILL.
-pub(in crate::worker) fn start(
+pub(crate) fn start(
     command: &mut Command,
     groups: &Arc<Groups>,
     cleanup_time: Duration,

@@ -7,15 +7,15 @@ use std::path::Path;
 
 use tempfile::{Builder, TempPath};
 
-pub(in crate::worker) const VARIABLE: &str = "PGWAKE_JOB_ROW_FILE";
+pub(crate) const VARIABLE: &str = "PGWAKE_JOB_ROW_FILE";
 
 tokio::task_local! {
     /// The row of the job that this task runs, as JSON. Programs build a `Job` themselves, so it can't get another field.
-    pub(in crate::worker) static ROW: Option<String>;
+    pub(crate) static ROW: Option<String>;
 }
 
 /// Only this user can read it. Dropping it removes it.
-pub(in crate::worker) enum RowFile {
+pub(crate) enum RowFile {
     OnDisk(TempPath),
     #[cfg(target_os = "linux")]
     InMemory {
@@ -68,13 +68,13 @@ impl RowFile {
 }
 
 /// What a command gets on this machine.
-pub(in crate::worker) struct Support {
+pub(crate) struct Support {
     pub has_rows: bool,
     /// A sentence, unless the files are in `TMPDIR`.
     pub warning: Option<String>,
 }
 
-pub(in crate::worker) fn support() -> Support {
+pub(crate) fn support() -> Support {
     let folder = std::env::temp_dir();
     let Err(error) = RowFile::in_folder(&folder, "") else {
         return Support { has_rows: true, warning: None };
@@ -94,6 +94,6 @@ pub(in crate::worker) fn support() -> Support {
 }
 
 /// Writes the row of this task's job, if it has one.
-pub(in crate::worker) fn write() -> io::Result<Option<RowFile>> {
+pub(crate) fn write() -> io::Result<Option<RowFile>> {
     ROW.try_with(|row| row.as_deref().map(RowFile::with).transpose()).unwrap_or(Ok(None))
 }

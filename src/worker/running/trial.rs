@@ -7,7 +7,7 @@ use crate::text::{clean, without_secrets};
 use crate::worker::Summary;
 
 #[derive(Default)]
-pub(in crate::worker) struct Trial {
+pub(crate) struct Trial {
     job: Option<TriedJob>,
     /// Why the job wasn't done, or why no job could be claimed.
     pub error: Option<String>,
@@ -20,16 +20,16 @@ struct TriedJob {
 }
 
 impl Trial {
-    pub(in crate::worker) fn has_job(&self) -> bool {
+    pub(crate) fn has_job(&self) -> bool {
         self.job.is_some()
     }
 
-    pub(in crate::worker) fn set_job(&mut self, queue: usize, id: &str, before: Option<RowExcerpt>) {
+    pub(crate) fn set_job(&mut self, queue: usize, id: &str, before: Option<RowExcerpt>) {
         self.job = Some(TriedJob { queue, id: id.to_owned(), before: before.unwrap_or_default() });
         self.error = None;
     }
 
-    pub(in crate::worker) async fn report(
+    pub(crate) async fn report(
         self,
         queues: &[&Queue],
         session: Option<&Session>,

@@ -9,7 +9,7 @@ const MOST: Duration = Duration::from_millis(300);
 /// The first wake-up starts a short wait, and all wake-ups during that wait share one scan. They don't extend the wait,
 /// so even a storm of wake-ups neither delays the scan nor causes extra scans.
 #[derive(Debug)]
-pub(in crate::worker) struct Debounce {
+pub(crate) struct Debounce {
     window: Duration,
     eager: bool,
     pending: Option<Pending>,
@@ -25,13 +25,13 @@ struct Pending {
 }
 
 impl Debounce {
-    pub(in crate::worker) fn new(window: Duration, eager: bool) -> Self {
+    pub(crate) fn new(window: Duration, eager: bool) -> Self {
         Self { window, eager, pending: None, last_scan: None, last_woken_scan: None }
     }
 
     /// Registers a wake-up. `jitter` (0 to 1) makes the wait 0.5 to 1.5 windows long, so that workers that get the same
     /// wake-up don't all claim at once.
-    pub(in crate::worker) fn wake_up(&mut self, now: Instant, jitter: f64) {
+    pub(crate) fn wake_up(&mut self, now: Instant, jitter: f64) {
         if self.pending.is_some() {
             return;
         }
@@ -45,21 +45,21 @@ impl Debounce {
     }
 
     /// When to scan for the pending wake-up.
-    pub(in crate::worker) fn due(&self) -> Option<Instant> {
+    pub(crate) fn due(&self) -> Option<Instant> {
         self.pending.map(|p| p.due)
     }
 
     /// Delays a scan that is due at `at` until at least one window after the previous scan began.
-    pub(in crate::worker) fn not_before(&self, at: Instant) -> Instant {
+    pub(crate) fn not_before(&self, at: Instant) -> Instant {
         self.last_scan.map_or(at, |last| at.max(last + self.window))
     }
 
-    pub(in crate::worker) fn is_due(&self, now: Instant) -> bool {
+    pub(crate) fn is_due(&self, now: Instant) -> bool {
         self.pending.is_some_and(|p| p.due <= now)
     }
 
     /// Records that a scan begins, for any reason. Clears the pending wake-up and returns when it arrived.
-    pub(in crate::worker) fn scanned(&mut self, now: Instant) -> Option<Instant> {
+    pub(crate) fn scanned(&mut self, now: Instant) -> Option<Instant> {
         self.last_scan = Some(now);
         let served = self.pending.take()?;
         self.last_woken_scan = Some(now);

@@ -14,7 +14,7 @@ use crate::worker::reporting::stats::Times;
 const LISTEN_PATIENCE: Duration = Duration::from_secs(3);
 
 /// Tracks a reconnect of the listen session until a claim has succeeded on every queue.
-pub(in crate::worker) struct Reconnect {
+pub(crate) struct Reconnect {
     pub lost_at: Instant,
     pub back_at: Instant,
     pub phases: Phases,
@@ -23,7 +23,7 @@ pub(in crate::worker) struct Reconnect {
     pub waits_for: Vec<usize>,
 }
 
-pub(in crate::worker) struct Listening {
+pub(crate) struct Listening {
     /// Dropping it closes the listen session.
     pub listener: Arc<Listener>,
     pub state: watch::Receiver<ListenState>,
@@ -43,7 +43,7 @@ pub(in crate::worker) struct Listening {
 }
 
 impl Listening {
-    pub(in crate::worker) fn new(listener: Arc<Listener>, fallback: Duration, now: Instant) -> Self {
+    pub(crate) fn new(listener: Arc<Listener>, fallback: Duration, now: Instant) -> Self {
         Self {
             state: listener.state(),
             wakes: listener.wakes(),
@@ -61,7 +61,7 @@ impl Listening {
     }
 
     /// When the first scan stops waiting for LISTEN. `None` once it has begun.
-    pub(in crate::worker) fn first_scan_by(&self) -> Option<Instant> {
+    pub(crate) fn first_scan_by(&self) -> Option<Instant> {
         (!self.has_scanned).then(|| self.began + LISTEN_PATIENCE)
     }
 }

@@ -10,7 +10,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 const TIMES_THE_COST: u32 = 20;
 
 #[derive(Clone, Copy, Debug, Default)]
-pub(in crate::worker) struct Poll {
+pub(crate) struct Poll {
     /// The time that such statements have taken since the last job, or the last pause.
     cost: Duration,
     /// `None` during a scan.
@@ -18,15 +18,15 @@ pub(in crate::worker) struct Poll {
 }
 
 impl Poll {
-    pub(in crate::worker) fn found_nothing(&mut self, took: Duration) {
+    pub(crate) fn found_nothing(&mut self, took: Duration) {
         self.cost += took;
     }
 
-    pub(in crate::worker) fn found_jobs(&mut self) {
+    pub(crate) fn found_jobs(&mut self) {
         self.cost = Duration::ZERO;
     }
 
-    pub(in crate::worker) fn pause(&mut self, now: Instant) {
+    pub(crate) fn pause(&mut self, now: Instant) {
         self.next_at = Some(now + PAUSE.max(std::mem::take(&mut self.cost) * TIMES_THE_COST));
     }
 }

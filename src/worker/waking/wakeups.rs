@@ -12,7 +12,7 @@ use crate::worker::served_queue::fallback_pause;
 
 impl Run {
     /// Handles a wake-up. All queues get scanned, but only queues on its channel count the scan as a notify scan.
-    pub(in crate::worker) fn take_wake_up(&mut self, wake: Result<Wake, RecvError>) {
+    pub(crate) fn take_wake_up(&mut self, wake: Result<Wake, RecvError>) {
         let now = Instant::now();
         let wake = match wake {
             Ok(wake) => Some(wake),
@@ -35,7 +35,7 @@ impl Run {
         }
     }
 
-    pub(in crate::worker) fn listen_changed(&mut self) {
+    pub(crate) fn listen_changed(&mut self) {
         let state = self.listening.state.borrow_and_update().clone();
         match state {
             ListenState::Up { generation, lost_at, phases, .. }
@@ -80,7 +80,7 @@ impl Run {
         }
     }
 
-    pub(in crate::worker) fn begin_scans(&mut self, now: Instant) {
+    pub(crate) fn begin_scans(&mut self, now: Instant) {
         if !self.listening.has_scanned {
             // LISTEN comes first, so that no job is missed. Without it, fallback scans find the jobs.
             let state = self.listening.state.borrow_and_update().clone();
