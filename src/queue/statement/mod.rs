@@ -22,6 +22,8 @@ use crate::postgres::{Arg, Error, Param, Session, TextRow};
 
 pub(super) use self::parameters::Named;
 
+type Values<'a> = [Named<Param<'a>>];
+
 /// A parameter's value for EXPLAIN, as SQL.
 pub(super) type Example<'a> = Named<&'a str>;
 
@@ -98,15 +100,11 @@ impl Statement {
         all
     }
 
-    pub(super) async fn rows(
-        &self,
-        session: &Session,
-        values: &[Named<Param<'_>>],
-    ) -> Result<Vec<Row>, Error> {
+    pub(super) async fn rows(&self, session: &Session, values: &Values<'_>) -> Result<Vec<Row>, Error> {
         session.query(&self.text, &self.bind(values)?).await
     }
 
-    pub(super) async fn row(&self, session: &Session, values: &[Named<Param<'_>>]) -> Result<Row, Error> {
+    pub(super) async fn row(&self, session: &Session, values: &Values<'_>) -> Result<Row, Error> {
         session.query_one(&self.text, &self.bind(values)?).await
     }
 
@@ -114,7 +112,7 @@ impl Statement {
     pub(super) async fn rows_patiently(
         &self,
         session: &Session,
-        values: &[Named<Param<'_>>],
+        values: &Values<'_>,
     ) -> Result<Vec<Row>, Error> {
         session.query_patiently(&self.text, &self.bind(values)?).await
     }

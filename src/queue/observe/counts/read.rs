@@ -38,9 +38,8 @@ impl Queue {
     /// Seconds since the oldest ready job became due; `None` if no job is ready. Also returns the execution time.
     pub async fn oldest_ready(&self, session: &Session) -> Result<(Option<f64>, Duration), Error> {
         self.ensure_shown(Part::Oldest)?;
-        let row = required(&self.inner.sql.oldest_ready)?
-            .row(session, &[MARK.is(&self.read_from.ready.0)])
-            .await?;
+        let sql = required(&self.inner.sql.oldest_ready)?;
+        let row = sql.row(session, &[MARK.is(&self.read_from.ready.0)]).await?;
         Ok((
             as_age(column(&row, "seconds")?),
             Duration::try_from_secs_f64(column(&row, "took")?).unwrap_or_default(),

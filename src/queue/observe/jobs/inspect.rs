@@ -99,11 +99,8 @@ impl Queue {
 
     /// The session that has locked a job's row.
     pub(crate) async fn lockers_of(&self, session: &Session, id: &str) -> Result<LockedRows, Error> {
-        read_lockers(
-            &required(&self.inner.sql.job_lockers)?
-                .rows(session, &[LIMIT.is(&1_i64), WANTED_ID.is(&id)])
-                .await?,
-        )
+        let sql = required(&self.inner.sql.job_lockers)?;
+        read_lockers(&sql.rows(session, &[LIMIT.is(&1_i64), WANTED_ID.is(&id)]).await?)
     }
 
     /// Finds out why a ready job is waiting: a lock on its row, or jobs ahead of it.

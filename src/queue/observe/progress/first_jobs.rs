@@ -72,9 +72,8 @@ impl Queue {
         if ids.is_empty() {
             return Ok(found);
         }
-        for row in
-            required(&self.inner.sql.activity.followed_jobs)?.rows(session, &[WANTED_IDS.is(&ids)]).await?
-        {
+        let sql = required(&self.inner.sql.activity.followed_jobs)?;
+        for row in sql.rows(session, &[WANTED_IDS.is(&ids)]).await? {
             let word: Option<&str> = column(&row, "state")?;
             let state = JobState::ALL.into_iter().find(|state| Some(state.word()) == word);
             found.insert(column(&row, "id")?, FoundJob { state, attempts: column(&row, "attempts")? });

@@ -22,7 +22,6 @@ impl Builder<'_> {
     pub(in crate::queue) fn with_layout_work(&self, work: &WorkSql, others: Statements) -> Statements {
         let done = if work.deletes_done { Write::Delete } else { Write::Update(&work.writes.done) };
         let shared = Statements {
-            payload: self.payload(),
             due_types: self.due_types(&is_claimable(work)),
             at_limit: self.at_limit(work, Listed::AllBut),
             at_limit_types: self.at_limit(work, Listed::Only),
@@ -30,22 +29,11 @@ impl Builder<'_> {
             pick_types: Some(self.layout_pick(work, Listed::Only)),
             claim_listed: self.layout_claim_listed(work, Listed::AllBut),
             claim_listed_types: self.layout_claim_listed(work, Listed::Only),
-            whole_row: self.whole_row(),
-            row_excerpt: self.row_excerpt(),
             earliest: Some(self.layout_earliest(work, Listed::AllBut)),
             earliest_types: Some(self.layout_earliest(work, Listed::Only)),
             earliest_waiting: Some(self.layout_earliest(work, Listed::AllBut)),
             earliest_waiting_types: Some(self.layout_earliest(work, Listed::Only)),
-            done: Some(self.finish(done)),
-            done_at_once: Some(self.finish_at_once(done)),
-            failed: Some(self.failed()),
-            defer: Some(self.defer()),
-            renew: Some(self.renew()),
-            still: Some(self.still(false)),
-            still_alive: Some(self.still(true)),
-            remove: Some(self.finish(Write::Delete)),
-            remove_at_once: Some(self.finish_at_once(Write::Delete)),
-            ..others
+            ..self.with_claimed_jobs(done, others)
         };
         if work.locks_rows {
             let claim = self.lock_row(work, Listed::AllBut, Among::AllRows);

@@ -35,9 +35,6 @@ impl Builder<'_> {
             claim_listed: self.claim_listed(Listed::AllBut),
             claim_listed_types: self.claim_listed(Listed::Only),
             undo_claim: self.undo_claim(),
-            payload: self.payload(),
-            whole_row: self.whole_row(),
-            row_excerpt: self.row_excerpt(),
             pick: Some(self.pick(Listed::AllBut)),
             pick_types: Some(self.pick(Listed::Only)),
             due_types: self.due_types(&format!("{} and {} <= now()", self.p.live(), self.p.due())),
@@ -45,16 +42,7 @@ impl Builder<'_> {
             earliest_types: Some(self.earliest(due, Listed::Only)),
             earliest_waiting: Some(self.earliest(waiting, Listed::AllBut)),
             earliest_waiting_types: Some(self.earliest(waiting, Listed::Only)),
-            done: Some(self.finish(done)),
-            done_at_once: Some(self.finish_at_once(done)),
-            failed: Some(self.failed()),
-            defer: Some(self.defer()),
             give_back: Some(self.give_back()),
-            renew: Some(self.renew()),
-            still: Some(self.still(false)),
-            still_alive: Some(self.still(true)),
-            remove: Some(self.finish(Write::Delete)),
-            remove_at_once: Some(self.finish_at_once(Write::Delete)),
             prune: self.prune(false),
             prune_after: self.prune(true),
             enqueue: Some(self.enqueue(p.wake_channel_sql().as_deref())),
@@ -65,6 +53,25 @@ impl Builder<'_> {
                 table = p.relation()
             ))),
             mark_scratch: Some(Statement::new(&fill!("mark_scratch.sql", table = p.relation(), RELATION))),
+            ..self.with_claimed_jobs(done, others)
+        }
+    }
+
+    /// Adds the statements on claimed jobs, which don't depend on how they were claimed.
+    fn with_claimed_jobs(&self, done: Write<'_>, others: Statements) -> Statements {
+        Statements {
+            payload: self.payload(),
+            whole_row: self.whole_row(),
+            row_excerpt: self.row_excerpt(),
+            done: Some(self.finish(done)),
+            done_at_once: Some(self.finish_at_once(done)),
+            failed: Some(self.failed()),
+            defer: Some(self.defer()),
+            renew: Some(self.renew()),
+            still: Some(self.still(false)),
+            still_alive: Some(self.still(true)),
+            remove: Some(self.finish(Write::Delete)),
+            remove_at_once: Some(self.finish_at_once(Write::Delete)),
             ..others
         }
     }
