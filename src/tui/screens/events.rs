@@ -45,7 +45,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let grid = Grid { list: List::Events, columns: &columns, rows: events, empty };
     let wrapped =
         Some(Wrapped { column: EventColumn::Event.index(), text: |line: &Line| &line.text, indent: 2 });
-    grid.draw_as(ui, buf, inner, Look { mark: None, wrapped }, |line, w| row(ui, line, w));
+    grid.draw(ui, buf, inner, Look { mark: None, wrapped }, |line, w| row(ui, line, w));
 }
 
 fn row(ui: Ui<'_>, line: &Line, w: Widths<'_, EventColumn>) -> Vec<Vec<Piece>> {

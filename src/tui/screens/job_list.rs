@@ -72,7 +72,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, view: &JobsView) {
             indent: 0,
         }),
     };
-    grid.draw_as(ui, buf, inner, look, |job, w| row(ui, job, w));
+    grid.draw(ui, buf, inner, look, |job, w| row(ui, job, w));
 }
 
 /// A list that couldn't be read has no number.

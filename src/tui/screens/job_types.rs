@@ -13,7 +13,7 @@ use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::figures::Axis;
 use crate::tui::widgets::figures::row_graphs::{self, Subject};
-use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
 use crate::tui::widgets::reading::{SAME_MOMENT_S, empty_list, format_cap, with_quality};
 use crate::tui::{Role, Ui};
 
@@ -31,13 +31,8 @@ pub(super) fn draw_types(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let [rows, below] = Layout::vertical([Constraint::Min(0), Constraint::Length(1)]).areas(inner);
     let columns = columns(ui, inner.width);
     let grid = Grid { list: List::Types, columns: &columns, rows: ui.app.types(), empty: without_rows(ui) };
-    grid.draw_marked(
-        ui,
-        buf,
-        rows,
-        |line| ui.app.type_mark(&line.job_type),
-        |line, w| type_row(ui, line, w),
-    );
+    let look = Look { mark: Some(&|line: &TypeLine| ui.app.type_mark(&line.job_type)), wrapped: None };
+    grid.draw(ui, buf, rows, look, |line, w| type_row(ui, line, w));
     if below.height > 0
         && let Some(facts) = ui.app.backlog().and_then(|b| b.table.value())
         && facts.table_bytes >= LARGE_TABLE_BYTES

@@ -138,7 +138,7 @@ fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
             indent: 0,
         }),
     };
-    grid.draw_as(ui, buf, inner, look, |cause, w| cause_row(ui, cause, all, w));
+    grid.draw(ui, buf, inner, look, |cause, w| cause_row(ui, cause, all, w));
 }
 
 /// ` · 49 failed for good · 500 given up`.

@@ -11,7 +11,7 @@ use crate::tui::paint::{self, Badge, Piece, level_symbol, shorten};
 use crate::tui::state::lists::{ColumnName, List, QueueColumn};
 use crate::tui::state::table::Column;
 use crate::tui::state::{Board, QueueLine};
-use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
 use crate::tui::widgets::reading::{format_count, with_quality};
 use crate::tui::{Role, Ui, panes};
 
@@ -35,7 +35,9 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, board: &Boa
     let grid = Grid { list: List::Queues, columns: &columns, rows: ui.app.queue_lines(), empty };
     // The last two columns are for the scrollbar.
     let table = Rect::new(area.x, area.y + 1, area.width - 2, rule - area.y - 1);
-    grid.draw(ui, buf, table, |line, widths| cells(ui, &line.row, board, widths));
+    grid.draw(ui, buf, table, Look { mark: None, wrapped: None }, |line, widths| {
+        cells(ui, &line.row, board, widths)
+    });
     paint::draw_text(buf, area.x, rule, area.width, &"─".repeat(area.width.into()), ui.style(Role::Border));
     let below = Rect::new(area.x + 1, rule + 1, area.width - 2, VERDICT_ROWS);
     panes::draw_verdict_of_row(ui, buf, below);

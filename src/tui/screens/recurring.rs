@@ -8,7 +8,7 @@ use crate::diagnosis::{Level, Schedule, Timing};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::lists::{List, ScheduleColumn};
 use crate::tui::state::table::Row;
-use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
 use crate::tui::{Role, Ui};
 
 pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
@@ -29,7 +29,8 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         empty: (String::new(), Role::Dim),
     };
     let mark = |of: &Schedule| (of.is_overdue() || of.has_failed()).then_some(Level::Warn);
-    grid.draw_marked(ui, buf, inner, mark, |of, w| row(ui, of, w));
+    let look = Look { mark: Some(&mark), wrapped: None };
+    grid.draw(ui, buf, inner, look, |of, w| row(ui, of, w));
 }
 
 fn row(ui: Ui<'_>, of: &Schedule, w: Widths<'_, ScheduleColumn>) -> Vec<Vec<Piece>> {

@@ -99,28 +99,6 @@ impl<R: Row> Grid<'_, R> {
         ui: Ui<'_>,
         buf: &mut Buffer,
         inner: Rect,
-        cells: impl Fn(&R, Widths<'_, C>) -> Vec<Vec<Piece>>,
-    ) {
-        self.draw_as(ui, buf, inner, Look { mark: None, wrapped: None }, cells);
-    }
-
-    /// Draws the list with a mark before each sick row.
-    pub(in crate::tui) fn draw_marked<C: ColumnName<Row = R>>(
-        self,
-        ui: Ui<'_>,
-        buf: &mut Buffer,
-        inner: Rect,
-        mark: impl Fn(&R) -> Option<Level>,
-        cells: impl Fn(&R, Widths<'_, C>) -> Vec<Vec<Piece>>,
-    ) {
-        self.draw_as(ui, buf, inner, Look { mark: Some(&mark), wrapped: None }, cells);
-    }
-
-    pub(in crate::tui) fn draw_as<C: ColumnName<Row = R>>(
-        self,
-        ui: Ui<'_>,
-        buf: &mut Buffer,
-        inner: Rect,
         Look { mark: mark_of, wrapped }: Look<'_, R>,
         cells: impl Fn(&R, Widths<'_, C>) -> Vec<Vec<Piece>>,
     ) {

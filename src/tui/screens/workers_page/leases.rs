@@ -9,7 +9,7 @@ use crate::text::{count, counted};
 use crate::tui::paint::{Piece, shorten_middle};
 use crate::tui::state::lists::{ColumnName, LeaseColumn, List, holder_title};
 use crate::tui::widgets::column_widths::favour;
-use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
 use crate::tui::widgets::lease::{expiry, held_bar, held_text, sampled_at};
 use crate::tui::widgets::reading::{empty_list, format_count, format_reading, row_role, title_note};
 use crate::tui::{Role, Ui};
@@ -39,7 +39,8 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         rows: list,
         empty: empty_list(app.sample().map(Sample::shown_leases), none),
     };
-    grid.draw_marked(ui, buf, inner, |lease| app.lease_mark(lease), |lease, w| row(ui, lease, w));
+    let look = Look { mark: Some(&|lease: &Lease| app.lease_mark(lease)), wrapped: None };
+    grid.draw(ui, buf, inner, look, |lease, w| row(ui, lease, w));
 }
 
 /// Says that the ends of the leases are assumed, or that they're row locks.

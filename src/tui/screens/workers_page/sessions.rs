@@ -13,7 +13,7 @@ use crate::tui::paint::{self, Badge, Piece};
 use crate::tui::state::lists::{List, SessionColumn};
 use crate::tui::state::sessions::{Held, SessionLine};
 use crate::tui::state::table::Row;
-use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
 use crate::tui::widgets::reading::{empty_list, format_reading, row_role, title_note};
 use crate::tui::{Role, Ui};
 
@@ -48,7 +48,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
         }
     }
     let grid = Grid { list: List::Sessions, columns: SessionLine::COLUMNS, rows, empty };
-    grid.draw(ui, buf, inner, |line, w| row(ui, line, w));
+    grid.draw(ui, buf, inner, Look { mark: None, wrapped: None }, |line, w| row(ui, line, w));
 }
 
 /// The NOTIFY commit lock, the notification queue, and what a sample costs.

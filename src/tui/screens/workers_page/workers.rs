@@ -11,7 +11,7 @@ use crate::tui::paint::Piece;
 use crate::tui::state::lists::{ColumnName, List, WorkerColumn, WorkerLine};
 use crate::tui::state::table::Column;
 use crate::tui::widgets::column_widths::favour;
-use crate::tui::widgets::grid::{self, Grid, Widths, filter_title};
+use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
 use crate::tui::widgets::lease::{expiry, held_text, last_claim_text, sampled_at, worker_state};
 use crate::tui::widgets::reading::{empty_list, row_role, title_note};
 use crate::tui::{Role, Ui};
@@ -39,7 +39,8 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     };
     let columns = columns(ui, inner.width);
     let grid = Grid { list: List::Workers, columns: &columns, rows: list, empty };
-    grid.draw_marked(ui, buf, inner, |line| ui.app.worker_mark(&line.name), |line, w| row(ui, line, w));
+    let look = Look { mark: Some(&|line: &WorkerLine| ui.app.worker_mark(&line.name)), wrapped: None };
+    grid.draw(ui, buf, inner, look, |line, w| row(ui, line, w));
 }
 
 pub(in crate::tui) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<WorkerLine>> {
