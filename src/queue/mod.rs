@@ -31,17 +31,10 @@ mod work;
 
 use std::sync::Arc;
 
+pub(crate) use act::*;
 #[doc(hidden)]
 pub use act::{Audit, Change, Changed, Outcomes};
-pub(crate) use act::{
-    ById, Exceptions, Fate, FoundJobs, Matched, Restorable, SavedBatch, Saver, Spared, TableIdentity,
-    UndoColumns, UndoPlan, by_case,
-};
-pub(crate) use discover::{
-    Candidates, CatalogStamp, ChannelSigns, Draft, Found, LeaseDoubt, Reach, Rejected, Revision,
-    SECOND_LOOK, Seen, Skipped, WriteReview, find_mistakes, find_queues, find_within, open_beyond_reach,
-    open_named, release_warnings, unopened_profiles, unsupported_releases,
-};
+pub(crate) use discover::*;
 #[doc(hidden)]
 pub use discover::{CheckedStatement, open_all, read_table_shape};
 pub use discover::{Problem, QueueError};
@@ -50,21 +43,9 @@ pub use faults::*;
 pub(crate) use local_reports::{LocalReport, LocalReports};
 #[doc(hidden)]
 pub use mark::Mark;
-pub(crate) use observe::{
-    ActivityPlan, AuditTrail, Bucket, Class, Connected, DeadPages, Detail, End, Ends, EndsOfType, Extent,
-    FirstInLine, FirstJob, FoundJob, Group, Groups, HistoryPoint, HistoryWatch, IdGaps, LISTED_JOBS,
-    LeaseLimits, OpenJobs, Outcome, PageTally, Places, Question, Ranges, RowChanges, Rows, Scan, Share,
-    Span, StatePlaces, Thinning, Wanted, WorkerPast, numbers_in_ends, read_pasts, sum_by_cause,
-    sum_by_type, timings,
-};
+pub(crate) use observe::*;
 #[doc(hidden)]
 pub use observe::{CappedCounts, Claimable, StepReader, server_now, watch_workers, workers};
-pub(crate) use observe::{
-    EndSums, Fact, JobRange, MOST_BUCKETS, PastPart, PastSource, ReportedReconnect, SUBCOUNTS, Search,
-    SearchLimits, StoredSchedule, Subcounts, Times, ZONE_AGES, zone_offsets,
-};
-#[cfg(test)]
-pub(crate) use observe::{Errors, IdGap, Kind, OpenJob, Record, TypeSums};
 #[doc(hidden)]
 pub use plans::{MissingFigures, Part};
 #[doc(hidden)]
@@ -75,15 +56,12 @@ pub use schema::{
 pub(crate) use schema::{OpenFunctions, Recognized};
 pub(crate) use sql::SentRows;
 pub use work::Job;
+pub(crate) use work::*;
 #[doc(hidden)]
 pub use work::{
     Claim, ClaimRequest, Failure, Finished, Giveback, JobFilter, Load, LostClaim, NewJob, NextDue, Pruned,
     ServerClock, Tally, ask_for_watchers, delete_worker, has_workers, mark_scratch, read_load,
     upsert_worker, write_steps,
-};
-pub(crate) use work::{
-    ClaimedRow, HeartbeatAnswer, Locked, NumberedOutage, RowExcerpt, Waiter, read_waiters, write_heartbeat,
-    write_reconnects,
 };
 
 use crate::model::{JobAction, QueueFacts, WriteNeed};
