@@ -4,8 +4,7 @@
 //! of failures come from the history of ends, and are unknown unless the successes of the same time are known.
 
 mod causes;
-mod doubts;
-mod long_runs;
+mod excuses;
 mod stuck;
 mod waits;
 
