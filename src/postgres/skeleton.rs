@@ -2,23 +2,30 @@
 
 use std::fmt::{Display, Write};
 
-/// `fill!("claim.sql", table = relation, LIMIT)` is the SQL of that file, without its comments. A name alone stands for its own value.
+/// `fill!("claim.sql", table = relation, order)` is the SQL of that file, without its comments. A name alone stands for its own value.
 /// It only compiles if the file has exactly these pieces. Nothing is replaced inside a piece, which may be a profile's.
+/// A list of names in brackets may come first. The file may have those, too, and each becomes a [`parameter_mark`].
 macro_rules! fill {
     (@piece $name:ident) => { $name };
     (@piece $name:ident $piece:expr) => { $piece };
-    ($file:literal $(, $name:ident $(= $piece:expr)?)* $(,)?) => {{
+    ($([$parameters:expr])? $file:literal $(, $name:ident $(= $piece:expr)?)* $(,)?) => {{
         const SKELETON: &str = include_str!($file);
+        const PARAMETERS: &[&str] = [$($parameters,)? &[] as &[&str]][0];
         const _: () = assert!(
-            $crate::postgres::skeleton::fits(SKELETON, &[$(stringify!($name)),*]),
+            $crate::postgres::skeleton::fits(SKELETON, PARAMETERS, &[$(stringify!($name)),*]),
             concat!($file, " has an unknown placeholder, or lacks a piece")
         );
-        $crate::postgres::skeleton::fill_in(SKELETON, &[$((stringify!($name), &fill!(@piece $name $($piece)?))),*])
+        $crate::postgres::skeleton::fill_in(SKELETON, PARAMETERS, &[$((stringify!($name), &$crate::postgres::fill!(@piece $name $($piece)?))),*])
     }};
 }
 pub(crate) use fill;
 
-pub(crate) fn fill_in(skeleton: &str, pieces: &[(&str, &dyn Display)]) -> String {
+/// Stands for a parameter until its statement is finished. The server takes no NUL, so no other SQL has that.
+pub(crate) fn parameter_mark(position: usize) -> String {
+    format!("\0{position:03}")
+}
+
+pub(crate) fn fill_in(skeleton: &str, parameters: &[&str], pieces: &[(&str, &dyn Display)]) -> String {
     let mut sql = String::new();
     for line in skeleton.lines() {
         if line.trim_ascii_start().starts_with("--") {
@@ -38,8 +45,9 @@ pub(crate) fn fill_in(skeleton: &str, pieces: &[(&str, &dyn Display)]) -> String
             };
             if let Some((_, piece)) = pieces.iter().find(|(known, _)| known.as_bytes() == name) {
                 let _ = write!(sql, "{piece}");
+            } else if let Some(at) = position(name, parameters) {
+                sql += &parameter_mark(at);
             }
-
             rest = &rest[name.len() + "{}".len()..];
         }
         sql += rest;
@@ -47,8 +55,8 @@ pub(crate) fn fill_in(skeleton: &str, pieces: &[(&str, &dyn Display)]) -> String
     sql
 }
 
-/// Whether each placeholder is a piece, and each piece has a placeholder.
-pub(crate) const fn fits(skeleton: &str, pieces: &[&str]) -> bool {
+/// Whether each placeholder is a piece or a parameter, and each piece has a placeholder.
+pub(crate) const fn fits(skeleton: &str, parameters: &[&str], pieces: &[&str]) -> bool {
     let mut used = 0_u64;
     let mut rest = skeleton.as_bytes();
     while let [first, after @ ..] = rest {
@@ -57,6 +65,7 @@ pub(crate) const fn fits(skeleton: &str, pieces: &[&str]) -> bool {
         {
             match position(name, pieces) {
                 Some(at) => used |= 1 << at,
+                None if position(name, parameters).is_some() => {}
                 None => return false,
             }
         }
@@ -104,16 +113,19 @@ mod tests {
 
     #[test]
     fn a_piece_stays_as_it_is_and_comments_go() {
-        let sql =
-            fill_in(SKELETON, &[("columns", &"'{table}\n-- {LIMIT}'"), ("table", &"jobs"), ("LIMIT", &5)]);
-        assert_eq!(sql, "select '{}', '{a,b}', '{table}\n-- {LIMIT}'\nfrom jobs limit 5");
+        let sql = fill_in(
+            SKELETON,
+            &["MARK", "LIMIT"],
+            &[("columns", &"'{table}\n-- {LIMIT}'"), ("table", &"jobs")],
+        );
+        assert_eq!(sql, "select '{}', '{a,b}', '{table}\n-- {LIMIT}'\nfrom jobs limit \u{0}001");
     }
 
     #[test]
     fn a_skeleton_fits_only_its_own_pieces() {
-        assert!(fits(SKELETON, &["LIMIT", "table", "columns"]));
-        assert!(!fits(SKELETON, &["LIMIT", "table"]));
-        assert!(!fits(SKELETON, &["LIMIT", "table", "columns", "order"]));
-        assert!(!fits("limit {LIMITS}", &[]));
+        assert!(fits(SKELETON, &["LIMIT"], &["table", "columns"]));
+        assert!(!fits(SKELETON, &["LIMIT"], &["table"]));
+        assert!(!fits(SKELETON, &["LIMIT"], &["table", "columns", "order"]));
+        assert!(!fits("limit {LIMITS}", &["LIMIT"], &[]));
     }
 }

@@ -1,11 +1,11 @@
 //! Takes the start and the end of a job from `updated_at`, where the table has no column for them.
 
 use crate::model::JobState;
-use crate::postgres::{Error, Purpose, Session, fill};
+use crate::postgres::{Error, Purpose, Session};
 use crate::queue::profile::{Library, Profile};
 use crate::queue::sql::{Types, column_name};
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::LIMIT;
+use crate::queue::statement::{Statement, fill};
 
 const MAX_ROWS: i64 = 10_000;
 
@@ -46,7 +46,7 @@ pub(super) async fn use_last_change(
         return Ok(());
     }
     let is_done = is_in(library, &[JobState::Done]);
-    let sql = fill!("last_change.sql", is_done, is_touched, relation = profile.relation(), LIMIT);
+    let sql = fill!("last_change.sql", is_done, is_touched, relation = profile.relation());
     let row = match Statement::new(&sql).row(session, &[LIMIT.is(&MAX_ROWS)]).await {
         Ok(row) => row,
         Err(e) if e.is_session_lost() => return Err(e),

@@ -1,7 +1,7 @@
 //! Selects that choose the first jobs in claim order, each by an index.
 
 use super::Builder;
-use crate::postgres::fill;
+use crate::queue::statement::fill;
 use crate::queue::statement::parameters::{
     DUE_TIMES, LIMIT, MARK, ONLY_SMALL, SKIPPED_IDS, TYPES, WANTED_ID, WANTED_IDS,
 };
@@ -135,8 +135,7 @@ impl Rows<'_> {
             Listed::Only => fill!(
                 "due_rows/ready_of_types.sql",
                 ready_of_type = nested(&self.ready_of_type(&self.not_skipped("")), 2),
-                limit = self.at.limit(),
-                TYPES
+                limit = self.at.limit()
             ),
         }
     }
@@ -179,8 +178,7 @@ impl Rows<'_> {
             filter,
             id = p.id(),
             limit = at.limit(),
-            lock = at.lock,
-            MARK
+            lock = at.lock
         )
     }
 
@@ -215,8 +213,7 @@ impl Rows<'_> {
             running_by_key = p.is_running_by_key(),
             due = p.due(),
             limit = at.limit(),
-            lock = at.lock,
-            MARK
+            lock = at.lock
         )
     }
 

@@ -22,6 +22,12 @@ use crate::postgres::{Arg, Error, Param, Session, TextRow};
 
 pub(super) use self::parameters::Named;
 
+/// The `fill!` of `postgres`, for a skeleton that may name any of the [`parameters`].
+macro_rules! fill {
+    ($($rest:tt)*) => { $crate::postgres::fill!([$crate::queue::statement::parameters::Parameter::NAMES] $($rest)*) };
+}
+pub(super) use fill;
+
 type Values<'a> = [Named<Param<'a>>];
 
 /// A parameter's value for EXPLAIN, as SQL.

@@ -5,8 +5,9 @@ use std::fmt;
 use tokio_postgres::types::{ToSql, Type};
 
 use crate::postgres::Param;
+use crate::postgres::skeleton::parameter_mark;
 
-/// In SQL, it's a NUL and three digits until its statement is finished. The server takes no NUL, so no other SQL has that.
+/// In SQL, it's a [`parameter_mark`] until its statement is finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::queue) struct Parameter(u8);
 
@@ -32,7 +33,7 @@ struct Declared {
 
 impl fmt::Display for Parameter {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "\0{:03}", self.0)
+        f.write_str(&parameter_mark(self.0.into()))
     }
 }
 
@@ -98,7 +99,7 @@ macro_rules! parameters {
         static DECLARED: [Declared; Parameter::NAMES.len()] = [$(declare($type_name, Type::$driver_type, $example)),*];
 
         impl Parameter {
-            const NAMES: &[&str] = &[$(stringify!($name)),*];
+            pub(in crate::queue) const NAMES: &[&str] = &[$(stringify!($name)),*];
         }
     };
 }

@@ -7,12 +7,12 @@ use tokio_postgres::types::Type;
 
 use super::steps::{ServerClock, select_watched};
 use crate::model::{Counters, WorkerRow};
-use crate::postgres::{Arg, Error, Fields, Param, Session, fill};
+use crate::postgres::{Arg, Error, Fields, Param, Session};
 use crate::queue::own_schema::TIMES;
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{
     BACKEND, BUDGET, COUNTERS, HOLDER, HOST, PERCENTILES, PID, QUEUE_NAME, RECONNECTS, RELEASE, TYPES,
 };
+use crate::queue::statement::{Statement, fill};
 
 const SWEEP: &str = "delete from pgwake.workers where seen_at < now() - interval '1 day'";
 
@@ -35,16 +35,7 @@ fn upsert(select_pauses: Option<&str>) -> Statement {
         values = values.join(", "),
         changed_figures = changes.join(", "),
         watched = select_watched(),
-        paused,
-        HOLDER,
-        QUEUE_NAME,
-        HOST,
-        PID,
-        RELEASE,
-        BUDGET,
-        RECONNECTS,
-        TYPES,
-        BACKEND
+        paused
     ))
 }
 

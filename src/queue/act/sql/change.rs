@@ -1,13 +1,12 @@
 //! The statement that carries out an action, and the one that foresees what it would do.
 
 use crate::model::JobAction;
-use crate::postgres::fill;
 use crate::queue::profile::{ActionCase, ActionSql, RowSource};
 use crate::queue::sql::{ID, LibraryBuilder};
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{
     HOW, LIVE, OPERATOR, PLACES, Parameter, QUEUE_NAME, REASON, VERSIONS, WAKE,
 };
+use crate::queue::statement::{Statement, fill};
 use crate::text::quote_literal;
 
 /// A profile's actions know them by their numbers, such as `$6` and `$7` for a note on who did it, and why.
@@ -105,9 +104,7 @@ impl LibraryBuilder<'_> {
                 from = self.from(table),
                 version = self.version(),
                 is_in_state = self.is(table),
-                further,
-                PLACES,
-                VERSIONS
+                further
             ));
         }
         selects
@@ -155,17 +152,13 @@ impl LibraryBuilder<'_> {
         };
         let noted = match case.action() {
             JobAction::Release if self.types.audit => {
-                fill!("change/note_release.sql", is_changed, OPERATOR, HOW, REASON, QUEUE_NAME)
+                fill!("change/note_release.sql", is_changed)
             }
             action if action != JobAction::Release && self.types.audit_actions => fill!(
                 "change/note_action.sql",
                 action = quote_literal(action.word()),
                 state_was = quote_literal(case.states().next().map_or("", |state| self.p.word(state))),
-                is_changed,
-                OPERATOR,
-                HOW,
-                REASON,
-                QUEUE_NAME
+                is_changed
             ),
             _ => return String::new(),
         };
@@ -182,7 +175,7 @@ impl LibraryBuilder<'_> {
         };
         match (channel, &self.l.wake) {
             (Some(channel), Some(payload)) if action.wakes() => {
-                fill!("change/wake_ups.sql", channel, payload, queue, WAKE)
+                fill!("change/wake_ups.sql", channel, payload, queue)
             }
             _ => "woke as (select 1 where false)".to_owned(),
         }

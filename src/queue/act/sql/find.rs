@@ -1,19 +1,18 @@
 //! The statements that find the jobs for an action: by their ids, or by a filter.
 
 use crate::model::JobState;
-use crate::postgres::fill;
 use crate::queue::observe::{Additions, Test};
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::ActionCase;
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
-use crate::queue::statement::Statement;
-use crate::queue::statement::parameters::{CAUSE, ERROR, LIMIT, LIVE, WANTED_IDS};
+use crate::queue::statement::parameters::LIVE;
+use crate::queue::statement::{Statement, fill};
 use crate::text::quote_literal;
 
 impl LibraryBuilder<'_> {
     /// Runs a SELECT for each of the `WANTED_IDS`. `of_one` gets SQL for the id.
     pub(in crate::queue::act) fn for_each_id(&self, of_one: impl Fn(&Self, &str) -> String) -> Statement {
-        Statement::new(&fill!("find/each_id.sql", of_one = of_one(self, "wanted.pgwake_id"), WANTED_IDS))
+        Statement::new(&fill!("find/each_id.sql", of_one = of_one(self, "wanted.pgwake_id")))
     }
 
     pub(in crate::queue::act) fn find_to_change(&self, id: &str) -> String {
@@ -40,7 +39,7 @@ impl LibraryBuilder<'_> {
 
     /// Counts what has become of the retried jobs with the `WANTED_IDS`.
     pub(in crate::queue::act) fn outcomes(&self) -> Statement {
-        Statement::new(&fill!("find/outcomes.sql", job = self.job_with_id("wanted.id", false), WANTED_IDS))
+        Statement::new(&fill!("find/outcomes.sql", job = self.job_with_id("wanted.id", false)))
     }
 
     /// Finds the jobs for a bulk action, except failed jobs that a person gave up. Cancelled and running jobs are found
@@ -105,8 +104,7 @@ impl LibraryBuilder<'_> {
                     also,
                     matches_in_state,
                     matches = Test::all(&self.matches_in_any_state(source, &word, additions)),
-                    order,
-                    LIMIT
+                    order
                 ));
             }
         }
@@ -114,14 +112,7 @@ impl LibraryBuilder<'_> {
             return None;
         }
         let error = self.types.error_excerpt("s.error");
-        Some(Statement::new(&fill!(
-            "find/matching.sql",
-            error,
-            jobs = selects.join("\nunion all\n"),
-            LIMIT,
-            CAUSE,
-            ERROR
-        )))
+        Some(Statement::new(&fill!("find/matching.sql", error, jobs = selects.join("\nunion all\n"))))
     }
 
     /// The columns of a job for [`crate::model::ShownJob`].

@@ -3,12 +3,11 @@
 use super::VERSION;
 use super::change::OF_ACTIONS;
 use crate::model::{JobAction, JobState};
-use crate::postgres::fill;
 use crate::queue::act::saved::{SavedColumn, UndoPlan};
 use crate::queue::profile::{ActionCase, ActionSql, RowSource, UndoSql};
 use crate::queue::sql::LibraryBuilder;
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::SAVED_JOBS;
+use crate::queue::statement::{Statement, fill};
 use crate::text::{quote_ident, quote_literal};
 
 /// Several rows may have one id, unless it's a real key.
@@ -172,8 +171,7 @@ impl LibraryBuilder<'_> {
             from = self.from(&self.given_up_source()),
             is_job = self.is_saved_job(plan, lookup),
             fence,
-            most = MOST_CANDIDATES,
-            SAVED_JOBS
+            most = MOST_CANDIDATES
         ))
     }
 
@@ -210,8 +208,7 @@ impl LibraryBuilder<'_> {
             woke = self.wake_ups(JobAction::Retry),
             changed = way.changed,
             restored = way.restored,
-            path = self.library_path(),
-            SAVED_JOBS
+            path = self.library_path()
         );
         let mut parameters = OF_ACTIONS;
         parameters[0] = SAVED_JOBS;

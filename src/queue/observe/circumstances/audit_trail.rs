@@ -5,11 +5,11 @@ use std::collections::HashSet;
 use tokio_postgres::Row;
 
 use crate::model::{Audited, JobAction};
-use crate::postgres::{Error, Fields, Session, clean_column, column, fill, text_column};
+use crate::postgres::{Error, Fields, Session, clean_column, column, text_column};
 use crate::queue::observe::progress::activity::whole;
 use crate::queue::shown_id;
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{AFTER_ID, LIMIT};
+use crate::queue::statement::{Statement, fill};
 
 /// Of the newest rows of a table, this many are read.
 const ROWS: i64 = 10_000;
@@ -63,7 +63,7 @@ impl AuditTrail {
 }
 
 fn statement(table: &str, time: &str, action: &str) -> Statement {
-    Statement::new(&fill!("../sql/audit_trail.sql", table, time, action, AFTER_ID, LIMIT))
+    Statement::new(&fill!("../sql/audit_trail.sql", table, time, action))
 }
 
 impl Table {

@@ -1,11 +1,11 @@
 //! Reads for how long jobs waited in vain before something cancelled them.
 
 use crate::model::{JobState, Unserved};
-use crate::postgres::{Error, Session, column, fill};
+use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
 use crate::queue::sql::LibraryBuilder;
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{CERTAIN_SPAN_S, LIMIT, SPAN_S};
+use crate::queue::statement::{Statement, fill};
 
 const ROWS: i64 = 20_000;
 
@@ -74,10 +74,7 @@ impl LibraryBuilder<'_> {
             done,
             wanted,
             due_ago = self.ago(&due),
-            ended_ago = self.ago(ended),
-            LIMIT,
-            SPAN_S,
-            CERTAIN_SPAN_S
+            ended_ago = self.ago(ended)
         )))
     }
 }

@@ -5,12 +5,11 @@ use std::sync::Arc;
 use super::ends::{HASH, HistorySource, NUMBER};
 use super::other_states::OtherStatesSource;
 use crate::model::{Attempts, JobState, Repeater};
-use crate::postgres::fill;
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::profile::{BlockedSql, RowSource};
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{LIMIT, MOST_RESULTS, WANTED_ID, WANTED_IDS};
+use crate::queue::statement::{Statement, fill};
 
 /// Seconds that a mover has before a job counts as overdue.
 const MOVED_WITHIN: u32 = 5;
@@ -170,9 +169,7 @@ impl LibraryBuilder<'_> {
             example = self.types.excerpt("k.example", ID),
             unclaimable = self.types.excerpt("k.unclaimable", NAME),
             obstacle,
-            holder,
-            MOST_RESULTS,
-            LIMIT
+            holder
         );
         let first_in_line = blocked.and_then(|blocked| blocked.first_in_line.as_deref());
         let of_job = fill!(
@@ -242,8 +239,7 @@ impl LibraryBuilder<'_> {
             error = self.types.error_excerpt("r.error"),
             many_lost = Repeater::LOST_RUNS,
             previous_holder = self.types.excerpt("r.previous_holder", NAME),
-            sources = sources.join("\n  union all\n  "),
-            MOST_RESULTS
+            sources = sources.join("\n  union all\n  ")
         )))
     }
 
@@ -340,8 +336,7 @@ impl LibraryBuilder<'_> {
             started = self.finite(Some(&"w.started".to_owned())),
             seen = self.l.to_timestamptz("w.seen"),
             is_shown = Self::is_shown("w.seen"),
-            select = workers.select,
-            LIMIT
+            select = workers.select
         );
         Some(Statement::numbered(&[LIMIT], &sql))
     }

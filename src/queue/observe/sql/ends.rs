@@ -2,12 +2,11 @@
 
 use super::limits_of_type;
 use crate::model::JobState;
-use crate::postgres::fill;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::HistorySql;
 use crate::queue::sql::{LibraryBuilder, NAME};
-use crate::queue::statement::Statement;
-use crate::queue::statement::parameters::{LIMIT, MOST_RESULTS, NEWER_THAN_S};
+use crate::queue::statement::parameters::LIMIT;
+use crate::queue::statement::{Statement, fill};
 
 const NO_ROWS: &str = "select null::text, null::text, null::text, null::text, null::float8, null::float8, null::float8, \
                        null::int8, null::text where false";
@@ -122,9 +121,7 @@ impl LibraryBuilder<'_> {
             limits = limits_of_type(),
             kind = self.types.excerpt("t.kind", NAME),
             queue = self.types.excerpt("t.queue", NAME),
-            error = self.types.error_excerpt("x.error"),
-            MOST_RESULTS,
-            NEWER_THAN_S
+            error = self.types.error_excerpt("x.error")
         );
         Statement::numbered(&[LIMIT], &sql)
     }
@@ -215,7 +212,7 @@ impl LibraryBuilder<'_> {
             return None;
         }
         let (id, relation) = (self.description.id.is_whole.then_some(&self.l.job.id)?, self.p.relation());
-        Some(Statement::new(&fill!("activity/id_gaps.sql", id, table = relation, LIMIT, MOST_RESULTS)))
+        Some(Statement::new(&fill!("activity/id_gaps.sql", id, table = relation)))
     }
 
     fn newest_by_key(&self, missing: &MissingFigures) -> Option<String> {

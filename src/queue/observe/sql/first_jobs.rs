@@ -2,11 +2,10 @@
 
 use super::library::TOOK;
 use crate::model::{JobState, Trouble};
-use crate::postgres::fill;
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::sql::LibraryBuilder;
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{LIMIT, MARK};
+use crate::queue::statement::{Statement, fill};
 
 /// A job that is in none of these is gone.
 const FOLLOWED: [JobState; 7] = [
@@ -48,8 +47,7 @@ impl LibraryBuilder<'_> {
                 attempts = Self::whole(self.l.job.attempts.as_ref()),
                 rows = self.rows(source))
         });
-        let sql =
-            fill!("activity/first_jobs.sql", longest_id = LONGEST_ID, now, took = TOOK, sources, LIMIT);
+        let sql = fill!("activity/first_jobs.sql", longest_id = LONGEST_ID, now, took = TOOK, sources);
         Some(Statement::new(&sql))
     }
 

@@ -1,11 +1,11 @@
 //! The statements that find the transactions that have jobs' rows locked.
 
 use crate::model::JobState;
-use crate::postgres::{fill, raw_text};
+use crate::postgres::raw_text;
 use crate::queue::plans::MissingFigures;
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{LIMIT, WANTED_ID};
+use crate::queue::statement::{Statement, fill};
 
 impl LibraryBuilder<'_> {
     pub(super) fn job_lockers(&self) -> Statement {
@@ -71,7 +71,6 @@ fn lockers_with(due: &str, sums: &str, columns: &str) -> Statement {
         sums,
         prepared = raw_text("p.gid", NAME),
         application = raw_text("coalesce(a.application_name, p.owner::text)", NAME),
-        columns,
-        LIMIT
+        columns
     ))
 }

@@ -1,12 +1,11 @@
 //! The statements for the page of one job.
 
 use crate::model::JobState;
-use crate::postgres::fill;
 use crate::queue::observe::jobs::inspect::PAYLOAD;
 use crate::queue::plans::MissingFigures;
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
-use crate::queue::statement::Statement;
-use crate::queue::statement::parameters::{DUE_BEFORE, JOB_TYPE, LIMIT, WANTED_ID, WANTED_IDS};
+use crate::queue::statement::parameters::{DUE_BEFORE, JOB_TYPE, LIMIT, WANTED_ID};
+use crate::queue::statement::{Statement, fill};
 
 impl LibraryBuilder<'_> {
     /// Selects one job in full. `id` is SQL for a text. States whose rows are in another table are checked first.
@@ -140,19 +139,14 @@ impl LibraryBuilder<'_> {
             error = self.types.error_excerpt("a.error"),
             table = self.p.relation(),
             has_id = self.by_id(WANTED_ID),
-            select = log.select,
-            LIMIT
+            select = log.select
         );
         Some(Statement::numbered(&[WANTED_ID, LIMIT], &sql))
     }
 
     /// The errors of the jobs with the `WANTED_IDS`, in their order.
     pub(in crate::queue::observe) fn full_errors(&self) -> Statement {
-        Statement::new(&fill!(
-            "one_job/full_errors.sql",
-            job = self.job_with_id("wanted.id", false),
-            WANTED_IDS
-        ))
+        Statement::new(&fill!("one_job/full_errors.sql", job = self.job_with_id("wanted.id", false)))
     }
 }
 

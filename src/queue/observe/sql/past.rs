@@ -2,12 +2,11 @@
 
 use super::ends::HistorySource;
 use crate::model::{JobState, Recurring, rows_to_read};
-use crate::postgres::fill;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::RecurringSql;
 use crate::queue::sql::{LibraryBuilder, NAME};
-use crate::queue::statement::Statement;
-use crate::queue::statement::parameters::{BELOW_ID, ENDED_BY, FURTHER_IDS, LIMIT};
+use crate::queue::statement::parameters::{BELOW_ID, FURTHER_IDS, LIMIT};
+use crate::queue::statement::{Statement, fill};
 
 /// The newest spans of time that a type keeps: the minutes of an hour, the hours of a day, and enough for a usual gap.
 pub(crate) const MOST_BUCKETS: usize = 150;
@@ -66,8 +65,7 @@ impl LibraryBuilder<'_> {
             kind = self.types.excerpt("r.kind", NAME),
             queue = self.types.excerpt("r.queue", NAME),
             buckets = MOST_BUCKETS,
-            rows = rows_to_read(MOST_SUMS),
-            ENDED_BY
+            rows = rows_to_read(MOST_SUMS)
         );
         Statement::numbered(&[LIMIT], &sql)
     }
@@ -144,10 +142,7 @@ impl LibraryBuilder<'_> {
             is_own,
             texts = ["name", "queue", "type", "schedule", "zone"].map(text).join(", "),
             times = ["last_run", "next_run", "known_since"].map(time).join(",\n       "),
-            most = rows_to_read(Recurring::MOST),
-            LIMIT,
-            BELOW_ID,
-            FURTHER_IDS
+            most = rows_to_read(Recurring::MOST)
         );
         // A library whose schedules are only in its jobs finds them by these.
         Some(Statement::numbered(&[LIMIT, BELOW_ID, FURTHER_IDS], &sql))

@@ -3,10 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::model::JobState;
-use crate::postgres::fill;
 use crate::queue::sql::LibraryBuilder;
-use crate::queue::statement::Statement;
-use crate::queue::statement::parameters::{FIELD_NAME, FIELD_VALUE};
+use crate::queue::statement::{Statement, fill};
 use crate::text::quote_literal;
 
 /// Well-formed UTF-8 without a zero byte, in hexadecimal. See RFC 3629, section 4.
@@ -56,7 +54,7 @@ impl LibraryBuilder<'_> {
                 _ => String::new(),
             };
             let from = self.from(source);
-            all.insert(fill!("payload_sample.sql", text, from, order, payload, FIELD_NAME, FIELD_VALUE));
+            all.insert(fill!("payload_sample.sql", text, from, order, payload));
         }
         all.iter().map(|sql| Statement::new(sql)).collect()
     }

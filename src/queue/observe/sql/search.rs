@@ -2,16 +2,15 @@
 
 use super::job_match::{Additions, Test};
 use crate::model::JobState;
-use crate::postgres::fill;
 use crate::queue::observe::capabilities::records::Fact;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::RowSource;
 use crate::queue::sql::{LibraryBuilder, NAME};
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{
-    CAUSE, ENDED_BEFORE, ENDED_SINCE, ERROR, HAS_FAILED, IS_UNCLAIMABLE, LIMIT, LIVE, OLDER_THAN_S, STATE,
+    CAUSE, ENDED_BEFORE, ENDED_SINCE, ERROR, HAS_FAILED, IS_UNCLAIMABLE, LIVE, OLDER_THAN_S, STATE,
     WANTED_IDS,
 };
+use crate::queue::statement::{Statement, fill};
 
 /// The expressions for a job that depend on its state.
 struct OfState {
@@ -204,8 +203,7 @@ impl LibraryBuilder<'_> {
             began = self.finite(job.started_at.as_ref()),
             started = self.finite(job.started_at.as_ref().filter(|_| job.finished_at.is_some())),
             added = self.finite(job.created_at.as_ref()),
-            run_at = self.finite(Some(&job.run_at)),
-            LIMIT
+            run_at = self.finite(Some(&job.run_at))
         )
     }
 }

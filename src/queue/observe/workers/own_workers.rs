@@ -4,11 +4,11 @@ use chrono::{DateTime, Utc};
 use tokio_postgres::Row;
 
 use crate::model::{BudgetState, Counters, Percentiles, WorkerRow};
-use crate::postgres::{Error, Fields, Session, column, fill};
+use crate::postgres::{Error, Fields, Session, column};
 use crate::queue::Queue;
 use crate::queue::own_schema::TIMES;
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::QUEUE_NAME;
+use crate::queue::statement::{Statement, fill};
 use crate::text::clean;
 
 fn list() -> Statement {
@@ -17,8 +17,7 @@ fn list() -> Statement {
         counters = Counters::NAMES.join(", "),
         times = TIMES.join(", "),
         most_types = WorkerRow::MOST_TYPES + 1,
-        most = crate::model::bounds::WORKERS,
-        QUEUE_NAME
+        most = crate::model::bounds::WORKERS
     ))
 }
 

@@ -3,12 +3,10 @@
 //! There are two claims, `claim/claim_due.sql` and `claim/claim_waiting.sql`. `due_rows.rs` chooses the rows for them.
 //! `docs/reference/sql/claim.sql` shows a finished statement.
 
-use crate::postgres::fill;
 use crate::queue::sql::{
     Builder, Ids, Listed, MAX_INLINE_PAYLOAD, Manner, PICK, Rows, SentRows, Until, nested,
 };
-use crate::queue::statement::Statement;
-use crate::queue::statement::parameters::{LEASE_S, LIMIT, MOST_RESULTS};
+use crate::queue::statement::{Statement, fill};
 use crate::text::quote_literal;
 
 pub(super) const CLAIM: Manner = Manner { lock: " for no key update skip locked", ..PICK };
@@ -35,9 +33,7 @@ impl Builder<'_> {
             "claim/due_types.sql",
             job_type = self.p.t(column),
             table = self.p.relation(),
-            is_claimable,
-            LIMIT,
-            MOST_RESULTS
+            is_claimable
         )))
     }
 
@@ -71,8 +67,7 @@ impl Builder<'_> {
             timed = self.is_timed(),
             run_at = p.run_at(),
             max_payload = MAX_INLINE_PAYLOAD,
-            usual_path = self.usual_path_for_triggers(),
-            LEASE_S
+            usual_path = self.usual_path_for_triggers()
         );
         Statement::new(&sql)
     }
@@ -113,8 +108,7 @@ impl Builder<'_> {
             job_columns = self.job_columns(),
             set_given_up = self.writes().given_up.join(",\n      "),
             max_payload = MAX_INLINE_PAYLOAD,
-            usual_path = self.usual_path_for_triggers(),
-            LEASE_S
+            usual_path = self.usual_path_for_triggers()
         );
         Statement::new(&sql)
     }

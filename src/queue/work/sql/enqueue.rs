@@ -1,9 +1,7 @@
 //! The statement that adds jobs.
 
-use crate::postgres::fill;
 use crate::queue::sql::{Builder, usual_path};
-use crate::queue::statement::Statement;
-use crate::queue::statement::parameters::{IDEMPOTENCY_KEYS, KEYS, PAYLOADS, RUN_ATS, TYPES};
+use crate::queue::statement::{Statement, fill};
 use crate::text::quote_ident;
 
 /// A random idempotency key, with the same length as the column default in pgwake's own tables.
@@ -48,17 +46,12 @@ impl Builder<'_> {
             table = p.relation(),
             columns = columns.join(", "),
             values = values.join(", "),
-            id = quote_ident(&c.id),
-            TYPES,
-            PAYLOADS,
-            KEYS,
-            RUN_ATS,
-            IDEMPOTENCY_KEYS
+            id = quote_ident(&c.id)
         );
         let usual_path = usual_path(None);
         Statement::new(&match channel {
             Some(channel) => {
-                fill!("enqueue/with_wake_up.sql", insert, channel, usual_path, RUN_ATS)
+                fill!("enqueue/with_wake_up.sql", insert, channel, usual_path)
             }
             None => fill!("enqueue/quiet.sql", insert, usual_path),
         })

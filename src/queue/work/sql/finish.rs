@@ -3,12 +3,11 @@
 
 use std::fmt::Display;
 
-use crate::postgres::fill;
 use crate::queue::sql::Builder;
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{
     DELAYS_S, ERRORS, HOLDER, LEASE_S, REFUNDS, SENT_AGO_S, TOKEN, TOKENS, WANTED_ID, WANTED_IDS,
 };
+use crate::queue::statement::{Statement, fill};
 
 /// Tolerance, in seconds, for adjustments to the server's clock since a claim.
 const CLOCK_STEP: u32 = 10;
@@ -85,8 +84,7 @@ impl Builder<'_> {
             is_kept_open,
             finished,
             kept_open,
-            usual_path = self.usual_path_for_triggers(),
-            WANTED_IDS
+            usual_path = self.usual_path_for_triggers()
         ))
     }
 

@@ -4,11 +4,10 @@
 
 use super::claim::{CLAIM, EARLIEST, ids_of};
 use super::finish::Write;
-use crate::postgres::fill;
 use crate::queue::profile::WorkSql;
 use crate::queue::sql::{Builder, Ids, Listed, MAX_INLINE_PAYLOAD, Manner, PICK, Statements, nested};
-use crate::queue::statement::Statement;
 use crate::queue::statement::parameters::{LIMIT, WANTED_ID, WANTED_IDS};
+use crate::queue::statement::{Statement, fill};
 
 /// Where a claim looks for its jobs.
 #[derive(Clone, Copy, PartialEq, Eq)]

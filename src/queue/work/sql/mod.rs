@@ -7,11 +7,9 @@ mod layout;
 mod prune;
 mod whole_rows;
 
-use crate::postgres::fill;
 use crate::queue::profile::WorkWrites;
 use crate::queue::sql::{Builder, Listed, Statements};
-use crate::queue::statement::Statement;
-use crate::queue::statement::parameters::RELATION;
+use crate::queue::statement::{Statement, fill};
 use crate::text::quote_literal;
 use claim::Choice;
 use finish::Write;
@@ -52,7 +50,7 @@ impl Builder<'_> {
                 status = p.status(),
                 table = p.relation()
             ))),
-            mark_scratch: Some(Statement::new(&fill!("mark_scratch.sql", table = p.relation(), RELATION))),
+            mark_scratch: Some(Statement::new(&fill!("mark_scratch.sql", table = p.relation()))),
             ..self.with_claimed_jobs(done, others)
         }
     }

@@ -1,9 +1,8 @@
 //! Statements that delete old finished jobs, a page at a time. They follow the primary key and need no other index.
 
-use crate::postgres::fill;
 use crate::queue::sql::Builder;
-use crate::queue::statement::Statement;
-use crate::queue::statement::parameters::{KEEP_S, LIMIT, WANTED_ID};
+use crate::queue::statement::parameters::WANTED_ID;
+use crate::queue::statement::{Statement, fill};
 
 impl Builder<'_> {
     /// With `after`, the page starts after `WANTED_ID`.
@@ -29,9 +28,7 @@ impl Builder<'_> {
             picked_place = if self.types.is_partitioned { "p.at, p.part" } else { "p.at" },
             is_row_of_page = self.is_at("p"),
             is_picked_row = self.is_at("k"),
-            usual_path = self.usual_path_for_triggers(),
-            KEEP_S,
-            LIMIT
+            usual_path = self.usual_path_for_triggers()
         )))
     }
 }

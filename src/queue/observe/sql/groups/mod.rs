@@ -5,14 +5,13 @@ mod branch;
 use self::branch::{Branch, Member};
 use super::limits_of_type;
 use crate::model::JobState;
-use crate::postgres::fill;
 use crate::queue::observe::counts::question::{Detail, LeaseLimits, Question, Rows, Wanted};
 use crate::queue::observe::counts::subcounts::SUBCOUNTS;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::PausesSql;
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
-use crate::queue::statement::Statement;
-use crate::queue::statement::parameters::{FIRST_LEASES, LIMIT, MARK};
+use crate::queue::statement::parameters::MARK;
+use crate::queue::statement::{Statement, fill};
 
 /// With errors, a branch has a row for each [`crate::model::TimeSpan`].
 const SPANS: &str = ",
@@ -89,8 +88,7 @@ impl LibraryBuilder<'_> {
             same_limits,
             longest_waits = if has_errors { 0 } else { LONGEST_WAITS },
             most_types,
-            most_ranges,
-            LIMIT
+            most_ranges
         );
         GroupsSql { statement: Statement::new(&sql), branches }
     }
@@ -152,6 +150,6 @@ impl LibraryBuilder<'_> {
         );
         let lists = LibraryBuilder { placed: missing.placed(), running_pages: Some(&pages), ..*self };
         let Some(leases) = lists.leases(missing) else { return String::new() };
-        format!("\n{}", fill!("leases.sql", leases, running, few = FEW_LEASES, FIRST_LEASES))
+        format!("\n{}", fill!("leases.sql", leases, running, few = FEW_LEASES))
     }
 }
