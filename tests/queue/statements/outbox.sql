@@ -794,22 +794,16 @@ from (
 -- ends_1
 with logged as materialized (
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end as number, s.* from (
-  (select h.job::text, coalesce(h.kind::text, h.queue::text, ''), null::text, h.outcome::text,
-          date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
-          date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
-          date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
+  (select h.job::text, coalesce(h.kind::text, h.queue::text, ''), null::text, h.outcome::text, date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz), date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
           h.attempts::int8, case when h.outcome::text in ('failed', 'retried') then h.error::text end
    from (select t."id", null::text, t."topic",
           case when ((t."status" = 'SENT')) then 'succeeded' when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then 'failed' end,
           coalesce(t."sent_at", case when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then t."started_at" end), greatest(coalesce(t."next_attempt_at", t."created_at"), t."created_at"), t."started_at", (t."attempts"::int8)::int8,
           case when ((t."status" = 'FAILED')) and (starts_with(t."last_error"::text, 'given up by ')) is not true then (t."last_error")::text end
-   from (
-     (select * from "pgwake"."outbox" t order by t."id" desc limit $1::int8)
-     union all
-     (select * from "pgwake"."outbox" t where t."id" <= (select r.id from ((select t."id" as id from "pgwake"."outbox" t where false) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PROCESSING') order by t."locked_until", t."id" limit $1::int8) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1)) r order by r.id desc limit 1)
-        and t."id" < (select t."id" from "pgwake"."outbox" t order by t."id" desc offset $1::int8 - 1 limit 1)
-      order by t."id" desc limit $1::int8)
-   ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
+   from ( (select * from "pgwake"."outbox" t order by t."id" desc limit $1::int8)
+     union all (select * from "pgwake"."outbox" t where t."id" <= (select r.id from ((select t."id" as id from "pgwake"."outbox" t where false) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PROCESSING') order by t."locked_until", t."id" limit $1::int8) union all (select t."id" as id from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) order by (coalesce(t."next_attempt_at", t."created_at")) limit 1)) r order by r.id desc limit 1)
+       and t."id" < (select t."id" from "pgwake"."outbox" t order by t."id" desc offset $1::int8 - 1 limit 1)
+     order by t."id" desc limit $1::int8) ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), ends as materialized (
   select * from logged where outcome in ('succeeded', 'failed', 'retried')

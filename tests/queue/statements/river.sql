@@ -144,10 +144,7 @@ where g.rank is null or g.rank <= case g.part when 'type' then 500 when 'range' 
 -- ends_1
 with logged as materialized (
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end as number, s.* from (
-  (select h.job::text, concat_ws('/', h.queue::text, h.kind::text), h.queue::text, h.outcome::text,
-          date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
-          date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
-          date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
+  (select h.job::text, concat_ws('/', h.queue::text, h.kind::text), h.queue::text, h.outcome::text, date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz), date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
           h.attempts::int8, case when h.outcome::text in ('failed', 'retried') then h.error::text end
    from (select t.id, t.queue, t.kind, case when t.state = 'completed' then 'succeeded' else 'failed' end,
        t.finalized_at, t.scheduled_at, t.attempted_at, t.attempt, t.errors[array_upper(t.errors, 1)] ->> 'error'
@@ -233,10 +230,7 @@ order by t.place;
 -- ends_2
 with logged as materialized (
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end as number, s.* from (
-  (select h.job::text, concat_ws('/', h.queue::text, h.kind::text), h.queue::text, h.outcome::text,
-          date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
-          date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
-          date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
+  (select h.job::text, concat_ws('/', h.queue::text, h.kind::text), h.queue::text, h.outcome::text, date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz), date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
           h.attempts::int8, case when h.outcome::text in ('failed', 'retried') then h.error::text end
    from (select t.id, (t.queue)::text, t.kind,
           case when ((t.state = 'completed')) then 'succeeded' when ((t.state = 'discarded')) and (false) is not true then 'failed' end,
@@ -320,22 +314,16 @@ order by t.place;
 -- ends_3
 with logged as materialized (
   select case when octet_length(job) between 1 and 18 and ltrim(job, '0123456789') = '' then job::int8 end as number, s.* from (
-  (select h.job::text, concat_ws('/', h.queue::text, h.kind::text), h.queue::text, h.outcome::text,
-          date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz),
-          date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz),
-          date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
+  (select h.job::text, concat_ws('/', h.queue::text, h.kind::text), h.queue::text, h.outcome::text, date_part('epoch', now()) - date_part('epoch', (h.at)::timestamptz), date_part('epoch', now()) - date_part('epoch', (h.due)::timestamptz), date_part('epoch', now()) - date_part('epoch', (h.started)::timestamptz),
           h.attempts::int8, case when h.outcome::text in ('failed', 'retried') then h.error::text end
    from (select t.id, (t.queue)::text, t.kind,
           case when ((t.state = 'completed')) then 'succeeded' when ((t.state = 'discarded')) and (false) is not true then 'failed' end,
           coalesce(t.finalized_at, case when ((t.state = 'discarded')) and (false) is not true then t.attempted_at end), greatest(t.scheduled_at, t.created_at), t.attempted_at, (t.attempt)::int8,
           case when ((t.state = 'discarded')) and (false) is not true then (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text end
-   from (
-     (select * from "public"."river_job" t order by t.id desc limit $1::int8)
-     union all
-     (select * from "public"."river_job" t where t.id <= (select r.id from ((select t.id as id from "public"."river_job" t where false) union all (select t.id as id from "public"."river_job" t where (t.state = 'running') limit $1::int8) union all (select t.id as id from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) order by (t.scheduled_at) limit 1)) r order by r.id desc limit 1)
-        and t.id < (select t.id from "public"."river_job" t order by t.id desc offset $1::int8 - 1 limit 1)
-      order by t.id desc limit $1::int8)
-   ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
+   from ( (select * from "public"."river_job" t order by t.id desc limit $1::int8)
+     union all (select * from "public"."river_job" t where t.id <= (select r.id from ((select t.id as id from "public"."river_job" t where false) union all (select t.id as id from "public"."river_job" t where (t.state = 'running') limit $1::int8) union all (select t.id as id from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) order by (t.scheduled_at) limit 1)) r order by r.id desc limit 1)
+       and t.id < (select t.id from "public"."river_job" t order by t.id desc offset $1::int8 - 1 limit 1)
+     order by t.id desc limit $1::int8) ) t) h(job, queue, kind, outcome, at, due, started, attempts, error))
   ) s(job, kind, queue, outcome, ago, due, started, attempts, error)
 ), ends as materialized (
   select * from logged where outcome in ('succeeded', 'failed', 'retried')

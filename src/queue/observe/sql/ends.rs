@@ -141,10 +141,7 @@ impl LibraryBuilder<'_> {
             None => "h.outcome::text".to_owned(),
         };
         format!(
-            "(select h.job::text, {kind}, {queue}, {outcome},\n          \
-             {at},\n          \
-             {due},\n          \
-             {started},\n          \
+            "(select h.job::text, {kind}, {queue}, {outcome}, {at}, {due}, {started},\n          \
              h.attempts::int8, case when h.outcome::text in ('failed', 'retried') then h.error::text end\n   \
              from ({select}) h(job, queue, kind, outcome, at, due, started, attempts, error))",
             at = self.ago("h.at"),
@@ -220,13 +217,10 @@ impl LibraryBuilder<'_> {
         let reached = self.newest_reached(missing);
         // With a long backlog the newest rows are all still waiting, so it also reads back from where the workers are.
         let rows = format!(
-            "(\n     \
-                 (select * from {table} t order by {id} desc limit {LIMIT})\n     \
-                 union all\n     \
-                 (select * from {table} t where {id} <= ({reached})\n        \
-                 and {id} < (select {id} from {table} t order by {id} desc offset {LIMIT} - 1 limit 1)\n      \
-                 order by {id} desc limit {LIMIT})\n   \
-                 ) t",
+            "( (select * from {table} t order by {id} desc limit {LIMIT})\n     \
+             union all (select * from {table} t where {id} <= ({reached})\n       \
+             and {id} < (select {id} from {table} t order by {id} desc offset {LIMIT} - 1 limit 1)\n     \
+             order by {id} desc limit {LIMIT}) ) t",
             table = self.p.relation()
         );
         Some(self.history_of_rows(&rows))

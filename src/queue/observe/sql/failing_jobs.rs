@@ -170,7 +170,8 @@ impl LibraryBuilder<'_> {
                 // A library's record of attempts has the errors.
                 error = if self.p.is_hand_written() { self.error() } else { "null" },
                 rows = self.rows(source),
-                order = self.order_by(source, JobState::Failed, missing)));
+                order = self.order_by(source, JobState::Failed, missing)
+            ));
         }
         selects
     }

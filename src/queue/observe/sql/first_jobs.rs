@@ -45,7 +45,8 @@ impl LibraryBuilder<'_> {
                 id = self.id(),
                 since = if is_undated { due.clone() } else { self.waits_since(source) },
                 attempts = Self::whole(self.l.job.attempts.as_ref()),
-                rows = self.rows(source))
+                rows = self.rows(source)
+            )
         });
         let sql = fill!("activity/first_jobs.sql", longest_id = LONGEST_ID, now, took = TOOK, sources);
         Some(Statement::new(&sql))

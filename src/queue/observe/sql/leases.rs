@@ -10,7 +10,7 @@ use crate::queue::statement::parameters::{LEASE_MARK, LIMIT};
 const UNORDERED_LEASES: i64 = 2_000;
 
 impl LibraryBuilder<'_> {
-    /// The first `LIMIT` leases by their ends. Empty if they can't be listed.
+    /// The first `LIMIT` leases by their ends. `None` if they can't be listed.
     pub(super) fn leases(&self, missing: &MissingFigures) -> Option<String> {
         let is_placed = self.placed.contains(&JobState::Running);
         if missing.has(Part::Leases) && !is_placed || !self.p.shows_leases() {

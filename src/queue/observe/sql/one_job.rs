@@ -128,7 +128,7 @@ impl LibraryBuilder<'_> {
         ))
     }
 
-    /// Empty if the profile has no `job_log`.
+    /// `None` if the profile has no `job_log`.
     pub(super) fn job_log(&self) -> Option<Statement> {
         let log = self.l.job_log.first()?;
         let sql = fill!(

@@ -144,7 +144,8 @@ impl Builder<'_> {
         Some(self.give_back_where(&format!(
             "{until} <= now() + make_interval(secs => {LEASE_S})\n    \
              and {until} >= now() + make_interval(secs => {LEASE_S} - {SENT_AGO_S} - {CLOCK_STEP}) and {is_own}",
-            until = p.t(until))))
+            until = p.t(until)
+        )))
     }
 
     /// Gives back the running jobs that meet a condition, and counts them.
