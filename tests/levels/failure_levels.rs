@@ -150,3 +150,32 @@ async fn without_end_times_jobs_count_in_the_order_of_their_due_times() {
         assert_eq!(check(&own, &[]), code, "{newer} after {older}");
     }
 }
+
+#[tokio::test]
+async fn a_type_that_may_wait_for_ever_hides_no_other() {
+    let limits = "[limits.jobs.archive]
+        ignore = ['stopped', 'very-late', 'oldest-ready', 'nothing-starts', 'type-waits', 'falling-behind']";
+    let own =
+        table(&[ended(20, "mail", "done", "3 hours", "1 s"), waiting(30, "archive", "2 hours")]).await;
+    assert_eq!(check(&own, &[]), 2);
+    let (queue, code) = with_limits(&own, limits);
+    assert_eq!(code, 0, "{}", queue["diagnosis"]);
+    add(&own, &waiting(30, "mail", "1 hour")).await;
+    assert_eq!(with_limits(&own, limits).1, 2);
+}
+
+#[tokio::test]
+async fn a_type_that_may_run_for_ever_hides_no_other() {
+    let limits = "[limits.jobs.stream]\nignore = ['job-runs-long']";
+    let running = |kind: &str| {
+        format!(
+            "insert into jobs (kind, status, attempts, run_at, locked_at, locked_by)
+             values ('{kind}', 'running', 1, now() - interval '2 hours', now() - interval '2 hours', 'w1');"
+        )
+    };
+    let own = table(&[running("stream"), ended(20, "mail", "done", "1 s", "1 s")]).await;
+    assert_eq!(check(&own, &[]), 1);
+    assert_eq!(with_limits(&own, limits).1, 0);
+    add(&own, &running("mail")).await;
+    assert_eq!(with_limits(&own, limits).1, 1);
+}

@@ -518,3 +518,19 @@ fn the_sentence_of_a_flood_has_its_type_and_its_direction() {
     }
     super::view::assert_shows(&app, (80, 24), &["49,920 ready, mostly letter · catching up"]);
 }
+
+#[test]
+fn after_the_pause_of_a_whole_queue_waits_count_from_its_end() {
+    let level = |resumed_s: i64| {
+        let app = after(|t, s| {
+            busy_queue(t, s);
+            s.flow.done = Reading::exact(0.0, s.taken_at);
+            s.vitals.oldest_ready = Reading::exact(Some(7_200.0), s.taken_at);
+            let at = s.taken_at - chrono::TimeDelta::seconds(resumed_s);
+            s.activity.resumed = vec![Resumed { pause: Pause::default(), at }];
+        });
+        diagnose(&app).level
+    };
+    assert_eq!(level(3_600), Level::Critical);
+    assert_ne!(level(20), Level::Critical);
+}

@@ -268,3 +268,13 @@ async fn a_job_is_done_only_if_its_own_handler_ran_and_every_job_gets_done() {
         assert!(world.done_without_a_run().is_empty(), "{case}: {:?}", world.done_without_a_run());
     }
 }
+
+#[test]
+fn a_lease_runs_out_while_the_machine_sleeps() {
+    let now = Instant::now();
+    let mut inflight = InFlight::default();
+    inflight.insert(0, job(1, "token".to_owned(), 1), now, LEASE);
+    assert_eq!(inflight.overdue(now), []);
+    inflight.add_sleep(LEASE);
+    assert_eq!(inflight.overdue(Instant::now()), [(0, "1".to_owned())]);
+}

@@ -308,3 +308,16 @@ async fn jobs_come_back_with_any_key_and_after_a_trigger_has_written_them_again(
         assert_eq!((undone.code, ready), (0, 20), "{table}: {undone:?}");
     }
 }
+
+#[tokio::test]
+async fn the_file_of_another_server_needs_the_word_that_the_database_has_moved() {
+    let scene = Scene::with_jobs(2).await;
+    scene.job("give-up --queue jobs --all --yes");
+    let saved = std::fs::read_to_string(scene.file()).unwrap();
+    std::fs::write(scene.file(), saved.replacen("\"server\":\"", "\"server\":\"1", 1)).unwrap();
+    let refused = scene.undo_first("--yes");
+    assert!(refused.code == 1 && refused.err.contains("another server"), "{refused:?}");
+    assert_eq!(scene.failed().await, "1 2");
+    assert_eq!(scene.undo_first("--yes --same-database").code, 0);
+    assert_eq!(scene.failed().await, "");
+}

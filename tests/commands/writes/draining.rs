@@ -257,3 +257,21 @@ async fn a_job_that_stays_running_is_named_and_a_deleted_one_is_not() {
         assert_eq!((ran.code, ran.err.contains("1 job (1) ran here")), (code, code != 0), "{ran:?}");
     }
 }
+
+#[tokio::test]
+async fn a_heartbeat_does_not_cost_the_claim_where_the_version_of_the_row_is_the_token() {
+    let own = Own::new(&format!(
+        "{BARE} alter table tasks add beat timestamptz; insert into tasks default values"
+    ))
+    .await;
+    let path = own.profile(&format!("table = 'tasks'\ncolumns.heartbeat_at = 'beat'\n{WORDS}"));
+    let psql = crate::support::server().binaries().program("psql");
+    let until_renewed = r#"beat() { "$0" -XAtc 'select beat from tasks' "$1"; }
+        first=$(beat "$1"); while [ "$(beat "$1")" = "$first" ]; do sleep 0.2; done"#;
+    let work =
+        ["work", "-d", own.db.conninfo(), "--profile", &path, "--until-empty", "--lease", "9s", "--"];
+    let command = ["sh", "-c", until_renewed, psql.to_str().unwrap(), own.db.conninfo()];
+    let ran = program::run(&[&work[..], &command].concat(), &[], "");
+    assert!(ran.out.contains("done 1  failed 0  lost 0"), "{ran:?}");
+    assert_eq!(own.text("select status from tasks").await, "ok");
+}
