@@ -296,3 +296,26 @@ async fn the_first_waiting_rows_correct_the_guess_of_an_idle_queue() {
         screen.wait_for("guessed again from new rows: 'queued' means ready");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_drain_deletes_rows_only_after_a_yes() {
+    let sql = "create table outbox (id bigserial primary key, topic text, payload jsonb, created_at timestamptz default now());
+               insert into outbox (topic) values ('a'), ('a')";
+    let scene = Scene::new(support::database().await, sql).await;
+    let args = [scene.db.conninfo(), "--table", "outbox", "--command", "true"];
+    let mut screen = Screen::start(&args, &[("HOME", scene.home.to_str().unwrap())], (140, 42));
+    screen.wait_for("2 ready");
+    for (key, shown) in [
+        ("w", "May the worker DELETE"),
+        ("1", "then no worker can start"),
+        ("\r", "May the worker DELETE"),
+        ("2", "save, and run one job"),
+    ] {
+        screen.press(key);
+        screen.wait_for(shown);
+    }
+    scene.until("(select count(*) = 2 from outbox)").await;
+    screen.press("\r");
+    screen.wait_for("Its row is gone");
+    scene.until("(select array_agg(id) = '{2}' from outbox)").await;
+}
