@@ -1,10 +1,9 @@
 //! Every read for figures, lists and evidence. It never writes.
 //!
-//! Most of it is methods of [`Queue`](super::Queue): counts in `groups`, leases in `read`, lists of jobs in `inspect`, the last
-//! minutes in `activity` and `ends`, and causes of trouble in `evidence`.
+//! Most of it is methods of [`Queue`](super::Queue).
 //!
-//! One search serves `/` and `job --find`: `model::search_terms` reads the words, and `terms` makes each a condition. `--search` and
-//! `--column` are stricter, because actions take them.
+//! One search serves `/` and `job --find`: `model::jobs::search_terms` reads the words, and `filters` makes each a condition.
+//! `--search` and `--column` are stricter, because actions take them.
 //!
 //! * `counts`: counts jobs by state, type and cause, and reads the oldest job and the leases.
 //! * `progress`: how attempts have ended, and which jobs move or can't start.
