@@ -18,7 +18,7 @@ tests:
           - exp_labels: { severity: critical, instance: a }
             exp_annotations:
               summary: pgwake gets no new numbers, so the state of the queue is unknown.
-              description: The database doesn't answer a, or the exporter isn't running.
+              description: The exporter on a isn't running, or the database doesn't answer it.
               runbook: pgwake runbook numbers-stale
   - name: a queue whose waiting jobs stay unknown
     interval: 1m
@@ -109,7 +109,7 @@ tests:
           - exp_labels: { severity: critical }
             exp_annotations:
               summary: pgwake gets no new numbers, so the state of the queue is unknown.
-              description: The database doesn't answer , or the exporter isn't running.
+              description: The exporter isn't running, or the database doesn't answer it.
               runbook: pgwake runbook numbers-stale
   - name: pgwake's own alerts are passed on at once, with their runbooks
     interval: 1m
@@ -160,7 +160,7 @@ tests:
           - exp_labels: { severity: critical, instance: a }
             exp_annotations:
               summary: pgwake gets no new numbers, so the state of the queue is unknown.
-              description: The database doesn't answer a, or the exporter isn't running.
+              description: The exporter on a isn't running, or the database doesn't answer it.
               runbook: pgwake runbook numbers-stale
       - eval_time: 8m
         alertname: PgwakeCritical

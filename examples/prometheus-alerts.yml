@@ -20,7 +20,7 @@ groups:
           severity: critical
         annotations:
           summary: pgwake gets no new numbers, so the state of the queue is unknown.
-          description: The database doesn't answer {{ $labels.instance }}, or the exporter isn't running.
+          description: The exporter{{ with $labels.instance }} on {{ . }}{{ end }} isn't running, or the database doesn't answer it.
           runbook: pgwake runbook numbers-stale
       # While the database is away, firing alerts disappear from the metrics. Keep them for five minutes, until
       # PgwakeDown fires. An alert that pgwake reports as over ends at once.
