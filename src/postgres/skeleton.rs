@@ -15,7 +15,11 @@ macro_rules! fill {
             $crate::postgres::skeleton::fits(SKELETON, PARAMETERS, &[$(stringify!($name)),*]),
             concat!($file, " has an unknown placeholder, or lacks a piece")
         );
-        $crate::postgres::skeleton::fill_in(SKELETON, PARAMETERS, &[$((stringify!($name), &$crate::postgres::fill!(@piece $name $($piece)?))),*])
+        $crate::postgres::skeleton::fill_in(
+            SKELETON,
+            PARAMETERS,
+            &[$((stringify!($name), &$crate::postgres::fill!(@piece $name $($piece)?))),*],
+        )
     }};
 }
 pub(crate) use fill;
