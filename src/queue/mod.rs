@@ -1,7 +1,7 @@
 //! Reads and changes the tables that hold jobs. All SQL on them is here. Times are compared by the server's clock only.
 //!
 //! Each folder has one job, and its `mod.rs` lists what it offers. All may use `profile` (what describes a table), `statement` (builds
-//! and runs one), `sql` (shared pieces of statements) and `plans`.
+//! and runs one), `sql` (shared pieces of statements), `plans` and `row_security`.
 //!
 //! | folder | job | may also use |
 //! |---|---|---|
@@ -24,6 +24,7 @@ mod observe;
 mod own_schema;
 mod plans;
 pub mod profile;
+mod row_security;
 mod schema;
 mod sql;
 mod statement;

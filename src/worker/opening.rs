@@ -71,6 +71,7 @@ pub(super) async fn open(
         let relations: Vec<String> = batch.iter().map(|queue| queue.profile().relation()).collect();
         let checks = relations.iter().map(|relation| session.ensure_trusted(Used::Written(relation)));
         join_all(checks).await.into_iter().collect::<Result<(), _>>()?;
+        join_all(batch.iter().map(|queue| warn_of_policy(session, queue, sink))).await;
     }
     let mut reviews = Vec::new();
     for queue in queues.iter_mut().filter(|queue| queue.profile().is_hand_written()) {
@@ -109,6 +110,15 @@ pub(super) async fn open(
         reviews.push(review);
     }
     Ok(Opened { queues, reviews })
+}
+
+/// A hand-written table has this warning in its review.
+async fn warn_of_policy(session: &Session, queue: &Queue, sink: &dyn Sink) {
+    if !queue.profile().is_hand_written()
+        && let Some(warning) = queue.policy_warning(session).await
+    {
+        sink.emit(Event::Note(Note { warn: true, text: format!("{}: warning: {warning}", queue.name()) }));
+    }
 }
 
 /// Says what the worker is about to do on this many queues.

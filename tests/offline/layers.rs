@@ -28,7 +28,8 @@ const PURE: &[(&str, &[&str])] = &[
 ];
 
 /// The parts of `queue` that any code may use.
-const SHARED: &[&str] = &["profile", "statement", "sql", "plans", "mark", "own_schema", "local_reports"];
+const SHARED: &[&str] =
+    &["profile", "row_security", "statement", "sql", "plans", "mark", "own_schema", "local_reports"];
 
 /// Calls in these modules that mean the method of another type than `Queue`.
 const NAMESAKES: &[(&str, &str)] = &[

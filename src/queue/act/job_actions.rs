@@ -4,13 +4,13 @@
 use std::collections::{BTreeMap, HashSet};
 
 use tokio_postgres::Row;
-use tokio_postgres::types::Type;
 
 use super::saved::Saver;
 use crate::model::{JobAction, JobState, ShownJob};
-use crate::postgres::{Error, Param, Session, column, count_column, policies, texts_column};
+use crate::postgres::{Error, Param, Session, column, count_column, texts_column};
 use crate::queue::Queue;
 use crate::queue::profile::{ActionCase, ActionSql};
+use crate::queue::row_security::HIDDEN_BY_POLICY;
 use crate::queue::statement::Named;
 use crate::queue::statement::parameters::{
     HOW, LIVE, OPERATOR, PLACES, QUEUE_NAME, REASON, VERSIONS, WAKE, WANTED_IDS,
@@ -58,10 +58,6 @@ pub struct Outcomes {
     /// Jobs that are ready or running.
     pub waiting: u64,
 }
-
-/// A row that another session has locked looks the same.
-const HIDDEN_BY_POLICY: &str =
-    "row security probably forbids this role the change; pgwake doctor says which policy it needs";
 
 /// Jobs that an action treats differently, counted by the text that the profile has for them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -132,6 +128,17 @@ pub(crate) struct Found {
 pub(crate) struct FoundJobs {
     pub changed: Changed,
     pub jobs: Vec<Found>,
+}
+
+impl FoundJobs {
+    /// Takes a job that the role can read. Counts it as left alone, unless the change has found it.
+    pub(super) fn add_if_hidden(&mut self, version: &str) {
+        if self.jobs.iter().all(|job| job.version != version) {
+            self.changed.found += 1;
+            let fate = Fate::Skipped(Skip::new(HIDDEN_BY_POLICY, ""));
+            self.jobs.push(Found { version: version.to_owned(), fate });
+        }
+    }
 }
 
 /// Reads the arrays of `fates` in `sql/change.rs`.
@@ -286,7 +293,7 @@ impl Queue {
             Some(saver) => self.give_up_saving(session, case, &values, saver).await?,
             None => sql.row(session, &values).await?,
         };
-        let mut changed = read_counts(&row)?;
+        let changed = read_counts(&row)?;
         let mut found = read_found(&row, self.case(case))?;
         let mut tried: Vec<&mut Found> =
             found.iter_mut().filter(|job| matches!(job.fate, Fate::Changed { .. })).collect();
@@ -300,24 +307,13 @@ impl Queue {
                 job.fate = Fate::Declined;
             }
         }
-        if found.len() < jobs.len() && self.limits_updates(session).await.unwrap_or(false) {
-            // The server leaves such rows out without an error. They're still as they were shown.
+        let mut found = FoundJobs { changed, jobs: found };
+        if found.jobs.len() < jobs.len() && self.limits_updates(session).await {
             for left in self.foresee(session, change.action, jobs).await.unwrap_or_default() {
-                if found.iter().all(|job| job.version != left.version) {
-                    changed.found += 1;
-                    found.push(Found { fate: Fate::Skipped(Skip::new(HIDDEN_BY_POLICY, "")), ..left });
-                }
+                found.add_if_hidden(&left.version);
             }
         }
-        Ok(FoundJobs { changed, jobs: found })
-    }
-
-    async fn limits_updates(&self, session: &Session) -> Result<bool, Error> {
-        let sql = format!(
-            "select from pg_class c where c.oid = to_regclass($1) and {}",
-            policies::limits_updates()
-        );
-        Ok(!session.query_catalog(&sql, &[(&self.profile().relation(), Type::TEXT)]).await?.is_empty())
+        Ok(found)
     }
 
     /// The values of a change, other than its jobs.

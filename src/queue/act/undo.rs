@@ -250,6 +250,11 @@ impl Queue {
             let version = jobs[number as usize - 1].row.version.clone();
             found.jobs.push(Found { version, fate: Fate::Changed { outcome: None } });
         }
+        if found.jobs.len() < jobs.len() && self.limits_updates(session).await {
+            for job in jobs {
+                found.add_if_hidden(&job.row.version);
+            }
+        }
         Ok(found)
     }
 }

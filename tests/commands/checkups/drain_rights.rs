@@ -91,3 +91,41 @@ async fn a_release_that_a_policy_hides_says_so() {
     role.follow_doctor().await;
     assert!(role.run(&["job", "release", "--yes"], &["--expired"]).out.contains("2 jobs released"));
 }
+
+#[tokio::test]
+async fn an_undo_that_a_policy_hides_says_so() {
+    let own = Own { db: migrated().await };
+    own.execute("select pgwake.enqueue('mail')").await;
+    let role = Role::watching(&own, "pgwake.jobs", "jobs").await;
+    own.execute(&format!("grant all on all tables in schema pgwake to {}_oncall", own.db.name)).await;
+    let given_up = program::run(&["job", "give-up", "--yes", "1", "-d", own.db.conninfo()], &[], "");
+    let said = given_up.out + &given_up.err;
+    let file = said.split_whitespace().find(|word| word.contains(".undo")).unwrap();
+    let ran = role.run(&["job", "undo", "--yes"], &[file]);
+    let said = ran.out + &ran.err;
+    assert!(said.contains("row security probably forbids") && !said.contains("meanwhile"), "{said}");
+    assert_eq!(ran.code, 1, "{said}");
+    role.follow_doctor().await;
+    assert_eq!(role.run(&["job", "undo", "--yes"], &[file]).code, 0);
+    assert_eq!(own.text("select status from pgwake.jobs").await, "ready");
+}
+
+#[tokio::test]
+async fn a_worker_warns_of_a_policy_that_limits_its_claims() {
+    let own = Own { db: migrated().await };
+    let outbox = Own::new(&format!("{OUTBOX} delete from outbox where published_at is null")).await;
+    for (own, table, profile) in
+        [(&own, "pgwake.jobs", "jobs"), (&outbox, "outbox", &outbox.profile(PROFILE))]
+    {
+        let role = Role::watching(own, table, profile).await;
+        own.execute(&format!("grant update on {table} to {}_oncall", own.db.name)).await;
+        let warnings = || {
+            let ran = role.run(&["work"], &["--until-empty", "--", "true"]);
+            assert_eq!(ran.code, 0, "{ran:?}");
+            (ran.out + &ran.err).matches("Row security").count()
+        };
+        assert_eq!(warnings(), 1, "{table}");
+        role.follow_doctor().await;
+        assert_eq!(warnings(), 0, "{table}");
+    }
+}
