@@ -119,3 +119,22 @@ async fn inserts_that_were_rolled_back_are_neither_arrivals_nor_done_jobs() {
     let sample = sampler.sample().await.unwrap().remove(0);
     assert_eq!(sample.activity.seen_ends.unwrap().lately.succeeded, 30);
 }
+
+#[tokio::test]
+async fn inserts_that_a_constraint_refuses_are_neither_arrivals_nor_done_jobs() {
+    let own = Own::new(&format!("{LARAVEL} delete from jobs")).await;
+    let mut sampler = watch(&own).await;
+    let producer = own.db.connect().await;
+    wait_until("rates of 0", DEADLINE, async || {
+        producer.batch_execute("insert into jobs (payload) values (null)").await.unwrap_err();
+        let flow = sampler.sample().await.unwrap().remove(0).flow;
+        ([flow.arrived.current(), flow.done.current()] == [Some(&0.0); 2]).then_some(())
+    })
+    .await;
+    wait_until("done jobs", DEADLINE, async || {
+        sql(&producer, "insert into jobs default values; delete from jobs").await;
+        let flow = sampler.sample().await.unwrap().remove(0).flow;
+        (flow.done.current() > Some(&0.0)).then_some(())
+    })
+    .await;
+}

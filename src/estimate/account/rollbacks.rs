@@ -5,6 +5,8 @@
 //! 1. The server counts all inserts and deletes, but only committed ones change its number of live rows. The difference
 //!    was rolled back.
 //! 2. Sessions report late, so only the share of the newest report counts. That share of the new ids is taken off.
+//! 3. An insert that a `CHECK` or `NOT NULL` refuses isn't counted at all. So if ids keep getting used and transactions keep
+//!    failing, but no row is reported, all new ids are taken off.
 //!
 //! Example: the server reports 40 inserts, 10 deletes and no more live rows. So 30 were rolled back, and of 20 new ids, 5 are
 //! jobs.
@@ -16,9 +18,24 @@ use crate::queue::RowChanges;
 /// Without a further report, a share counts for this long.
 const SHARE_LASTS: TimeDelta = TimeDelta::seconds(3);
 
+/// An idle session reports within 10 s.
+const REPORT_IS_DUE: TimeDelta = TimeDelta::seconds(15);
+
+/// Fewer ids or failed transactions than this may be chance.
+const FEWEST_REFUSED: i64 = 5;
+
+/// The last moment at which the server had reported the rows of all ids.
+#[derive(Clone, Copy)]
+struct Reported {
+    at: DateTime<Utc>,
+    counter: i64,
+    aborted: i64,
+}
+
 #[derive(Default)]
 pub(in crate::estimate) struct Rollbacks {
     last_report: Option<RowChanges>,
+    reported: Option<Reported>,
     share: f64,
     share_at: DateTime<Utc>,
     last_counter: Option<i64>,
@@ -30,7 +47,15 @@ impl Rollbacks {
     /// `None` if the statistics weren't read in this pass.
     pub(in crate::estimate) fn add_report(&mut self, report: Option<RowChanges>, at: DateTime<Utc>) {
         let before = std::mem::replace(&mut self.last_report, report);
-        let (Some(was), Some(is)) = (before, report) else { return };
+        let (Some(was), Some(is)) = (before, report) else {
+            self.reported = None;
+            return;
+        };
+        if self.are_all_refused(was, is, at) {
+            self.share = 1.0;
+            self.share_at = at;
+            return;
+        }
         let inserted = is.inserted - was.inserted;
         let rolled_back = inserted - (is.deleted - was.deleted) - (is.live - was.live);
         // More than all: the table was truncated.
@@ -43,6 +68,23 @@ impl Rollbacks {
             return;
         }
         self.share_at = at;
+    }
+
+    fn are_all_refused(&mut self, was: RowChanges, is: RowChanges, at: DateTime<Utc>) -> bool {
+        let Some(counter) = self.last_counter else { return false };
+        // Without any insert, the server may count nothing here, as for a view.
+        let is_silent = is.inserted > 0 && is.inserted == was.inserted && is.deleted == was.deleted;
+        match self.reported {
+            Some(then) if is_silent && counter > then.counter => {
+                at - then.at >= REPORT_IS_DUE
+                    && counter - then.counter >= FEWEST_REFUSED
+                    && is.aborted - then.aborted >= FEWEST_REFUSED
+            }
+            _ => {
+                self.reported = Some(Reported { at, counter, aborted: is.aborted });
+                false
+            }
+        }
     }
 
     /// The counter of arrivals, without the inserts that were rolled back.
@@ -69,7 +111,7 @@ mod tests {
         rollbacks.correct(520, at + TimeDelta::seconds(seconds)) - before
     }
 
-    const REPORT: RowChanges = RowChanges { inserted: 40, deleted: 10, live: 100, recounts: 0 };
+    const REPORT: RowChanges = RowChanges { inserted: 40, deleted: 10, live: 100, recounts: 0, aborted: 0 };
 
     #[test]
     fn the_example() {
@@ -82,5 +124,26 @@ mod tests {
         assert_eq!(jobs(RowChanges { live: 130, ..REPORT }, 0), 20, "all were committed");
         assert_eq!(jobs(RowChanges { recounts: 1, ..REPORT }, 0), 20, "a vacuum");
         assert_eq!(jobs(RowChanges { live: 0, ..REPORT }, 0), 20, "a truncate");
+    }
+
+    /// After an idle minute, an id is used each second, and no row is reported. Whether the last one counts as a job.
+    fn is_a_job(report: RowChanges, aborted_per_s: i64, seconds: i64) -> bool {
+        let mut rollbacks = Rollbacks::default();
+        let (mut before, mut last) = (0, 0);
+        for second in 0..=60 + seconds {
+            let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+            rollbacks.add_report(Some(RowChanges { aborted: second * aborted_per_s, ..report }), at);
+            before = last;
+            last = rollbacks.correct(second.max(60), at);
+        }
+        last > before
+    }
+
+    #[test]
+    fn ids_without_rows_are_no_jobs_while_transactions_fail() {
+        assert!(!is_a_job(REPORT, 1, 20));
+        assert!(is_a_job(REPORT, 1, 10), "the report may still come");
+        assert!(is_a_job(REPORT, 0, 20), "a procedure reports only when it ends");
+        assert!(is_a_job(RowChanges::default(), 1, 20), "a view");
     }
 }

@@ -7,5 +7,6 @@ select sum(pg_stat_get_tuples_inserted(oid))::int8 as inserted,
        sum(pg_stat_get_tuples_deleted(oid))::int8 as deleted,
        sum(pg_stat_get_live_tuples(oid))::int8 as live,
        sum(pg_stat_get_vacuum_count(oid) + pg_stat_get_autovacuum_count(oid)
-           + pg_stat_get_analyze_count(oid) + pg_stat_get_autoanalyze_count(oid))::int8 as recounts
+           + pg_stat_get_analyze_count(oid) + pg_stat_get_autoanalyze_count(oid))::int8 as recounts,
+       (select pg_stat_get_db_xact_rollback(d.oid) from pg_database d where d.datname = current_database()) as aborted
 from tree

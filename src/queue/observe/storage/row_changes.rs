@@ -15,6 +15,8 @@ pub(crate) struct RowChanges {
     pub live: i64,
     /// How often `VACUUM` or `ANALYZE` has set `live` anew.
     pub recounts: i64,
+    /// The transactions that were rolled back, in the whole database.
+    pub aborted: i64,
 }
 
 impl Queue {
@@ -27,6 +29,7 @@ impl Queue {
             deleted: column(&row, "deleted")?,
             live: column(&row, "live")?,
             recounts: column(&row, "recounts")?,
+            aborted: column(&row, "aborted")?,
         })
     }
 }
