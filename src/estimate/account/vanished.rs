@@ -44,6 +44,7 @@ pub(super) struct Step {
     pub gone: f64,
     /// Those of them that a retry has probably replaced.
     pub retry_rows: f64,
+    failed_for_good: f64,
 }
 
 /// About this many jobs succeeded in that time.
@@ -120,6 +121,12 @@ impl Vanished {
         Some(SeenSuccesses { jobs, seconds: sum.seconds })
     }
 
+    /// The rows that were added in up to this time. `None` if a job has failed for good beside them.
+    pub(in crate::estimate) fn arrivals_without_failure(&self, seconds: f64) -> Option<f64> {
+        let sum = self.sum(seconds);
+        (sum.failed_for_good == 0.0).then_some(sum.inserted)
+    }
+
     fn note_types(&mut self, sample: &Sample) {
         let at = sample.taken_at;
         self.types.retain(|_, seen| (at - seen.at).as_seconds_f64() < Attempts::LATELY_S);
@@ -147,6 +154,7 @@ impl Vanished {
             inserted: turnover.inserted as f64,
             gone,
             retry_rows: failed_for_good.max(0.0) * self.replaced_rows(sample),
+            failed_for_good: failed_for_good.max(0.0),
         })
     }
 
@@ -176,6 +184,7 @@ impl Vanished {
             sum.inserted += step.inserted;
             sum.gone += step.gone;
             sum.retry_rows += step.retry_rows;
+            sum.failed_for_good += step.failed_for_good;
         }
         sum
     }

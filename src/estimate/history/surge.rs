@@ -165,8 +165,13 @@ fn weigh(surge: &mut Surge, job_type: &str, sample: &Sample, vanished: &Vanished
     let mut succeeded = seen.jobs * part_of(job_type, surge, sample);
     let last_failure_s = activity.attempts.current().and_then(|attempts| attempts.all.last_failure_s);
     if !surge.is_unusual && last_failure_s > Some(seen.seconds) {
-        // During a deploy, no job is seen to end. But the waiting jobs may show that far more arrive than fail.
-        succeeded = succeeded.max(arrivals_by_backlog(sample) * EVERYDAY_SHARE * seen.seconds.max(1.0));
+        // During a deploy or between two polls, no job is seen to end. But far more may arrive than fail.
+        let mut arrived = arrivals_by_backlog(sample) * seen.seconds.max(1.0);
+        // One new job may just be the next to fail.
+        if let Some(jobs @ 2.0..) = vanished.arrivals_without_failure(seen.seconds) {
+            arrived = arrived.max(jobs);
+        }
+        succeeded = succeeded.max(arrived * EVERYDAY_SHARE);
     }
     surge.failed_share = Some(failed / (failed + succeeded));
     let needs_no_look = surge.stands_out && surge.paused_s.is_none();
@@ -193,5 +198,36 @@ fn part_of(job_type: &str, surge: &Surge, sample: &Sample) -> f64 {
         true => UNKNOWN_PART * runs as f64 / all as f64,
         false if runs >= MANY_FAILED && runs == all => 1.0,
         false => UNKNOWN_PART,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::constants::PROBABLE_SHARE;
+    use crate::model::{Reading, Turnover};
+
+    /// A job has failed every `gap_s`. Then a look of 7 s sees these jobs arrive and fail, and none succeed.
+    fn warns(gap_s: f64, inserted: i64, failed: i64) -> bool {
+        let mut sample = Sample::default();
+        sample.ways.is_foreign = true;
+        let mut attempts = Attempts::default();
+        attempts.all.last_failure_s = Some(gap_s);
+        sample.activity.attempts = Reading::exact(attempts, sample.taken_at);
+        let mut vanished = Vanished::default();
+        let turnover = Turnover { seconds: 7.0, inserted, gone: 0, failed: Some(failed) };
+        sample.activity.seen_ends = vanished.update(Some(turnover), &sample);
+        let ages: Vec<f64> = (1..=20).map(|job| f64::from(job) * gap_s).collect();
+        let mut surge = describe(&ages);
+        weigh(&mut surge, "", &sample, &vanished);
+        surge.failed_share >= Some(PROBABLE_SHARE) && !surge.is_too_early
+    }
+
+    #[test]
+    fn rare_failures_dont_warn_while_far_more_jobs_arrive() {
+        assert!(!warns(60.0, 3, 0));
+        assert!(warns(60.0, 1, 0), "one job shows no pace");
+        assert!(warns(60.0, 3, 3), "the new jobs have failed");
+        assert!(warns(10.0, 3, 0), "jobs fail about as often as they arrive");
     }
 }
