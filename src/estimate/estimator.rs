@@ -95,6 +95,7 @@ impl Estimator {
     /// Call it before [`Estimator::count`]. `None` if they weren't read in this pass.
     pub(crate) fn add_row_changes(&mut self, changes: Option<RowChanges>, at: DateTime<Utc>) {
         self.rollbacks.add_report(changes, at);
+        self.vanished.since_vacuum = changes.and_then(|changes| changes.since_vacuum);
     }
 
     pub(crate) fn add_glimpse(&mut self, leases: Vec<Lease>, at: DateTime<Utc>) {

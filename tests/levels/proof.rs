@@ -138,3 +138,33 @@ async fn inserts_that_a_constraint_refuses_are_neither_arrivals_nor_done_jobs() 
     })
     .await;
 }
+
+#[tokio::test]
+async fn a_quiet_check_weighs_rare_failures_against_the_jobs_that_left_before_it() {
+    let own = Own::new(&format!(
+        "{LARAVEL} alter table jobs set (autovacuum_enabled = off); delete from jobs;
+         insert into failed_jobs (uuid, connection, queue, payload, exception, failed_at)
+         select n, 'database', 'default', '{{}}', 'Refused', now() - n * interval '55 s' from generate_series(22, 1, -1) n"
+    ))
+    .await;
+    let reported = async |rows: &str| {
+        let inserted = "select n_tup_ins::text from pg_stat_user_tables where relname = 'jobs'";
+        wait_until(rows, DEADLINE, async || (own.text(inserted).await == rows).then_some(())).await;
+    };
+    let check =
+        |args: &[&str]| crate::program::run(&[&["check", "-d", own.db.conninfo()], args].concat(), &[], "");
+    reported("20").await;
+    own.execute("vacuum jobs").await;
+    own.execute(
+        "insert into jobs (queue, available_at) select 'other', extract(epoch from now()) + 3600 from generate_series(1, 100)",
+    )
+    .await;
+    reported("120").await;
+    let while_they_wait = check(&[]);
+    assert_eq!(while_they_wait.code, 1, "{while_they_wait:?}");
+    own.execute("delete from jobs").await;
+    let when_done = check(&[]);
+    assert_eq!(when_done.code, 0, "{when_done:?}");
+    let of_failing_queue = check(&["--queue", "default"]);
+    assert_eq!(of_failing_queue.code, 1, "{of_failing_queue:?}");
+}

@@ -111,7 +111,8 @@ mod tests {
         rollbacks.correct(520, at + TimeDelta::seconds(seconds)) - before
     }
 
-    const REPORT: RowChanges = RowChanges { inserted: 40, deleted: 10, live: 100, recounts: 0, aborted: 0 };
+    const REPORT: RowChanges =
+        RowChanges { inserted: 40, deleted: 10, live: 100, recounts: 0, aborted: 0, since_vacuum: None };
 
     #[test]
     fn the_example() {

@@ -14,6 +14,7 @@ use std::collections::{HashMap, VecDeque};
 use chrono::{DateTime, Utc};
 
 use crate::model::{Attempts, OnFailure, Sample, SeenEnds, Tally, Turnover};
+use crate::queue::SinceVacuum;
 
 const MINUTE_S: f64 = 60.0;
 /// A job with more tries than this may only have been put off.
@@ -26,6 +27,7 @@ pub(in crate::estimate) struct Vanished {
     steps: VecDeque<Step>,
     /// The types that were seen running in those minutes.
     types: HashMap<String, SeenType>,
+    pub since_vacuum: Option<SinceVacuum>,
 }
 
 struct SeenType {
@@ -125,6 +127,21 @@ impl Vanished {
     pub(in crate::estimate) fn arrivals_without_failure(&self, seconds: f64) -> Option<f64> {
         let sum = self.sum(seconds);
         (sum.failed_for_good == 0.0).then_some(sum.inserted)
+    }
+
+    /// The rows per second that have come and gone since the last `VACUUM`, if that was within this time.
+    /// `None` once pgwake's own counts reach as far back.
+    pub(in crate::estimate) fn turnover_before_look(&self, seconds: f64, sample: &Sample) -> Option<f64> {
+        let since = self.since_vacuum?;
+        if self.steps.is_empty() || since.seconds > seconds || since.seconds <= self.sum(seconds).seconds {
+            return None;
+        }
+        let mut waiting = *sample.counts.ready.exact_value()?;
+        for count in sample.counts.blocked.iter().chain([&sample.counts.scheduled]) {
+            waiting += count.value().unwrap_or(&0);
+        }
+        // The tries of a single job can fill a few seconds.
+        Some((since.inserted as f64 - waiting as f64).max(0.0) / since.seconds.max(MINUTE_S))
     }
 
     fn note_types(&mut self, sample: &Sample) {

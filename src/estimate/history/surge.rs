@@ -173,6 +173,12 @@ fn weigh(surge: &mut Surge, job_type: &str, sample: &Sample, vanished: &Vanished
         }
         succeeded = succeeded.max(arrived * EVERYDAY_SHARE);
     }
+    if !surge.is_unusual
+        && let Some(rate) = vanished.turnover_before_look(surge.last_jobs_s, sample)
+    {
+        // A short look may see no job at all, by chance.
+        succeeded = succeeded.max(rate * seen.seconds.max(1.0) * EVERYDAY_SHARE);
+    }
     surge.failed_share = Some(failed / (failed + succeeded));
     let needs_no_look = surge.stands_out && surge.paused_s.is_none();
     surge.is_too_early = succeeded <= failed && !needs_no_look && seen.seconds < FAILS_FOR_S;
@@ -206,15 +212,22 @@ mod tests {
     use super::*;
     use crate::model::constants::PROBABLE_SHARE;
     use crate::model::{Reading, Turnover};
+    use crate::queue::SinceVacuum;
 
     /// A job has failed every `gap_s`. Then a look of 7 s sees these jobs arrive and fail, and none succeed.
     fn warns(gap_s: f64, inserted: i64, failed: i64) -> bool {
+        warns_after(None, gap_s, inserted, failed)
+    }
+
+    fn warns_after(since_vacuum: Option<SinceVacuum>, gap_s: f64, inserted: i64, failed: i64) -> bool {
         let mut sample = Sample::default();
+        sample.counts.ready = Reading::exact(0, sample.taken_at);
         sample.ways.is_foreign = true;
         let mut attempts = Attempts::default();
         attempts.all.last_failure_s = Some(gap_s);
         sample.activity.attempts = Reading::exact(attempts, sample.taken_at);
         let mut vanished = Vanished::default();
+        vanished.since_vacuum = since_vacuum;
         let turnover = Turnover { seconds: 7.0, inserted, gone: 0, failed: Some(failed) };
         sample.activity.seen_ends = vanished.update(Some(turnover), &sample);
         let ages: Vec<f64> = (1..=20).map(|job| f64::from(job) * gap_s).collect();
@@ -229,5 +242,14 @@ mod tests {
         assert!(warns(60.0, 1, 0), "one job shows no pace");
         assert!(warns(60.0, 3, 3), "the new jobs have failed");
         assert!(warns(10.0, 3, 0), "jobs fail about as often as they arrive");
+    }
+
+    #[test]
+    fn a_look_that_sees_no_job_goes_by_the_rows_since_the_last_vacuum() {
+        let warns = |inserted, seconds| warns_after(Some(SinceVacuum { inserted, seconds }), 60.0, 0, 0);
+        assert!(!warns(30, 50.0));
+        assert!(warns(30, 600.0), "each failed job had three tries");
+        assert!(warns(3, 8.0), "the tries of one job");
+        assert!(warns(86_400, 86_400.0), "those rows may be older than the failures");
     }
 }

@@ -60,7 +60,7 @@ pub(crate) use sql::{LISTED_JOBS, MOST_BUCKETS, ZONE_AGES};
 pub(crate) use storage::dead_rows::DeadPages;
 pub(crate) use storage::page_reads::Extent;
 pub(crate) use storage::places::{Places, StatePlaces};
-pub(crate) use storage::row_changes::RowChanges;
+pub(crate) use storage::row_changes::{RowChanges, SinceVacuum};
 pub(super) use storage::scans::place_states;
 pub(crate) use workers::library_workers::Connected;
 pub use workers::own_workers::{server_now, workers};

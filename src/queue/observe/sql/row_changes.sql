@@ -8,5 +8,9 @@ select sum(pg_stat_get_tuples_inserted(oid))::int8 as inserted,
        sum(pg_stat_get_live_tuples(oid))::int8 as live,
        sum(pg_stat_get_vacuum_count(oid) + pg_stat_get_autovacuum_count(oid)
            + pg_stat_get_analyze_count(oid) + pg_stat_get_autoanalyze_count(oid))::int8 as recounts,
+       sum(pg_stat_get_ins_since_vacuum(oid))::int8 as inserted_since_vacuum,
+       case when count(*) = 1 then
+         date_part('epoch', now() - max(greatest(pg_stat_get_last_vacuum_time(oid), pg_stat_get_last_autovacuum_time(oid))))
+       end as vacuumed_ago_s,
        (select pg_stat_get_db_xact_rollback(d.oid) from pg_database d where d.datname = current_database()) as aborted
 from tree

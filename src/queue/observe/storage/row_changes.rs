@@ -17,6 +17,15 @@ pub(crate) struct RowChanges {
     pub recounts: i64,
     /// The transactions that were rolled back, in the whole database.
     pub aborted: i64,
+    /// `None` before the first `VACUUM`, for a table with partitions, and if only one of its queues is watched.
+    pub since_vacuum: Option<SinceVacuum>,
+}
+
+/// The server knows when this count began, so a single read gives a rate.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct SinceVacuum {
+    pub inserted: i64,
+    pub seconds: f64,
 }
 
 impl Queue {
@@ -24,12 +33,19 @@ impl Queue {
         let table = self.profile().relation();
         let row =
             session.query_one(include_str!("../sql/row_changes.sql"), &[(&table, Type::TEXT)]).await?;
+        let since_vacuum = match column(&row, "vacuumed_ago_s")? {
+            Some(seconds) if self.profile().only_queue.is_none() => {
+                Some(SinceVacuum { inserted: column(&row, "inserted_since_vacuum")?, seconds })
+            }
+            _ => None,
+        };
         Ok(RowChanges {
             inserted: column(&row, "inserted")?,
             deleted: column(&row, "deleted")?,
             live: column(&row, "live")?,
             recounts: column(&row, "recounts")?,
             aborted: column(&row, "aborted")?,
+            since_vacuum,
         })
     }
 }
