@@ -3,6 +3,7 @@
 use pgwake::model::Sample;
 use pgwake::sampler::{Sampler, Setup};
 
+use crate::support::library::database_of;
 use crate::support::own_table::Own;
 use crate::support::queue::{conninfo, run as sql};
 use crate::support::{DEADLINE, wait_until};
@@ -167,4 +168,27 @@ async fn a_quiet_check_weighs_rare_failures_against_the_jobs_that_left_before_it
     assert_eq!(when_done.code, 0, "{when_done:?}");
     let of_failing_queue = check(&["--queue", "default"]);
     assert_eq!(of_failing_queue.code, 1, "{of_failing_queue:?}");
+}
+
+#[tokio::test]
+async fn jobs_that_wait_in_a_pause_are_not_done() {
+    let own = Own { db: database_of("solid-queue").await };
+    let add = "with jobs as (
+                 insert into solid_queue_jobs (queue_name, class_name, scheduled_at, created_at, updated_at)
+                 select 'held', 'Mail', now(), now(), now() from generate_series(1, 100) returning *)
+               insert into solid_queue_ready_executions (job_id, queue_name, created_at)
+               select id, queue_name, created_at from jobs";
+    own.execute(&format!("delete from solid_queue_jobs; delete from solid_queue_pauses; {add}")).await;
+    let mut sampler = watch(&own).await;
+    let pause = "insert into solid_queue_pauses (queue_name, created_at) values ('held', now())";
+    for (change, paused) in [(pause, 100), (add, 200), (add, 300)] {
+        let sample = after(&own, &mut sampler, change).await;
+        assert_eq!(sample.counts.paused.as_ref().and_then(|jobs| jobs.current()), Some(&paused));
+        assert_eq!(sample.flow.done.current(), Some(&0.0), "{paused} paused");
+        assert!(!has_moved(&sample), "{paused} paused");
+    }
+    let of_paused_queue = own.run(&["status", "--queue", "held"]);
+    assert_eq!((of_paused_queue.code, of_paused_queue.err.as_str()), (0, ""));
+    let misspelt = own.run(&["status", "--queue", "hold"]);
+    assert!(misspelt.err.contains("check the name"), "{misspelt:?}");
 }

@@ -94,10 +94,8 @@ impl Look {
         let is_zero = |count: &Reading<u64>| {
             count.current() == Some(&0) || matches!(count.trouble(), Some(Trouble::NotApplicable(_)))
         };
-        let has_no_jobs = |Sample { counts, .. }: &Sample| {
-            let all = [&counts.ready, &counts.scheduled, &counts.running, &counts.failed];
-            all.into_iter().chain(&counts.blocked).all(is_zero)
-        };
+        let has_no_jobs =
+            |Sample { counts, .. }: &Sample| counts.open() == Some(0) && is_zero(&counts.failed);
         let doubt = || format!("found no unfinished job in the queue {}; check the name", clean(&name));
         self.state.watch().newest().all(has_no_jobs).then(doubt)
     }

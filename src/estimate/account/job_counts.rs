@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::model::{Counts, Reading, Trouble, Turnover};
+use crate::model::{Counts, JobState, Reading, Trouble, Turnover};
 
 /// The rate of finished jobs is averaged over this period, because the counts aren't all read at the same instant.
 pub(super) const DONE_WINDOW: TimeDelta = TimeDelta::seconds(5);
@@ -25,13 +25,12 @@ impl JobCounts {
         arrived: Result<Option<i64>, Trouble>,
         counts: &Counts,
     ) -> Self {
-        let mut rest = vec![&counts.ready, &counts.scheduled, &counts.running];
-        rest.extend(counts.optional().map(|(_, count)| count));
+        let mut states = JobState::ALL.into_iter().filter_map(|state| counts.of(state));
         Self {
             at,
             arrived,
-            lacks_state: is_lacking(&counts.failed) || rest.iter().copied().any(is_lacking),
-            rest: rest.into_iter().map(exact).sum(),
+            lacks_state: states.any(is_lacking),
+            rest: counts.open(),
             failed: exact(&counts.failed),
         }
     }

@@ -39,9 +39,10 @@ impl Counts {
     /// The jobs that are neither done nor failed, if they were all counted.
     pub(crate) fn open(&self) -> Option<i64> {
         let mut open = *self.ready.exact_value()?;
-        for count in
-            [&self.scheduled, &self.running].into_iter().chain(self.optional().map(|(_, count)| count))
-        {
+        let mut others = vec![&self.scheduled, &self.running];
+        others.extend(&self.paused);
+        others.extend(self.optional().map(|(_, count)| count));
+        for count in others {
             if !matches!(count.trouble(), Some(Trouble::NotApplicable(_))) {
                 open += count.exact_value()?;
             }
