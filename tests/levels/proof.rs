@@ -163,6 +163,12 @@ async fn a_quiet_check_weighs_rare_failures_against_the_jobs_that_left_before_it
     reported("120").await;
     let while_they_wait = check(&[]);
     assert_eq!(while_they_wait.code, 1, "{while_they_wait:?}");
+    own.execute(
+        "update jobs set attempts = 1, available_at = created_at, reserved_at = extract(epoch from now())",
+    )
+    .await;
+    let while_they_run = check(&[]);
+    assert!(while_they_run.code == 1 && while_they_run.out.contains("failed lately"), "{while_they_run:?}");
     own.execute("delete from jobs").await;
     let when_done = check(&[]);
     assert_eq!(when_done.code, 0, "{when_done:?}");

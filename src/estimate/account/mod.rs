@@ -8,6 +8,7 @@ mod done_rate;
 mod job_counts;
 mod lagging_counter;
 mod rollbacks;
+mod traffic;
 mod vanished;
 
 pub(super) use balance::Balance;
@@ -15,4 +16,5 @@ pub(super) use best_rates::best_rates;
 pub(super) use done_rate::{DoneSources, done_rate};
 pub(super) use job_counts::JobCounts;
 pub(super) use rollbacks::Rollbacks;
+pub(super) use traffic::traffic;
 pub(super) use vanished::Vanished;

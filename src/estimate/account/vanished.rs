@@ -46,7 +46,7 @@ pub(super) struct Step {
     pub gone: f64,
     /// Those of them that a retry has probably replaced.
     pub retry_rows: f64,
-    failed_for_good: f64,
+    pub failed_for_good: f64,
 }
 
 /// About this many jobs succeeded in that time.
@@ -121,27 +121,6 @@ impl Vanished {
         let jobs =
             (sum.succeeded().round() - 1.0).max(0.0) / if sample.ways.retry_adds_row { 2.0 } else { 1.0 };
         Some(SeenSuccesses { jobs, seconds: sum.seconds })
-    }
-
-    /// The rows that were added in up to this time. `None` if a job has failed for good beside them.
-    pub(in crate::estimate) fn arrivals_without_failure(&self, seconds: f64) -> Option<f64> {
-        let sum = self.sum(seconds);
-        (sum.failed_for_good == 0.0).then_some(sum.inserted)
-    }
-
-    /// The rows per second that have come and gone since the last `VACUUM`, if that was within this time.
-    /// `None` once pgwake's own counts reach as far back.
-    pub(in crate::estimate) fn turnover_before_look(&self, seconds: f64, sample: &Sample) -> Option<f64> {
-        let since = self.since_vacuum?;
-        if self.steps.is_empty() || since.seconds > seconds || since.seconds <= self.sum(seconds).seconds {
-            return None;
-        }
-        let mut waiting = *sample.counts.ready.exact_value()?;
-        for count in sample.counts.blocked.iter().chain([&sample.counts.scheduled]) {
-            waiting += count.value().unwrap_or(&0);
-        }
-        // The tries of a single job can fill a few seconds.
-        Some((since.inserted as f64 - waiting as f64).max(0.0) / since.seconds.max(MINUTE_S))
     }
 
     fn note_types(&mut self, sample: &Sample) {

@@ -5,11 +5,12 @@
 //! 1. The newest failures are unusual if they came ten times as quickly as those before them.
 //! 2. Without such a past, ten failures within half an hour count, unless the table shows that some fail every day.
 //! 3. In each sample, the surge is weighed against the jobs that pgwake sees go. That gives a probable share.
+//! 4. Failures that aren't unusual are also weighed against the queue's [`traffic`], because a short look may see no job go.
 //!
 //! Example: for a day, one job has failed each hour. That's no surge. Then twelve fail within a minute, and those twelve are one.
 
 use super::jobs::{JobEnd, JobResult};
-use crate::estimate::account::Vanished;
+use crate::estimate::account::{Vanished, traffic};
 use crate::model::constants::{
     FAILS_FOR_S, FAILURES_ARE_OLD_S, FAR_QUICKER, FEW_FAILED, LAST_JOBS, MANY_FAILED,
 };
@@ -163,32 +164,12 @@ fn weigh(surge: &mut Surge, job_type: &str, sample: &Sample, vanished: &Vanished
     surge.stands_out &=
         usual.is_none_or(|usual| seen.jobs / seen.seconds.max(1.0) <= 2.0 * usual.jobs / usual.seconds);
     let mut succeeded = seen.jobs * part_of(job_type, surge, sample);
-    let last_failure_s = activity.attempts.current().and_then(|attempts| attempts.all.last_failure_s);
-    if !surge.is_unusual && last_failure_s > Some(seen.seconds) {
-        // During a deploy or between two polls, no job is seen to end. But far more may arrive than fail.
-        let mut arrived = arrivals_by_backlog(sample) * seen.seconds.max(1.0);
-        // One new job may just be the next to fail.
-        if let Some(jobs @ 2.0..) = vanished.arrivals_without_failure(seen.seconds) {
-            arrived = arrived.max(jobs);
-        }
-        succeeded = succeeded.max(arrived * EVERYDAY_SHARE);
-    }
-    if !surge.is_unusual
-        && let Some(rate) = vanished.turnover_before_look(surge.last_jobs_s, sample)
-    {
-        // A short look may see no job at all, by chance.
-        succeeded = succeeded.max(rate * seen.seconds.max(1.0) * EVERYDAY_SHARE);
+    if !surge.is_unusual {
+        succeeded = succeeded.max(traffic(sample, vanished, &seen, surge.last_jobs_s) * EVERYDAY_SHARE);
     }
     surge.failed_share = Some(failed / (failed + succeeded));
     let needs_no_look = surge.stands_out && surge.paused_s.is_none();
     surge.is_too_early = succeeded <= failed && !needs_no_look && seen.seconds < FAILS_FOR_S;
-}
-
-/// Jobs per second.
-fn arrivals_by_backlog(sample: &Sample) -> f64 {
-    let waiting = sample.counts.ready.current().filter(|jobs| **jobs >= FEW_FAILED).unwrap_or(&0);
-    let oldest_s = sample.vitals.oldest_ready.current().copied().flatten().unwrap_or(0.0);
-    *waiting as f64 / oldest_s.max(FAILS_FOR_S)
 }
 
 /// A job that's gone has no type. The runs that were seen give a type's part, and favour the long ones.
@@ -221,7 +202,9 @@ mod tests {
 
     fn warns_after(since_vacuum: Option<SinceVacuum>, gap_s: f64, inserted: i64, failed: i64) -> bool {
         let mut sample = Sample::default();
-        sample.counts.ready = Reading::exact(0, sample.taken_at);
+        for count in [&mut sample.counts.ready, &mut sample.counts.scheduled, &mut sample.counts.running] {
+            *count = Reading::exact(0, sample.taken_at);
+        }
         sample.ways.is_foreign = true;
         let mut attempts = Attempts::default();
         attempts.all.last_failure_s = Some(gap_s);
