@@ -150,6 +150,24 @@ fn one_burst_is_not_falling_behind() {
 }
 
 #[test]
+fn jobs_that_arrive_in_a_pause_are_not_falling_behind() {
+    let after = |ready: fn(u64) -> u64| {
+        let mut tracker = Tracker::new(Thresholds::default(), 30.0);
+        let mut name = "";
+        for second in 0..15 {
+            let mut sample = waiting(second, ready(second), 12.0, 0);
+            sample.flow.arrived = Reading::estimate(20.0, sample.taken_at);
+            sample.counts.paused = Some(Reading::exact(100 + 12 * second, sample.taken_at));
+            tracker.observe(&sample, None);
+            name = tracker.diagnose(&sample).name;
+        }
+        name
+    };
+    assert_eq!(after(|_| 20), "healthy");
+    assert_eq!(after(|second| 6 * second), "falling-behind");
+}
+
+#[test]
 fn a_lock_without_an_age_counts_only_if_its_session_is_hidden_and_a_job_has_waited() {
     for (state, waited, name) in
         [(None, 3.0, "rows-locked"), (None, 0.2, "healthy"), (Some("idle".to_owned()), 3.0, "healthy")]

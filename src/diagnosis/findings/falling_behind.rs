@@ -69,7 +69,10 @@ fn judge_growth(facts: Facts<'_>) -> Judged {
     let growth = arrived - ended;
     let moves = done > 0.0
         && facts.quiet_s().map_or(s.flow.done.current() != Some(&0.0), |quiet| quiet < MOVES_WITHIN_S);
+    // The inflow includes the jobs that arrive in a pause, so the ready ones must be seen to grow.
+    let may_only_pause_grow = s.counts.paused.is_some() && facts.trend.ready_growth < Some(GROWTH_JOBS);
     let grows = moves
+        && !may_only_pause_grow
         && !facts.trend.has_shrunk
         && !facts.trend.is_burst
         && growth > (GROWTH_SHARE * ended).max(GROWTH_JOBS / Attempts::RATE_SPAN_S);
