@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crossterm::event::Event;
+use crossterm::event::{Event, poll};
 use tokio::time::timeout;
 
 use super::input::message;
@@ -30,7 +30,7 @@ impl Input {
                     has_text |= is_text(&event);
                     taken.push(event);
                 }
-                Err(_) if self.holds_keys() => {}
+                Err(_) if self.holds_keys() || has_unread_event() => {}
                 _ => break,
             }
         }
@@ -40,6 +40,11 @@ impl Input {
         self.put_back(taken);
         has_text
     }
+}
+
+/// The stream gets each event from a thread of crossterm's, which a busy machine may not run in time. This reads without it.
+fn has_unread_event() -> bool {
+    poll(WAITING).unwrap_or(false)
 }
 
 /// A terminal in raw mode reports a line feed as Ctrl-J.
