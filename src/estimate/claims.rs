@@ -9,11 +9,9 @@
 //! Example: two reads in a row have 20 claims and 2 starts each, and a locked job has been due since before the second.
 //! Its 18 empty claims failed, so 55 % of the 40 succeeded.
 
-use crate::model::{CountedClaims, Pace, Reading, Sample, Trouble};
+use crate::model::{CountedClaims, Pace, Reading, RowLocker, Sample, Trouble};
 
 const DUE_S: f64 = 1.0;
-/// A worker that claims locks rows, too, but not for this long.
-const LOCKED_S: f64 = 2.0;
 /// Longer than the usual pause between two polls.
 const STANDSTILL_S: f64 = 10.0;
 /// Claim success is that of the last reads with this many seconds.
@@ -109,7 +107,7 @@ fn failed(read: &Calls, sample: &Sample, still_s: Option<f64>) -> f64 {
         return read.calls as f64;
     }
     let mut lockers = sample.row_lockers().filter(|locker| !locker.is_own_job());
-    let are_rows_locked = lockers.any(|locker| locker.seconds.is_none_or(|seconds| seconds >= LOCKED_S));
+    let are_rows_locked = lockers.any(RowLocker::may_outlast_a_claim);
     if still_s.is_some() && !are_rows_locked {
         return 0.0;
     }
@@ -121,7 +119,7 @@ fn failed(read: &Calls, sample: &Sample, still_s: Option<f64>) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{LockedRows, RowLocker};
+    use crate::model::LockedRows;
 
     /// Reads that are ten seconds apart, the newest first.
     fn reads(calls: &[u64], jobs: Option<u64>) -> Vec<Calls> {
@@ -154,6 +152,19 @@ mod tests {
         locked.evidence.locked_rows = Reading::exact(LockedRows { seen: 1, by }, locked.taken_at);
         assert_eq!(share(&reads(&[20, 20], Some(2)), &locked), Some(0.55));
         assert_eq!(share(&reads(&[20, 20], Some(0)), &queue(0.0, 600)), Some(1.0), "idle");
+    }
+
+    #[test]
+    fn a_lock_that_ends_while_it_is_read_fails_no_claim() {
+        let share_with = |state: Option<&str>| {
+            let mut sample = queue(21.0, 1);
+            let state = state.map(str::to_owned);
+            let by = vec![RowLocker { pid: Some(7), state, rows: 1, ..RowLocker::default() }];
+            sample.evidence.locked_rows = Reading::exact(LockedRows { seen: 17, by }, sample.taken_at);
+            share(&reads(&[20, 20], Some(10)), &sample)
+        };
+        assert_eq!(share_with(Some("idle")), Some(1.0));
+        assert_eq!(share_with(None), Some(0.5), "a lock whose age is hidden may be old");
     }
 
     #[test]

@@ -118,6 +118,15 @@ impl RowLocker {
         if self.is_probable { format!("probably {name}") } else { name }
     }
 
+    /// Whether the lock is too old for a claim, or its age is hidden.
+    pub(crate) fn may_outlast_a_claim(&self) -> bool {
+        match self.seconds {
+            Some(seconds) => seconds >= LASTS,
+            // A session that shows its state but no transaction has just begun or ended it.
+            None => self.state.is_none(),
+        }
+    }
+
     /// Whether pgwake's worker runs a job under this lock. While it's alive, it runs a statement each second, and keeps the
     /// job's time limit.
     pub(crate) fn is_own_job(&self) -> bool {
@@ -146,8 +155,7 @@ impl LockedRows {
         let mut others = self.by.iter().filter(|l| !l.is_own_job());
         let locked: u64 = others.clone().map(|l| l.rows).sum();
         (self.seen > 0 && locked * 2 >= self.seen).then_some(())?;
-        // A session that shows its state but no transaction has just begun or ended it.
-        others.find(|l| l.seconds.map_or(l.state.is_none(), |s| s >= LASTS))
+        others.find(|l| l.may_outlast_a_claim())
     }
 
     pub fn locked(&self) -> u64 {
