@@ -61,7 +61,8 @@ impl Figures {
         let least_held = if ledger.locks_rows { 0 } else { *truth.held.start() };
         // An age is shown in whole seconds.
         let oldest_s = truth.oldest_s.start() - 1.5..=truth.oldest_s.end() + 1.5;
-        let do_claims_succeed = ledger.claims_succeed_since.is_some_and(|since| since < span.from);
+        let do_claims_succeed = ledger.claims_succeed_since.is_some_and(|since| since < span.from)
+            && !ledger.has_long_lock(span);
         let checks = [
             ("Queue", self.ready.is_none_or(|jobs| truth.ready.contains(&jobs))),
             ("NOTIFY", self.notify_usage.is_none_or(|share| share == 0)),

@@ -6,9 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 
 pub type Time = DateTime<Utc>;
+
+/// Claims that come back empty beside an older row lock have failed.
+const LONGEST_CLAIM: TimeDelta = TimeDelta::seconds(2);
 
 /// The times between which something has happened.
 #[derive(Clone, Copy, Debug)]
@@ -113,6 +116,23 @@ impl Ledger {
 
     pub fn is_done_up_to(&self, id: i64) -> bool {
         self.jobs.range(..=id).all(|(_, job)| *job.state() == State::Done)
+    }
+
+    /// Whether a worker can have kept a row locked for long in this time, as one does if the machine stalls.
+    pub fn has_long_lock(&self, span: Span) -> bool {
+        if !self.locks_rows {
+            return false;
+        }
+        for job in self.jobs.values() {
+            for (at, change) in job.changes.iter().enumerate() {
+                let end = job.changes.get(at + 1).map_or(span.to, |next| next.at.to.min(span.to));
+                let is_held = matches!(change.to, State::Held(_));
+                if is_held && end >= span.from && end - change.at.from >= LONGEST_CLAIM {
+                    return true;
+                }
+            }
+        }
+        false
     }
 
     fn counts_as_ready(&self, state: &State) -> bool {
