@@ -75,7 +75,7 @@ async fn a_wakeup_is_followed_from_its_arrival_to_the_finished_job() {
     watcher.until(other, "the other one has found nothing", |s| *s == Step::FoundNothing).await;
     let steps = watcher.steps(got);
     let heard = steps.iter().position(|(_, s)| *s == Step::Heard(1)).expect("it has heard the wake-up");
-    let [heard, looked, claimed, finished] = &steps[heard..] else { panic!("{steps:?}") };
+    let [heard, looked, claimed, later @ ..] = &steps[heard..] else { panic!("{steps:?}") };
     report("scan after the wake-up", (looked.0 - heard.0) as f64);
     assert_eq!(looked.1, Step::Looked(ScanReason::Notify));
     let Step::Claimed { jobs: 1, id, job_type, waited_ms, reason: ScanReason::Notify, .. } = &claimed.1
@@ -90,7 +90,10 @@ async fn a_wakeup_is_followed_from_its_arrival_to_the_finished_job() {
     assert!((100.0..=ended).contains(&waited), "claimed after {waited} ms, done after {ended} ms");
     report("claim after the commit", waited);
     let done = Step::Finished { jobs: 1, id: Some("1".to_owned()), how: "done".to_owned(), left: 0 };
-    assert_eq!(finished.1, done);
+    // A timed scan may follow the claim, and find nothing.
+    let is_scan = |step: &&Step| matches!(step, Step::Looked(ScanReason::Fallback) | Step::FoundNothing);
+    let rest: Vec<&Step> = later.iter().map(|(_, step)| step).filter(|step| !is_scan(step)).collect();
+    assert_eq!(rest, [&done], "{steps:?}");
     one.stop().await;
     two.stop().await;
 }
