@@ -61,9 +61,9 @@ pub(crate) use privacy::{Privacy, on_plain_text};
 #[doc(hidden)]
 pub use probe::{WakeUpTest, test_wake_up};
 pub(crate) use resting::read_waiting_wake_ups;
-#[doc(hidden)]
 pub(crate) use served_tables::word_for_table;
 pub(crate) use session::{DEADLINE, Param};
+#[doc(hidden)]
 pub use session::{Purpose, Session};
 pub(crate) use skeleton::fill;
 pub(crate) use slots::Slots;
