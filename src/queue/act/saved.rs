@@ -100,6 +100,7 @@ pub(super) struct SavedColumn {
 
 /// The table's columns that a give-up and its undo use. All are empty if the give-up moves jobs.
 pub(crate) struct UndoPlan {
+    /// For an undo, these are all columns, because each saved job names its own.
     pub(super) written: Vec<SavedColumn>,
     pub(super) key: Vec<SavedColumn>,
     pub(super) compared: Vec<SavedColumn>,

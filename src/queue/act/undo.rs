@@ -116,7 +116,8 @@ impl Queue {
         written.sort_unstable();
         written.dedup();
         Ok(UndoPlan {
-            written: named(&written),
+            // A give-up may have written other columns than it would today.
+            written: if saved.is_some() { all.clone() } else { named(&written) },
             key: named(&columns.key),
             compared: named(&columns.compared),
         })
@@ -129,7 +130,7 @@ impl Queue {
         }
         let plan = self.plan_undo(session, None).await?;
         let give_up = self.builder().give_up_saving(ActionCase::GiveUp, &plan);
-        for statement in give_up.into_iter().chain([self.builder().restore(&plan)]) {
+        for statement in give_up.into_iter().chain([self.builder().restore(&plan.written)]) {
             session.ensure_parses(statement.text(), &statement.type_names()).await?;
         }
         Ok(())
@@ -234,6 +235,9 @@ impl Queue {
         plan: &UndoPlan,
         jobs: &[&Restorable<'_>],
     ) -> Result<FoundJobs, Error> {
+        if jobs.is_empty() {
+            return Ok(FoundJobs::default());
+        }
         let mut saved = Vec::new();
         for Restorable { saved: job, row } in jobs {
             saved.push(
@@ -243,7 +247,9 @@ impl Queue {
         let (saved, no_versions) = (Json(saved), Vec::<String>::new());
         let mut values = self.values_of(&change, &"many");
         values.extend([SAVED_JOBS.is(&saved), VERSIONS.is(&no_versions)]);
-        let restore = self.builder().restore(plan);
+        let mut columns = plan.written.clone();
+        columns.retain(|column| jobs.iter().any(|job| job.saved.was.get(&column.name).is_some()));
+        let restore = self.builder().restore(&columns);
         let row = restore.row(session, &values).await?;
         let mut found = FoundJobs { changed: read_counts(&row)?, jobs: Vec::new() };
         for number in column::<Vec<i64>>(&row, "numbers")? {

@@ -16,8 +16,8 @@ const SHORTEST: i32 = 16;
 
 /// SQL for one column of errors.
 pub(super) struct GiveUpNote {
-    /// The error with the note.
-    pub added: String,
+    /// The error with the note. `None` if a new note would break the column's form. Older ones are still found.
+    pub added: Option<String>,
     /// The condition that the error has the note.
     pub is_there: String,
     /// The error as it was before the note.
@@ -30,24 +30,23 @@ impl GiveUpNote {
         match column.base_type.as_str() {
             "json" | "jsonb" => Some(Self::in_json(column, form)),
             "_text" => Some(Self::in_array(column)),
-            // A note before a list in a text would break it.
-            _ if form.is_list => None,
             _ if column.takes_any_word() && column.max_length().is_none_or(|n| n >= SHORTEST) => {
-                Some(Self::in_text(column))
+                Some(Self::in_text(column, form))
             }
             _ => None,
         }
     }
 
-    fn in_text(column: &Column) -> Self {
+    fn in_text(column: &Column, form: ErrorForm) -> Self {
         let error = format!("{}::text", column.sql());
         let whole = format!("{TEXT} || coalesce({SEPARATOR} || left({error}, {KEPT}), '')");
         let none = if column.not_null { "''" } else { "null" };
         let at = format!("strpos({error}, {SEPARATOR})");
         Self {
             added: match column.max_length() {
-                Some(length) => format!("left({whole}, {length})"),
-                None => whole,
+                _ if form.is_list => None,
+                Some(length) => Some(format!("left({whole}, {length})")),
+                None => Some(whole),
             },
             // Unlike LIKE, it doesn't unpack all of a long error.
             is_there: format!("starts_with({error}, '{START}')"),
@@ -72,9 +71,9 @@ impl GiveUpNote {
             instead = format!("jsonb_build_array({instead})");
         }
         Self {
-            added: format!(
+            added: Some(format!(
                 "(case when {is_list} then {error} || jsonb_build_object('message', {TEXT}) else {instead} end)::{cast}"
-            ),
+            )),
             // Some values of type json aren't valid as jsonb, so only likely ones are converted.
             is_there: format!(
                 "case when {sql}::text like '%{START}%' then {note} ->> 'message' like '{START}%' end"
@@ -89,7 +88,7 @@ impl GiveUpNote {
         let errors = column.sql();
         let last = format!("array_upper({errors}, 1)");
         Self {
-            added: format!("array_append({errors}, {TEXT})"),
+            added: Some(format!("array_append({errors}, {TEXT})")),
             is_there: format!("{errors}[{last}] like '{START}%'"),
             removed: format!("{errors}[:{last} - 1]"),
         }

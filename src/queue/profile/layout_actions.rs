@@ -284,8 +284,10 @@ impl<'a> LayoutSql<'a> {
             return refuse("the profile has no word or column for failed or cancelled jobs");
         };
         let mut effect = format!("It is marked {} and won't run again.", state.word());
-        if let (Some(error), Some(note)) = (self.column(Role::LastError), self.note()) {
-            update.set(error, note.added);
+        if let (Some(error), Some(noted)) =
+            (self.column(Role::LastError), self.note().and_then(|note| note.added))
+        {
+            update.set(error, noted);
             effect += " Your name and reason are added to its error.";
         } else if !self.shows_stops() {
             effect += " The table has no column for errors that can hold a note, so only the audit records why, \
@@ -333,7 +335,7 @@ impl<'a> LayoutSql<'a> {
         !self.layout.words(JobState::Cancelled).is_empty()
             || self.layout.words(JobState::Failed).first().is_some_and(|word| means_cancelled(word))
             || Update::of(self).mark(Role::CancelledAt)
-            || self.note().is_some()
+            || self.note().is_some_and(|note| note.added.is_some())
     }
 
     /// The waiting jobs that a marker doesn't stop, because markers count only with a word for ready.

@@ -192,10 +192,10 @@ impl LibraryBuilder<'_> {
         conditions.join(" and ")
     }
 
-    pub(in crate::queue::act) fn restore(&self, plan: &UndoPlan) -> Statement {
+    pub(in crate::queue::act) fn restore(&self, columns: &[SavedColumn]) -> Statement {
         let way = match self.moving_undo() {
             Some(undo) => WayBack::by_moving(undo),
-            None => self.way_back_by_update(plan),
+            None => self.way_back_by_update(columns),
         };
         let restore = fill!(
             "undo/restore.sql",
@@ -215,8 +215,8 @@ impl LibraryBuilder<'_> {
         Statement::numbered(&parameters, &restore)
     }
 
-    fn way_back_by_update(&self, plan: &UndoPlan) -> WayBack {
-        let items: Vec<String> = plan.written.iter().map(|column| self.restoring(column)).collect();
+    fn way_back_by_update(&self, columns: &[SavedColumn]) -> WayBack {
+        let items: Vec<String> = columns.iter().map(|column| self.restoring(column)).collect();
         // A trigger may skip the update, or keep the state.
         let is_kept = self.is_still_given_up().unwrap_or_else(|| "false".to_owned());
         WayBack {
@@ -228,7 +228,7 @@ impl LibraryBuilder<'_> {
         }
     }
 
-    /// A column that wasn't saved stays, as after a change of the profile.
+    /// A column that wasn't saved for this job stays.
     fn restoring(&self, column: &SavedColumn) -> String {
         let name = quote_ident(&column.name);
         let key = quote_literal(&column.name);
