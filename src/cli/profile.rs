@@ -94,7 +94,7 @@ fn list(known: &[Profile]) -> String {
 }
 
 fn show(connect: &Connect, name: &str) -> Outcome {
-    for path in settings::profile_files(&settings::load(connect)?) {
+    for path in settings::profile_files(&settings::load(connect)?)? {
         if Profile::find(&path.display().to_string()).is_ok_and(|p| p.name == name) {
             let text = crate::config::read_text(&path)
                 .map_err(|e| Failure::failed(format!("{}: {e}", path.display())))?;

@@ -212,7 +212,7 @@ impl TableGuide {
         let folder = self.folder.clone().ok_or_else(|| Failure::failed("the home folder isn't known"))?;
         let relation = draft.relation();
         let read = |path: &Path| Profile::find(&path.display().to_string()).ok();
-        let files = crate::cli::options::settings::toml_files_in(&folder);
+        let files = crate::cli::options::settings::toml_files_in(&folder)?;
         let is_this = |saved: &Profile| {
             let fits =
                 self.by_table.contains(&queue) && saved.library.is_none() && draft.fit(saved).is_some();

@@ -72,7 +72,7 @@ pub(in crate::cli) fn load_profile(file: &str) -> Result<Profile, Failure> {
 
 /// The profiles in the folder `profiles` next to the configuration file.
 fn saved_profiles(config: &LoadedSettings) -> Result<Vec<Profile>, Failure> {
-    settings::profile_files(config).iter().map(|path| load_profile(&path.display().to_string())).collect()
+    settings::profile_files(config)?.iter().map(|path| load_profile(&path.display().to_string())).collect()
 }
 
 /// The built-in profiles and the saved ones. A file replaces a built-in profile of the same name.

@@ -123,23 +123,33 @@ pub(super) fn find_target(
 }
 
 /// Files in the folder `profiles` next to the configuration file, sorted by name.
-pub(in crate::cli) fn profile_files(found: &LoadedSettings) -> Vec<PathBuf> {
+pub(in crate::cli) fn profile_files(found: &LoadedSettings) -> Result<Vec<PathBuf>, Failure> {
     toml_files(found, "profiles")
 }
 
 /// The `.toml` files in a folder next to the configuration file, sorted by name. Empty if the folder doesn't exist.
-fn toml_files(found: &LoadedSettings, folder: &str) -> Vec<PathBuf> {
-    found.folder(folder).map(|folder| toml_files_in(&folder)).unwrap_or_default()
+fn toml_files(found: &LoadedSettings, folder: &str) -> Result<Vec<PathBuf>, Failure> {
+    found.folder(folder).map_or(Ok(Vec::new()), |folder| toml_files_in(&folder))
 }
 
-pub(in crate::cli) fn toml_files_in(folder: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(folder).into_iter().flatten();
-    let mut files: Vec<PathBuf> = entries.filter_map(|e| e.ok().map(|e| e.path())).collect();
+pub(in crate::cli) fn toml_files_in(folder: &Path) -> Result<Vec<PathBuf>, Failure> {
+    let unreadable = |error: std::io::Error| {
+        let folder = folder.display();
+        Failure::usage(clean(&format!("{folder}: {error}; make it a folder that this user can read")))
+    };
+    let entries = match std::fs::read_dir(folder) {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
+        entries => entries.map_err(unreadable)?,
+    };
+    let mut files = Vec::new();
+    for entry in entries {
+        files.push(entry.map_err(unreadable)?.path());
+    }
     files.sort();
     // Editors and macOS leave hidden files beside the real ones.
     files.retain(|p| !p.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b".")));
     files.retain(|p| p.extension().is_some_and(|e| e.eq_ignore_ascii_case("toml")));
-    files
+    Ok(files)
 }
 
 /// The themes for a command that needs no other setting, and the errors of their files.
@@ -151,7 +161,10 @@ pub(in crate::cli) fn all_themes(connect: &Connect) -> (Themes, Vec<String>) {
 /// Loads the built-in themes and those in the folder `themes` next to the configuration file. Also returns their errors.
 fn load_themes(found: &LoadedSettings) -> (Themes, Vec<String>) {
     let mut themes = Themes::built_in();
-    let mut left = toml_files(found, "themes");
+    let mut left = match toml_files(found, "themes") {
+        Ok(files) => files,
+        Err(failure) => return (themes, vec![failure.line]),
+    };
     loop {
         let (before, mut errors) = (left.len(), Vec::new());
         left.retain(|path| {

@@ -74,7 +74,12 @@ pub(super) fn read_revocation_lists(
     let mut paths: Vec<PathBuf> = file.iter().map(|path| path.to_path_buf()).collect();
     if let Some(folder) = folder {
         let entries = fs::read_dir(folder).map_err(|e| file_error(WHAT, folder, e))?;
-        paths.extend(entries.flatten().map(|entry| entry.path()).filter(|path| path.is_file()));
+        for entry in entries {
+            let path = entry.map_err(|e| file_error(WHAT, folder, e))?.path();
+            if path.try_exists().map_err(|e| file_error(WHAT, &path, e))? && path.is_file() {
+                paths.push(path);
+            }
+        }
     }
     let (mut all, now) = (Vec::new(), SystemTime::now());
     for path in &paths {

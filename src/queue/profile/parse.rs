@@ -76,7 +76,7 @@ impl Profile {
         let known: Vec<&str> = BUILTIN.iter().map(|(n, _)| *n).collect();
         match crate::config::read_text(path) {
             Ok(text) => Self::parse(&text, name_or_file),
-            Err(e) if path.exists() => {
+            Err(e) if e.kind() != std::io::ErrorKind::NotFound => {
                 Err(ProfileError { origin: clean(name_or_file), problem: e.to_string() })
             }
             Err(e) => Err(ProfileError {
