@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::logging::Writer;
 use super::options::settings;
+use super::shell_line::words_of_typed;
 use super::{Connect, Failure};
 use crate::config::{HandlerKind, Handling, WorkerSettings};
 use crate::model::FoundHandler;
@@ -104,7 +105,7 @@ impl HandlerSource {
     /// The handler for a command that a person has typed, with the file's other settings.
     pub(super) fn typed(&self, line: &str) -> Result<(JobHandler, WorkerSettings, FoundHandler), Failure> {
         let settings = settings::load(&self.0)?.settings;
-        let exec = exec_handler(&words_of(line), None, &settings.handling)?;
+        let exec = exec_handler(&words_of_typed(line).map_err(Failure::usage)?, None, &settings.handling)?;
         let runs = Some(exec.command_line());
         let handler = JobHandler { work: Work::Exec(exec), handling: settings.handling, log: None };
         let found = FoundHandler {
@@ -121,15 +122,6 @@ impl HandlerSource {
 pub(super) fn configured_queues(connect: &Connect, file: &Handling) -> Vec<String> {
     let is_overridden = connect.queue.is_some() || !connect.profile.is_empty();
     if is_overridden { Vec::new() } else { file.queues.clone() }
-}
-
-/// The words of `--command`. A plain line needs no shell, so a missing program is noticed before any job has failed.
-pub(super) fn words_of(line: &str) -> Vec<OsString> {
-    let sets_variable = line.split_whitespace().next().is_some_and(|word| word.contains('='));
-    if sets_variable || line.contains(|c| "|&;<>()$`\\\"'*?[#~{!\n".contains(c)) {
-        return vec!["sh".into(), "-c".into(), line.into()];
-    }
-    line.split_whitespace().map(OsString::from).collect()
 }
 
 fn exec_handler(

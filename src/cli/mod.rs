@@ -22,6 +22,7 @@ mod plain_words;
 mod profile;
 mod runtime;
 mod screen;
+mod shell_line;
 mod signals;
 mod watch;
 mod work;

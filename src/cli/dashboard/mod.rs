@@ -15,10 +15,11 @@ use std::time::Instant;
 use clap::Args;
 use tokio::sync::{mpsc, watch};
 
-use super::handler::{JobHandler, configured_queues, words_of};
+use super::handler::{JobHandler, configured_queues};
 use super::options::settings;
 use super::screen::event_loop::{self, Appearance, Pause, ScreenError, ScreenOptions, WORKER_END};
 use super::screen::source::{Live, Source};
+use super::shell_line::words_of;
 use super::watch::Waits;
 use super::{Connect, Failure, Options, Outcome, print_err, runtime};
 use crate::config;
