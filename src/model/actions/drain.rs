@@ -92,6 +92,9 @@ pub struct FirstJob {
     /// A sentence.
     pub outcome: String,
     pub is_done: bool,
+    /// The end of the command's standard error after a success. After a failure, it's in `outcome`.
+    #[serde(skip)]
+    pub stderr: String,
     /// The values may be secret, so recordings leave them out.
     #[serde(skip)]
     pub changes: Vec<ColumnChange>,

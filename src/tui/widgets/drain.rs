@@ -75,6 +75,10 @@ pub(super) fn rows(ui: Ui<'_>, view: &DrainView, cells: usize, room: usize) -> R
 fn job_rows(ui: Ui<'_>, job: &FirstJob, cells: usize) -> Rows {
     let mut rows = Rows::new();
     push_wrapped(ui, &mut rows, &job.outcome, if job.is_done { Role::Text } else { Role::Warn }, cells);
+    if !job.stderr.is_empty() {
+        push_wrapped(ui, &mut rows, "The command wrote to standard error:", Role::Text, cells);
+        push_last_rows(ui, &mut rows, &job.stderr, cells);
+    }
     if !job.changes.is_empty() {
         let names =
             job.changes.iter().map(|change| width(&change.column)).fold(10, usize::max).min(cells / 3);
@@ -93,4 +97,17 @@ fn job_rows(ui: Ui<'_>, job: &FirstJob, cells: usize) -> Rows {
         push_field(ui, &mut rows, "unchanged", &job.unchanged.join(", "), Role::Text, cells);
     }
     rows
+}
+
+/// A command's output may be long, and its end says the most.
+fn push_last_rows(ui: Ui<'_>, rows: &mut Rows, output: &str, cells: usize) {
+    const MOST: usize = 5;
+    let mut all = Rows::new();
+    for line in output.lines() {
+        push_wrapped(ui, &mut all, &clean(line), Role::Warn, cells);
+    }
+    if all.len() > MOST {
+        all.splice(..=all.len() - MOST, [vec![ui.piece("…", Role::Dim)]]);
+    }
+    rows.extend(all);
 }

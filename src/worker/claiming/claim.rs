@@ -9,6 +9,7 @@ use crate::queue::{self, Claim, ClaimRequest, ClaimedRow, Job, JobFilter, Mark, 
 use crate::worker::finishing::inflight::cleanup_time;
 use crate::worker::row_lock::{Taken, Watch, default_time_limit};
 use crate::worker::run::{CONTENDED_PAUSE, HandlerResult, Run};
+use crate::worker::running::exec::STDERR;
 use crate::worker::running::row_file::ROW;
 use crate::worker::served_queue::ServedQueue;
 use crate::worker::sessions::{NextDueCheck, Outcome, SentClaim, SessionId};
@@ -318,14 +319,18 @@ impl Run {
             let started = self.inflight.start_next(|key, job, row| {
                 let handler = handler.clone();
                 let job_type = job.job_type.clone();
-                tasks.spawn(async move {
+                let run = async move {
                     let began = Instant::now();
                     let result = match watch {
                         Some(watch) => ROW.scope(row, Box::pin(watch.run(handler.as_ref(), job))).await,
                         None => Ok(ROW.scope(row, handler.start(job)).await),
                     };
                     HandlerResult { key, job_type, result, took: began.elapsed() }
-                })
+                };
+                match &self.trial {
+                    Some(trial) => tasks.spawn(STDERR.scope(trial.stderr.clone(), run)),
+                    None => tasks.spawn(run),
+                }
             });
             if !started {
                 return;

@@ -144,7 +144,7 @@ impl Exec {
 
 impl Handler for Exec {
     async fn handle(&self, job: Job) -> Result<(), HandlerError> {
-        let tail = Tail::default();
+        let tail = STDERR.try_with(Tail::clone).unwrap_or_default();
         let mut command = self.command(&job);
         let row = row_file::write().map_err(|e| {
             HandlerError::later(format!("the job's row could not be written to a file: {e}"))
@@ -191,7 +191,18 @@ impl Handler for Exec {
 }
 
 /// The last [`TAIL`] bytes of standard error.
-type Tail = Arc<Mutex<VecDeque<u8>>>;
+pub(crate) type Tail = Arc<Mutex<VecDeque<u8>>>;
+
+tokio::task_local! {
+    /// Where a trial gets the standard error of its job.
+    pub(crate) static STDERR: Tail;
+}
+
+pub(super) fn text_of(tail: &Tail) -> String {
+    let bytes: Vec<u8> = tail.lock().iter().copied().collect();
+    // The tail may begin in the middle of a character.
+    clean_block(String::from_utf8_lossy(&bytes).trim_start_matches('\u{FFFD}'))
+}
 
 async fn read_tail(mut from: impl AsyncRead + Unpin, tail: Tail) {
     let mut buffer = [0; 4096];
@@ -224,10 +235,7 @@ fn outcome_of(status: std::io::Result<ExitStatus>, tail: &Tail) -> Result<(), Ha
 
 /// Appends the tail of standard error to `what`, truncated to the length that the queue stores.
 fn with_stderr(what: &str, tail: &Tail) -> String {
-    let bytes: Vec<u8> = tail.lock().iter().copied().collect();
-    // The tail may begin in the middle of a character.
-    let text = clean_block(String::from_utf8_lossy(&bytes).trim_start_matches('\u{FFFD}'));
-    match text.trim() {
+    match text_of(tail).trim() {
         "" => what.to_owned(),
         text => format!("{what}: {}", &text[text.ceil_char_boundary(text.len().saturating_sub(TAIL))..]),
     }
