@@ -63,7 +63,7 @@ fn taken_jobs(table: LayoutSql<'_>, is_like_own: bool) -> String {
     {
         text += &format!(", and running ones whose {end} has passed");
     }
-    if let Some(limit) = layout.attempt_limit.filter(|_| table.at_stated_limit().is_some()) {
+    if let Some(limit) = layout.stated_limit().filter(|_| table.at_stated_limit().is_some()) {
         text += &format!(", until {}", counted(limit.into(), "attempt"));
     }
     let others = [&layout.conditions.done, &layout.conditions.failed, &layout.conditions.unclear];
@@ -201,7 +201,8 @@ fn about_failures(table: LayoutSql<'_>) -> Option<String> {
 fn endless_retries(table: LayoutSql<'_>) -> Option<String> {
     let layout = table.layout;
     let has_own_limits = layout.has(Role::Attempts) && layout.has(Role::MaxAttempts);
-    if has_own_limits || layout.default_limit().is_some() || layout.failure_doubt().is_some() {
+    let is_settled = has_own_limits || layout.attempt_limit.is_some() || layout.default_limit().is_some();
+    if is_settled || layout.failure_doubt().is_some() {
         return None;
     }
     let remedy = match layout.has(Role::Attempts) {

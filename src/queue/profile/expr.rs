@@ -45,7 +45,7 @@ impl Layout {
         if self.fencing.is_some() && !self.has_own_rules() && !needs_default {
             return None;
         }
-        Some(self.attempt_limit.unwrap_or(FAILURES))
+        if self.attempt_limit.is_some() { self.stated_limit() } else { Some(FAILURES) }
     }
 }
 

@@ -7,6 +7,7 @@ use super::error_form::ErrorForm;
 use serde::{Deserialize, Deserializer};
 
 use super::Profile;
+use super::attempt_limit::AttemptLimit;
 use super::hold::{Finish, Hold};
 use super::vocabulary::usual_words;
 use super::writes::{SortKey, Transition, Writes, Written};
@@ -108,7 +109,7 @@ pub struct Layout {
     /// The attempts of a new job, if that isn't 0.
     pub(in crate::queue) attempts_from: Option<u32>,
     /// The application's limit, for jobs that have none in a column.
-    pub(in crate::queue) attempt_limit: Option<u32>,
+    pub(in crate::queue) attempt_limit: Option<AttemptLimit>,
     /// The order of claims, before the due time. See [`SortKey`].
     #[serde(default)]
     pub(in crate::queue) order: Values,
@@ -305,6 +306,14 @@ impl Layout {
         self.order.0.iter().map(|text| SortKey::parse(text))
     }
 
+    /// The profile's `attempt_limit`, if that's a number.
+    pub(in crate::queue) fn stated_limit(&self) -> Option<u32> {
+        match self.attempt_limit? {
+            AttemptLimit::Attempts(limit) => Some(limit),
+            AttemptLimit::Forever => None,
+        }
+    }
+
     /// Whether a worker can't serve the table like pgwake's own, even with `fencing`.
     pub(in crate::queue) fn has_own_rules(&self) -> bool {
         self.attempt_limit.is_some() || !self.order.0.is_empty() || !self.writes.is_empty()
@@ -393,7 +402,7 @@ impl Layout {
             one("finish", self.finish.map(Finish::key)),
             one("attempts_count", count),
             ("attempts_from".to_owned(), self.attempts_from.map(|first| first.to_string())),
-            ("attempt_limit".to_owned(), self.attempt_limit.map(|limit| limit.to_string())),
+            ("attempt_limit".to_owned(), self.attempt_limit.map(AttemptLimit::to_toml)),
             ("order".to_owned(), toml_list(&self.order.0)),
             ("strict".to_owned(), self.strict.then(|| "true".to_owned())),
             one("late_result", self.late_result.as_deref()),
@@ -483,7 +492,7 @@ mod tests {
         layout.usual_words.push(JobState::Running);
         layout.writes.entry(Transition::Claim).or_default().insert(odd.to_owned(), Written::LeaseEnd);
         layout.order.0.push(format!("{odd} desc"));
-        layout.attempt_limit = Some(3);
+        layout.attempt_limit = Some(AttemptLimit::Attempts(3));
         layout.strict = true;
         layout.hold = Some(Hold::RowLock);
         layout.finish = Some(Finish::Delete);

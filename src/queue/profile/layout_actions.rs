@@ -119,7 +119,7 @@ impl<'a> LayoutSql<'a> {
             );
         }
         // The application may claim only jobs with an attempt left.
-        match (self.number(Role::Attempts), self.number(Role::MaxAttempts), self.layout.attempt_limit) {
+        match (self.number(Role::Attempts), self.number(Role::MaxAttempts), self.layout.stated_limit()) {
             (Some(made), None, Some(limit)) => {
                 let count = made.sql();
                 update.set(made, format!("case when {count} >= {limit} then {limit} - 1 else {count} end"));
@@ -179,7 +179,7 @@ impl<'a> LayoutSql<'a> {
             _ if !failed_if.is_empty() && !is_undone => {
                 return Err("pgwake doesn't know how to undo conditions.failed");
             }
-            (Some(made), None) if self.layout.attempt_limit.is_some() => update.set(made, "0"),
+            (Some(made), None) if self.layout.stated_limit().is_some() => update.set(made, "0"),
             // The count isn't reset. If holder and attempt number are the fencing token, a number that's used again
             // would let a late worker finish the new run.
             (Some(made), Some(most)) => {
@@ -271,7 +271,7 @@ impl<'a> LayoutSql<'a> {
             update.mark(Role::FinishedAt);
         }
         // The application may try a failed job again until it has reached the limit.
-        if let (Some(made), Some(limit)) = (self.number(Role::Attempts), self.layout.attempt_limit)
+        if let (Some(made), Some(limit)) = (self.number(Role::Attempts), self.layout.stated_limit())
             && state == JobState::Failed
         {
             update.set(made, format!("greatest({}, {limit})", made.sql()));

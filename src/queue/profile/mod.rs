@@ -11,6 +11,7 @@
 mod absent;
 mod action;
 mod assumed;
+mod attempt_limit;
 mod builtin;
 mod claim;
 mod creation;
@@ -51,6 +52,7 @@ pub(in crate::queue) use action::UndoSql;
 #[doc(hidden)]
 pub use action::{ActionCase, ActionSql, Compared, OutcomeRule, SkipRule};
 pub(in crate::queue) use assumed::Unknown;
+pub(in crate::queue) use attempt_limit::AttemptLimit;
 pub use builtin::builtin;
 pub(crate) use builtin::builtin_where;
 #[doc(hidden)]

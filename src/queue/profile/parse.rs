@@ -219,10 +219,8 @@ impl Layout {
         if let Some(state) = self.usual_words.iter().find(|state| !HAVE_USUAL_WORDS.contains(state)) {
             return Some(format!("usual_words: takes running, done and failed, not {}", state.word()));
         }
-        if self.attempt_limit.is_some_and(|limit| limit == 0 || (limit > 1 && !self.has(Role::Attempts))) {
-            return Some(
-                "attempt_limit: must be 1 or more, and more than 1 needs columns.attempts".to_owned(),
-            );
+        if self.stated_limit().is_some_and(|limit| limit > 1) && !self.has(Role::Attempts) {
+            return Some("attempt_limit: more than 1 needs columns.attempts".to_owned());
         }
         for at in Transition::ALL {
             for (name, how) in self.writes_of(at) {

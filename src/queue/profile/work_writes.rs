@@ -96,7 +96,7 @@ impl<'a> LayoutSql<'a> {
     /// Whether a job has had the profile's `attempt_limit`, in a table that can't mark it as failed. Only pgwake's worker goes
     /// by this. For everything else, such a row still waits.
     pub(in crate::queue) fn at_stated_limit(self) -> Option<String> {
-        let limit = self.layout.attempt_limit.filter(|_| !self.marks_failed())?;
+        let limit = self.layout.stated_limit().filter(|_| !self.marks_failed())?;
         let is_reached = format!("{} >= {limit}", self.number(Role::Attempts)?.sql());
         Some(match self.number(Role::MaxAttempts) {
             Some(own) => format!("{} is null and {is_reached}", own.sql()),

@@ -379,7 +379,7 @@ impl Queue {
 
     pub(super) fn read_claim(&self, lines: &[TextRow]) -> Claim {
         let has_own_order = self.work_sql().is_some_and(|work| work.own_order.is_some());
-        let attempt_limit = self.profile().layout.as_ref().and_then(|layout| layout.attempt_limit);
+        let attempt_limit = self.profile().layout.as_ref().and_then(|layout| layout.stated_limit());
         let mut claim = Claim { has_own_order, ..Claim::default() };
         // The values of the whole claim are in each row, or in one row without a job.
         let Some(of_claim) = lines.iter().find(|line| line.text_in("took").is_some()) else { return claim };

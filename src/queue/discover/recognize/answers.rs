@@ -12,7 +12,8 @@ use super::topic::{ANSWERED, Topic};
 use crate::model::{JobState, Question};
 use crate::queue::discover::zone::offsets;
 use crate::queue::profile::{
-    Clock, Column, Finish, Hold, Kind, Role, STATES, TextForm, UNITS, literals, spell_like, usual_state,
+    AttemptLimit, Clock, Column, Finish, Hold, Kind, Role, STATES, TextForm, UNITS, literals, spell_like,
+    usual_state,
 };
 use crate::text::{channel_problem, clean, did_you_mean, quote_literal};
 
@@ -196,7 +197,8 @@ impl Draft {
                 BTreeSet::from_iter(self.layout().forms.values()).into_iter().map(|form| named(form)),
             ),
             Topic::AttemptLimit => {
-                all.extend([1].iter().chain(&USUAL_LIMITS).map(|n| named(&n.to_string())))
+                all.extend([1].iter().chain(&USUAL_LIMITS).map(|n| named(&n.to_string())));
+                all.push(named("for ever"));
             }
             Topic::Clock(_) | Topic::Zone => {
                 all.push(named("UTC"));
@@ -524,8 +526,8 @@ impl Draft {
                 });
             }
             (Topic::AttemptLimit, Meaning::Name(number)) => {
-                let limit =
-                    number.parse().ok().filter(|limit| *limit > 0).ok_or("give a number from 1 up")?;
+                let limit = AttemptLimit::parse(&number)
+                    .ok_or("give a number from 1 up, or choose \"for ever\"")?;
                 self.amend(|layout| layout.attempt_limit = Some(limit));
             }
             (Topic::Columns, Meaning::Name(name)) => {

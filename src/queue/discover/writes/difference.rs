@@ -2,7 +2,9 @@
 
 use crate::model::{Fencing, JobState};
 use crate::queue::discover::recognize::choose_fencing;
-use crate::queue::profile::{AttemptsCount, Layout, Role, Shape, Transition, Written, toml_text};
+use crate::queue::profile::{
+    AttemptLimit, AttemptsCount, Layout, Role, Shape, Transition, Written, toml_text,
+};
 use crate::text::clean;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -125,7 +127,7 @@ impl Fix {
                     layout.fencing = Some(Fencing::None);
                 }
             }
-            Self::AttemptLimit(limit) => layout.attempt_limit = Some(*limit),
+            Self::AttemptLimit(limit) => layout.attempt_limit = Some(AttemptLimit::Attempts(*limit)),
         }
     }
 }
