@@ -107,6 +107,7 @@ pub fn no_backlog(second: u64) -> Backlog {
 
 pub fn looked(second: u64, more: bool, types: &[(&str, u64, Option<f64>)]) -> Reading<ByType> {
     let count = |(name, jobs, edge): &(&str, u64, Option<f64>)| TypeCount {
+        at_limit: 0,
         given_up: 0,
         retrying: 0,
         is_estimate: false,
@@ -153,6 +154,7 @@ pub fn some_backlog(second: u64) -> Backlog {
         done
     });
     let cause = |text: &str, jobs: u64, last: i64| Cause {
+        at_limit: 0,
         is_estimate: false,
         began_earlier: false,
         times: Vec::new(),

@@ -169,7 +169,7 @@ fn how_to_retry(queue: &Queue, options: &str) -> String {
 /// The largest come first, whether they were given up or not.
 fn as_json(all: &Causes) -> Vec<serde_json::Value> {
     let mut causes: Vec<&Cause> = all.causes.iter().collect();
-    causes.sort_by_key(|cause| (Reverse((cause.jobs, cause.retrying)), &cause.cause));
+    causes.sort_by_key(|cause| (Reverse((cause.jobs, cause.retrying + cause.at_limit)), &cause.cause));
     let mut entries = Vec::new();
     for cause in causes {
         let mut json = json!(Cause { is_estimate: false, times: Vec::new(), ..cause.clone() });
@@ -211,7 +211,11 @@ fn as_text(backlog: &Backlog, lack: Option<&str>, options: &str) -> String {
         backlog.failed.current().map_or(0, |failed| failed.types.iter().map(|of| of.given_up).sum());
     let are_types_cut = backlog.failed.current().is_some_and(|failed| failed.is_cut);
     let retrying: u64 = found.causes.iter().map(|cause| cause.retrying).sum();
+    let at_limit: u64 = found.causes.iter().map(|cause| cause.at_limit).sum();
     let of = match (found.seen, retrying) {
+        (0, _) if at_limit > 0 && !found.more => {
+            format!("{} with no attempt left", Quality::of_list(found.is_cut).counted(at_limit, "job"))
+        }
         (0, 0) if found.left_behind() > 0 => {
             format!("{} left behind with an error", counted(found.left_behind(), "row"))
         }

@@ -73,6 +73,10 @@ fn describe(facts: Facts<'_>, of: &Failures<'_>, error: Option<&String>) -> Stri
     if retrying.jobs > 0 {
         detail += &format!(" · {} to be retried", retrying.quality.count(retrying.jobs));
     }
+    let at_limit = failed_jobs::at_limit(facts, of.job_type);
+    if at_limit.jobs > 0 {
+        detail += &format!(" · {} with no attempt left", at_limit.quality.count(at_limit.jobs));
+    }
     detail
 }
 
@@ -101,7 +105,7 @@ fn rows(facts: Facts<'_>, start_of: StartOf<'_>, plain: Summary) -> Vec<Summary>
             row = row.without(Remedy::Pause);
         }
         let since = start_of(&row.culprits);
-        rows.push(failed_jobs::with_damage(facts, row, since, failed_jobs::retrying(facts, of.job_type)));
+        rows.push(failed_jobs::with_damage(facts, row, since, of.job_type));
     }
     // By order of magnitude, so that similar rows don't keep changing places.
     rows.sort_by_key(|row| {

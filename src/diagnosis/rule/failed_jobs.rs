@@ -54,23 +54,34 @@ pub(in crate::diagnosis) struct Counted {
 /// The jobs that wait for a retry, or run one. `None` stands for all types.
 pub(in crate::diagnosis) fn retrying(facts: Facts<'_>, job_type: Option<&str>) -> Counted {
     let listed = facts.outcomes(job_type).map_or(0, |outcomes| outcomes.retrying);
-    let mut found = Counted { jobs: 0, quality: Quality::Exact };
     if facts.sample.groups.is_unread() {
         // An older recording.
-        return Counted { jobs: listed, ..found };
+        return Counted { jobs: listed, quality: Quality::Exact };
     }
+    let found = count_open(facts, job_type, |of| of.retrying.saturating_sub(of.at_limit));
+    // The list doesn't say which of its jobs have an attempt left.
+    if found.quality != Quality::Exact && listed > found.jobs && at_limit(facts, job_type).jobs == 0 {
+        return Counted { jobs: listed, quality: Quality::AtLeast };
+    }
+    found
+}
+
+/// The jobs that wait with no attempt left.
+pub(in crate::diagnosis) fn at_limit(facts: Facts<'_>, job_type: Option<&str>) -> Counted {
+    count_open(facts, job_type, |of| of.at_limit)
+}
+
+fn count_open(facts: Facts<'_>, job_type: Option<&str>, jobs: fn(&TypeCount) -> u64) -> Counted {
+    let mut found = Counted { jobs: 0, quality: Quality::Exact };
     for state in [JobState::Ready, JobState::Scheduled, JobState::Running] {
         let Some(by_type) = facts.sample.groups.by_type.get(&state).and_then(|it| it.value()) else {
             continue;
         };
         let own = by_type.types.iter().filter(|of| job_type.is_none_or(|name| of.job_type == name));
-        found.jobs += own.map(|of| of.retrying).sum::<u64>();
+        found.jobs += own.map(jobs).sum::<u64>();
         if by_type.more || by_type.is_cut {
             found.quality = Quality::Estimate;
         }
-    }
-    if found.quality != Quality::Exact && listed > found.jobs {
-        return Counted { jobs: listed, quality: Quality::AtLeast };
     }
     found
 }
@@ -80,8 +91,9 @@ pub(in crate::diagnosis) fn with_damage(
     facts: Facts<'_>,
     mut row: Summary,
     since: Since,
-    retrying: Counted,
+    job_type: Option<&str>,
 ) -> Summary {
+    let (retrying, at_limit) = (retrying(facts, job_type), at_limit(facts, job_type));
     if !row.subject.is_empty() {
         row.title = format!("{} {}", row.subject, row.title);
     }
@@ -97,6 +109,9 @@ pub(in crate::diagnosis) fn with_damage(
     if left_behind > 0 {
         parts.push(format!("{} left behind", count(left_behind)));
     }
+    if at_limit.jobs > 0 {
+        parts.push(format!("{} with no attempt left", at_limit.quality.count(at_limit.jobs)));
+    }
     if retrying.jobs > 0 {
         parts.push(format!("{} retrying", retrying.quality.count(retrying.jobs)));
     }
@@ -106,7 +121,7 @@ pub(in crate::diagnosis) fn with_damage(
     }
     Summary {
         damage: parts.join(", "),
-        jobs: failed.jobs + retrying.jobs + left_behind,
+        jobs: failed.jobs + retrying.jobs + at_limit.jobs + left_behind,
         failed_jobs: failed.jobs,
         set: Some(failed.set),
         ..row

@@ -382,7 +382,11 @@ pub fn describe_cause(
         0 => String::new(),
         jobs => format!(", {} left behind", count(jobs)),
     };
-    format!("{types}{since}{last}{retrying}{left_behind}")
+    let at_limit = match cause.at_limit {
+        0 => String::new(),
+        jobs => format!(", {} with no attempt left", count(jobs)),
+    };
+    format!("{types}{since}{last}{retrying}{at_limit}{left_behind}")
 }
 
 /// The history of a job, as names and values. `clock` formats a time.

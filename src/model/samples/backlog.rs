@@ -56,6 +56,9 @@ pub struct TypeCount {
     /// Those of the waiting or running jobs whose last attempt has failed.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub retrying: u64,
+    /// Those of `retrying` that have had the profile's `attempt_limit`.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub at_limit: u64,
     /// Seconds since the oldest ready job became due.
     pub edge: Option<f64>,
     /// Only for finished jobs.
@@ -141,6 +144,9 @@ pub struct Cause {
     /// Unfinished rows in no state. The profile doesn't say whether they're tried again.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub left_behind: u64,
+    /// Waiting jobs that have had the profile's `attempt_limit`, so that no retry will come.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub at_limit: u64,
     /// Number of job types.
     pub types: u64,
     /// The job type. If there are several, one example.
@@ -168,7 +174,7 @@ impl Cause {
     }
 
     pub(crate) fn all_jobs(&self) -> u64 {
-        self.jobs + self.retrying + self.left_behind
+        self.jobs + self.retrying + self.left_behind + self.at_limit
     }
 
     /// When any job last had this error.

@@ -81,6 +81,7 @@ impl<'a> LayoutSql<'a> {
         (library.job, library.lease, library.index) = (self.job(), self.lease(), self.indexes());
         library.job.has_failed = self.has_failed_without_count(&rules);
         library.left_behind = self.left_behind();
+        library.attempt_limit = self.layout.stated_limit();
         library.unknown_times = UnknownTimes { due: self.due().err(), lease_end: self.lease_end().err() };
         library
     }

@@ -81,6 +81,9 @@ pub struct Library {
     /// as failures, and as no job.
     #[serde(skip)]
     pub(in crate::queue) left_behind: Option<RowSource>,
+    /// The application doesn't retry a job with so many attempts, unless it has a limit of its own. Its row may still wait.
+    #[serde(skip)]
+    pub(in crate::queue) attempt_limit: Option<u32>,
     /// Whether running and failed jobs that nothing marks are counted among the ready ones.
     #[serde(skip)]
     pub(in crate::queue) counts_unmarked: bool,

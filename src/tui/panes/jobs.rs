@@ -177,10 +177,13 @@ pub(super) fn cause(page: &mut Page<'_>, cause: &Cause) -> String {
         .then(|| format!("{} left behind, in no state", quality.counted(cause.left_behind, "row")));
     let retrying =
         retrying.into_iter().chain(left_behind).reduce(|first, second| format!("{first}; {second}"));
+    let at_limit = (cause.at_limit > 0)
+        .then(|| format!("{} with no attempt left", quality.counted(cause.at_limit, "job")));
     let or_earlier = if cause.began_earlier { ", or earlier" } else { "" };
     page.fields([
         (if cause.is_given_up() { "given up" } else { "failed" }, quality.counted(cause.jobs, "job")),
         ("retrying", retrying.unwrap_or_default()),
+        ("at limit", at_limit.unwrap_or_default()),
         ("type", types),
         ("first", cause.first.map(|at| when(at) + or_earlier).unwrap_or_default()),
         ("last", cause.newest().map(when).unwrap_or_default()),

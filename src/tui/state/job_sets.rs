@@ -26,7 +26,7 @@ impl App {
             }
             List::Causes => self.selected_cause().is_some_and(|cause| match action {
                 JobAction::Retry => cause.left_behind < cause.all_jobs(),
-                JobAction::GiveUp | JobAction::RunNow => cause.retrying > 0,
+                JobAction::GiveUp | JobAction::RunNow => cause.retrying + cause.at_limit > 0,
                 JobAction::Release => false,
             }),
             List::Types => self.selected_type().is_some_and(|line| {

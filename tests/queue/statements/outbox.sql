@@ -438,47 +438,47 @@ where (select count(set_config('search_path', current_setting('pgwake.usual_path
 
 -- counts
 with pgwake_groups as materialized (
-select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::int8 as bytes, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
+select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::bool as is_at_limit, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::int8 as bytes, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
   unnest(array[date_part('epoch', now()), date_part('epoch', clock_timestamp())]) as clock
 union all
-select 1,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 1,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t."topic")::text as kind, (coalesce(t."next_attempt_at", t."created_at")) as due, (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) limit ($1::int8[])[2]) r group by r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
+select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,null,g.jobs,g.expired,g.version,null,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
 from (
   select r.kind, r.held_by, r.has_failed, r.hashed, count(*) as jobs, count(*) filter (where r.until <= now()) as expired, min(r.until) filter (where (r.until) > '-infinity' and (r.until) < '10000-01-01') as first_expiry, min(r.started) filter (where (r.started) > '-infinity' and (r.started) < '10000-01-01') as first_start, sum(r.version) as version
   from (select (t."topic")::text as kind, (t."locked_until") as until, (t."started_at") as started, (left(coalesce((t."locked_by")::text, ''), 512)) as held_by, ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."outbox" t where (t."status" = 'PROCESSING') limit ($1::int8[])[1]) r group by r.kind, r.held_by, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 2,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 2,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t."topic")::text as kind, (coalesce(t."next_attempt_at", t."created_at")) as due, (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) limit ($1::int8[])[3]) r group by r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 3,null,coalesce(g.kind, '') collate "C",null,null,null,g.is_given_up,g.has_failed,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null,null
+select 3,null,coalesce(g.kind, '') collate "C",null,null,null,g.is_given_up,g.has_failed,null,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null,null
 from (
   select r.kind, r.is_given_up, r.has_failed, r.hashed, count(*) as jobs, sum(r.version) as version
   from (select (t."topic")::text as kind, ((starts_with(t."last_error"::text, 'given up by ')) is true) as is_given_up, true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."outbox" t where (t."status" = 'FAILED') limit ($1::int8[])[4]) r group by r.kind, r.is_given_up, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 )
 select l.*, g.part, g.state, g.start, md5(g.kind) as type_key, left(g.kind, 512) as type_name, g.queue as type_queue,
-       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.error, g.jobs, g.expired, g.ranges, g.version, g.bytes,
+       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.is_at_limit, g.error, g.jobs, g.expired, g.ranges, g.version, g.bytes,
        g.first_due, g.first_start, g.first_expiry, g.first_end, g.last_end, left(g.example[2], 1024) as example_id,
        g.first_page, g.last_page, g.clocks
 from (
@@ -489,7 +489,7 @@ from (
     from (
       select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
                   when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
-             state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, error,
+             state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, is_at_limit, error,
              sum(jobs)::int8 as jobs, sum(expired)::int8 as expired, count(*) as ranges, sum(version)::int8 as version,
              sum(bytes)::int8 as bytes,
              date_part('epoch', min(first_due)) as first_due, min(first_start) as first_start, min(first_expiry) as first_expiry,
@@ -497,8 +497,8 @@ from (
              min(first_page) as first_page, max(last_page) as last_page,
              array_agg(clock) filter (where clock is not null) as clocks
       from pgwake_groups
-      group by grouping sets ((), (state, is_paused, is_given_up, has_failed), (state, held_by), (state, is_paused, start),
-                              (state, is_paused, is_given_up, has_failed, kind, error))
+      group by grouping sets ((), (state, is_paused, is_given_up, has_failed, is_at_limit), (state, held_by), (state, is_paused, start),
+                              (state, is_paused, is_given_up, has_failed, is_at_limit, kind, error))
       having grouping(state) = 1 or state is not null
          and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
     ) g
@@ -537,56 +537,56 @@ where g.rank is null or g.rank <= case g.part when 'type' then 500 when 'range' 
 
 -- counts_from_marks
 with pgwake_groups as materialized (
-select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::int8 as bytes, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
+select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::bool as is_at_limit, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::int8 as bytes, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
   unnest(array[date_part('epoch', now()), date_part('epoch', clock_timestamp())]) as clock
 union all
-select 1,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 1,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t."topic")::text as kind, (coalesce(t."next_attempt_at", t."created_at")) as due, (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) and coalesce(t."next_attempt_at", t."created_at") >= to_timestamp($1::float8) limit ($2::int8[])[2]) r group by r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
+select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,null,g.jobs,g.expired,g.version,null,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
 from (
   select r.kind, r.held_by, r.has_failed, r.hashed, count(*) as jobs, count(*) filter (where r.until <= now()) as expired, min(r.until) filter (where (r.until) > '-infinity' and (r.until) < '10000-01-01') as first_expiry, min(r.started) filter (where (r.started) > '-infinity' and (r.started) < '10000-01-01') as first_start, sum(r.version) as version
   from (select (t."topic")::text as kind, (t."locked_until") as until, (t."started_at") as started, (left(coalesce((t."locked_by")::text, ''), 512)) as held_by, ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" >= to_timestamp($3::float8) limit ($2::int8[])[1]) r group by r.kind, r.held_by, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
+select 0,null,coalesce(g.kind, '') collate "C",null,g.held_by,null,null,g.has_failed,null,null,g.jobs,g.expired,g.version,null,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
 from (
   select r.kind, r.held_by, r.has_failed, r.hashed, count(*) as jobs, count(*) filter (where r.until <= now()) as expired, min(r.until) filter (where (r.until) > '-infinity' and (r.until) < '10000-01-01') as first_expiry, min(r.started) filter (where (r.started) > '-infinity' and (r.started) < '10000-01-01') as first_start, sum(r.version) as version
   from (select (t."topic")::text as kind, (t."locked_until") as until, (t."started_at") as started, (left(coalesce((t."locked_by")::text, ''), 512)) as held_by, ((t."attempts"::int8) > 0 and (t."last_error")::text <> '') is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."outbox" t where (t."status" = 'PROCESSING') and t."locked_until" is null and $3::float8 = '-infinity' limit ($2::int8[])[1]) r group by r.kind, r.held_by, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 2,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 2,null,coalesce(g.kind, '') collate "C",null,null,null,null,g.has_failed,null,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t."topic")::text as kind, (coalesce(t."next_attempt_at", t."created_at")) as due, (((t."attempts"::int8) > 0 and (t."last_error") is not null)) is true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") > now()) limit ($2::int8[])[3]) r group by r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 3,null,coalesce(g.kind, '') collate "C",null,null,null,g.is_given_up,g.has_failed,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null,null
+select 3,null,coalesce(g.kind, '') collate "C",null,null,null,g.is_given_up,g.has_failed,null,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null,null
 from (
   select r.kind, r.is_given_up, r.has_failed, r.hashed, count(*) as jobs, sum(r.version) as version
   from (select (t."topic")::text as kind, ((starts_with(t."last_error"::text, 'given up by ')) is true) as is_given_up, true as has_failed, hashtext((t."id")::text) as version, '0'::xid as hashed
         from "pgwake"."outbox" t where (t."status" = 'FAILED') limit ($2::int8[])[4]) r group by r.kind, r.is_given_up, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 )
 select l.*, g.part, g.state, g.start, md5(g.kind) as type_key, left(g.kind, 512) as type_name, g.queue as type_queue,
-       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.error, g.jobs, g.expired, g.ranges, g.version, g.bytes,
+       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.is_at_limit, g.error, g.jobs, g.expired, g.ranges, g.version, g.bytes,
        g.first_due, g.first_start, g.first_expiry, g.first_end, g.last_end, left(g.example[2], 1024) as example_id,
        g.first_page, g.last_page, g.clocks
 from (
@@ -597,7 +597,7 @@ from (
     from (
       select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
                   when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
-             state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, error,
+             state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, is_at_limit, error,
              sum(jobs)::int8 as jobs, sum(expired)::int8 as expired, count(*) as ranges, sum(version)::int8 as version,
              sum(bytes)::int8 as bytes,
              date_part('epoch', min(first_due)) as first_due, min(first_start) as first_start, min(first_expiry) as first_expiry,
@@ -605,8 +605,8 @@ from (
              min(first_page) as first_page, max(last_page) as last_page,
              array_agg(clock) filter (where clock is not null) as clocks
       from pgwake_groups
-      group by grouping sets ((), (state, is_paused, is_given_up, has_failed), (state, held_by), (state, is_paused, start),
-                              (state, is_paused, is_given_up, has_failed, kind, error))
+      group by grouping sets ((), (state, is_paused, is_given_up, has_failed, is_at_limit), (state, held_by), (state, is_paused, start),
+                              (state, is_paused, is_given_up, has_failed, is_at_limit, kind, error))
       having grouping(state) = 1 or state is not null
          and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
     ) g

@@ -11,83 +11,83 @@ select (select count(*) from (select from "public"."river_job" t where (t.state 
 
 -- counts
 with pgwake_groups as materialized (
-select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::int8 as bytes, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
+select null::int4 as state, null::int8 as start, null::text as kind, null::text as queue, null::text as held_by, null::bool as is_paused, null::bool as is_given_up, null::bool as has_failed, null::bool as is_at_limit, null::text as error, null::int8 as jobs, null::int8 as expired, null::int8 as version, null::int8 as bytes, null::timestamptz as first_due, null::timestamptz as first_start, null::timestamptz as first_expiry, null::timestamptz as first_end, null::timestamptz as last_end, null::text[] as example, null::int8 as first_page, null::int8 as last_page,
   unnest(array[date_part('epoch', now()), date_part('epoch', clock_timestamp())]) as clock
 union all
-select 1,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 1,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.scheduled_at) as due, ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) limit ($1::int8[])[2]) r group by r.queue, r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 0,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,g.held_by,null,null,g.has_failed,null,g.jobs,g.expired,g.version,null,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
+select 0,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,g.held_by,null,null,g.has_failed,null,null,g.jobs,g.expired,g.version,null,null,(g.first_start)::timestamptz,(g.first_expiry)::timestamptz,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.held_by, r.has_failed, r.hashed, count(*) as jobs, count(*) filter (where r.until <= now()) as expired, min(r.until) filter (where (r.until) > '-infinity' and (r.until) < '10000-01-01') as first_expiry, min(r.started) filter (where (r.started) > '-infinity' and (r.started) < '10000-01-01') as first_start, sum(r.version) as version
   from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.attempted_at + '3600 seconds'::interval) as until, (t.attempted_at) as started, (left(coalesce((coalesce(t.attempted_by[array_upper(t.attempted_by, 1)], ''))::text, ''), 512)) as held_by, ((t.attempt) > 1 and (coalesce(t.errors[array_upper(t.errors, 1)] ->> 'error', t.errors[array_upper(t.errors, 1)]::text))::text <> '') is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'running') limit ($1::int8[])[1]) r group by r.queue, r.kind, r.held_by, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.scheduled_at) as due, ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'scheduled') limit ($1::int8[])[3]) r group by r.queue, r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.scheduled_at) as due, ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'retryable') limit ($1::int8[])[3]) r group by r.queue, r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
+select 2,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,null,g.jobs,null,g.version,null,(least(g.first_due))::timestamptz,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, min(r.due) filter (where isfinite(r.due)) as first_due, sum(r.version) as version
   from (select (t.queue)::text as queue, (t.kind)::text as kind, (t.scheduled_at) as due, ((t.state = 'retryable' or t.state = 'available' and t.attempt > 0 and cardinality(t.errors) > 0)) is true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'available' and t.scheduled_at > now()) limit ($1::int8[])[3]) r group by r.queue, r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 6,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,null,null,g.jobs,null,null,null,null,null,null,null,null,null,null,null,null
+select 6,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,null,null,null,g.jobs,null,null,null,null,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.hashed, count(*) as jobs
   from (select (t.queue)::text as queue, (t.kind)::text as kind, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'pending') limit ($1::int8[])[7]) r group by r.queue, r.kind, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 3,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null,null
+select 3,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,g.has_failed,null,null,g.jobs,null,g.version,null,null,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.has_failed, r.hashed, count(*) as jobs, sum(r.version) as version
   from (select (t.queue)::text as queue, (t.kind)::text as kind, true as has_failed, hashtext((t.id)::text) as version, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'discarded') limit ($1::int8[])[4]) r group by r.queue, r.kind, r.has_failed, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 union all
-select 5,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,null,null,g.jobs,null,null,null,null,null,null,null,null,null,null,null,null
+select 5,null,concat_ws('/', g.queue, g.kind) collate "C",g.queue,null,null,null,null,null,null,g.jobs,null,null,null,null,null,null,null,null,null,null,null,null
 from (
   select r.queue, r.kind, r.hashed, count(*) as jobs
   from (select (t.queue)::text as queue, (t.kind)::text as kind, '0'::xid as hashed
         from "public"."river_job" t where (t.state = 'cancelled') limit ($1::int8[])[6]) r group by r.queue, r.kind, r.hashed
 ) g where g.jobs > 0
 union all
-select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
+select null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,null,date_part('epoch', clock_timestamp())
 )
 select l.*, g.part, g.state, g.start, md5(g.kind) as type_key, left(g.kind, 512) as type_name, g.queue as type_queue,
-       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.error, g.jobs, g.expired, g.ranges, g.version, g.bytes,
+       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.is_at_limit, g.error, g.jobs, g.expired, g.ranges, g.version, g.bytes,
        g.first_due, g.first_start, g.first_expiry, g.first_end, g.last_end, left(g.example[2], 1024) as example_id,
        g.first_page, g.last_page, g.clocks
 from (
@@ -98,7 +98,7 @@ from (
     from (
       select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
                   when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
-             state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, error,
+             state, start, kind, left(min(queue), 512) as queue, held_by, is_paused, is_given_up, has_failed, is_at_limit, error,
              sum(jobs)::int8 as jobs, sum(expired)::int8 as expired, count(*) as ranges, sum(version)::int8 as version,
              sum(bytes)::int8 as bytes,
              date_part('epoch', min(first_due)) as first_due, min(first_start) as first_start, min(first_expiry) as first_expiry,
@@ -106,8 +106,8 @@ from (
              min(first_page) as first_page, max(last_page) as last_page,
              array_agg(clock) filter (where clock is not null) as clocks
       from pgwake_groups
-      group by grouping sets ((), (state, is_paused, is_given_up, has_failed), (state, held_by), (state, is_paused, start),
-                              (state, is_paused, is_given_up, has_failed, kind, error))
+      group by grouping sets ((), (state, is_paused, is_given_up, has_failed, is_at_limit), (state, held_by), (state, is_paused, start),
+                              (state, is_paused, is_given_up, has_failed, is_at_limit, kind, error))
       having grouping(state) = 1 or state is not null
          and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
     ) g

@@ -39,6 +39,8 @@ pub(crate) struct Class {
     pub is_given_up: bool,
     /// Whether their last attempt has failed.
     pub has_failed: bool,
+    /// Whether they wait with no attempt left.
+    pub is_at_limit: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -281,7 +283,7 @@ impl Queue {
 
 /// The jobs of a total that none of the listed groups has.
 fn rest_of(mut total: Group, listed: &[Group]) -> Option<Group> {
-    let flags = |class: &Class| (class.state, class.is_paused, class.is_given_up, class.has_failed);
+    let flags = |class: &Class| Class { kind: None, ..*class };
     for group in listed.iter().filter(|group| flags(&group.class) == flags(&total.class)) {
         total.jobs = total.jobs.saturating_sub(group.jobs);
         total.bytes = total.bytes.saturating_sub(group.bytes);
@@ -321,6 +323,7 @@ fn read_group(row: &Row, question: &Question, now: f64) -> Result<Group, Error> 
         is_paused: flag(row, "is_paused")?,
         is_given_up: flag(row, "is_given_up")?,
         has_failed: flag(row, "has_failed")?,
+        is_at_limit: flag(row, "is_at_limit")?,
     };
     let has_errors = question.of_state(class.state).is_some_and(|wanted| wanted.detail == Detail::Errors);
     let mut errors = None;

@@ -44,6 +44,7 @@ pub(crate) fn sum_by_type(shares: &[Share<'_>]) -> ByType {
         sum.jobs += share.jobs;
         sum.given_up += if class.is_given_up { share.jobs } else { 0 };
         sum.retrying += if class.has_failed && class.state != JobState::Failed { share.jobs } else { 0 };
+        sum.at_limit += if class.has_failed && class.is_at_limit { share.jobs } else { 0 };
         sum.is_estimate |= share.quality == Quality::Estimate;
         if class.state == JobState::Ready {
             let waits = share.groups.iter().filter_map(|group| as_age(group.waited_s));
@@ -66,7 +67,7 @@ pub(crate) fn sum_by_cause(shares: &[Share<'_>]) -> Causes {
     }
     let mut causes: Vec<Cause> = by_cause.values().filter_map(|shares| sum_up(shares)).collect();
     causes.sort_by_key(|cause| {
-        (cause.is_given_up(), Reverse((cause.jobs + cause.left_behind, cause.retrying)))
+        (cause.is_given_up(), Reverse((cause.jobs + cause.left_behind + cause.at_limit, cause.retrying)))
     });
     let mut is_cut = false;
     let causes = Limited::new(causes, MAX_CAUSES).into_items(&mut is_cut);
@@ -84,6 +85,9 @@ fn sum_up(shares: &[&Share<'_>]) -> Option<Cause> {
             failed.extend(&share.groups);
         } else if share.groups.first()?.class.state == JobState::Blocked {
             cause.left_behind += share.jobs;
+            retrying.extend(&share.groups);
+        } else if share.groups.first()?.class.is_at_limit {
+            cause.at_limit += share.jobs;
             retrying.extend(&share.groups);
         } else {
             cause.retrying += share.jobs;

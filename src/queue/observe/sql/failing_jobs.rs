@@ -65,6 +65,14 @@ impl LibraryBuilder<'_> {
         condition.map(|condition| format!("({condition}) is true"))
     }
 
+    /// The condition that a waiting job has had the profile's `attempt_limit`.
+    pub(super) fn is_at_limit_in(&self, state: JobState) -> Option<String> {
+        let limit =
+            self.l.attempt_limit.filter(|_| matches!(state, JobState::Ready | JobState::Scheduled))?;
+        let own_limit = self.l.job.max_attempts.as_deref().unwrap_or("null");
+        Some(format!("(({}) >= {limit} and ({own_limit}) is null) is true", self.l.job.attempts.as_ref()?))
+    }
+
     /// When a job in this state ended. For one that's still open, that's when its last attempt failed.
     pub(in crate::queue) fn ended(&self, state: JobState) -> String {
         let finished = self.l.job.finished_at.as_ref();

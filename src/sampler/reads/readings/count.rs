@@ -19,7 +19,14 @@ pub(super) struct Count {
 impl Count {
     /// For a size that comes from the table's pages.
     pub(super) fn of_size(state: JobState, jobs: u64, quality: Quality, at: DateTime<Utc>) -> Self {
-        let class = Class { state, kind: None, is_paused: false, is_given_up: false, has_failed: false };
+        let class = Class {
+            state,
+            kind: None,
+            is_paused: false,
+            is_given_up: false,
+            has_failed: false,
+            is_at_limit: false,
+        };
         let group = Group {
             class,
             jobs,

@@ -202,6 +202,7 @@ mod tests {
                 is_paused: false,
                 is_given_up: false,
                 has_failed: true,
+                is_at_limit: false,
             },
             jobs,
             subcounts: crate::queue::Subcounts::default(),

@@ -105,7 +105,8 @@ pub(super) fn causes(
     let lacks_state = matches!(failed.trouble(), Some(Trouble::NotApplicable(_)));
     let Some(total) = failed.current().copied().or(lacks_state.then_some(0)) else { return unknown() };
     let mut at = failed.at().filter(|_| !lacks_state).unwrap_or(now);
-    let cause = |group: &Group| group.errors.as_ref().map(|errors| errors.cause.clone());
+    let cause =
+        |group: &Group| (group.errors.as_ref().map(|errors| errors.cause.clone()), group.class.is_at_limit);
     let mut shares = Vec::new();
     let (mut more, mut read) = (!lacks_state && failed.quality() != Quality::Exact, 0);
     for (state, known) in states.iter().filter(|(state, _)| JobState::WITH_FAILURES.contains(state)) {

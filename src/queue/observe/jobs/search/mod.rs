@@ -196,7 +196,7 @@ impl Search {
     }
 
     pub(crate) fn causes(&self) -> Vec<Cause> {
-        self.found.causes()
+        self.found.causes(self.queue.inner.library.attempt_limit)
     }
 
     pub(crate) fn rows_read(&self) -> u64 {

@@ -28,6 +28,7 @@ const FIRST_COLUMNS: &[(&str, &str)] = &[
     ("is_paused", "bool"),
     ("is_given_up", "bool"),
     ("has_failed", "bool"),
+    ("is_at_limit", "bool"),
     ("error", SENT_TEXT),
     ("jobs", "int8"),
 ];
@@ -420,6 +421,10 @@ impl Branch<'_> {
         levels.group_by("is_given_up", self.by_source(|it| self.is_given_up(it).filter(|_| is_asked(it))));
         if let Some(has_failed) = self.by_source(|it| self.has_failed(it).filter(|_| is_asked(it))) {
             levels.group_by("has_failed", Some(has_failed));
+            levels.group_by(
+                "is_at_limit",
+                self.by_source(|it| self.builder.is_at_limit_in(it.wanted.state).filter(|_| is_asked(it))),
+            );
             levels.add_value("version", &self.row_hash());
             levels.add_sum("version", "sum(r.version)");
         }

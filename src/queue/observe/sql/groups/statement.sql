@@ -3,7 +3,7 @@ with pgwake_groups as materialized (
 {branches}
 )
 select {lease_columns}g.part, g.state, g.start, md5(g.kind) as type_key, {type_name} as type_name, g.queue as type_queue,
-       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.error, g.jobs, {subcounts}, g.ranges, g.version, g.bytes,
+       g.held_by, g.is_paused, g.is_given_up, g.has_failed, g.is_at_limit, g.error, g.jobs, {subcounts}, g.ranges, g.version, g.bytes,
        g.first_due, g.first_start, g.first_expiry, g.first_end, g.last_end, {example_id} as example_id,
        g.first_page, g.last_page, g.clocks{span_columns}
 from (
@@ -15,7 +15,7 @@ from (
     from (
       select case when grouping(state) = 1 then 'clocks' when grouping(kind) = 0 then 'type'
                   when grouping(held_by) = 0 then 'holder' when grouping(start) = 0 then 'range' else 'total' end as part,
-             state, start, kind, {queue} as queue, held_by, is_paused, is_given_up, has_failed, error,
+             state, start, kind, {queue} as queue, held_by, is_paused, is_given_up, has_failed, is_at_limit, error,
              sum(jobs)::int8 as jobs, {subcount_sums}, {ranges} as ranges, sum(version)::int8 as version,
              sum(bytes)::int8 as bytes,
              date_part('epoch', min(first_due)) as first_due, min(first_start) as first_start, min(first_expiry) as first_expiry,
@@ -23,8 +23,8 @@ from (
              min(first_page) as first_page, max(last_page) as last_page,
              array_agg(clock) filter (where clock is not null) as clocks{spans}
       from pgwake_groups
-      group by grouping sets ((), (state, is_paused, is_given_up, has_failed), (state, held_by), (state, is_paused, start),
-                              (state, is_paused, is_given_up, has_failed, kind, error))
+      group by grouping sets ((), (state, is_paused, is_given_up, has_failed, is_at_limit), (state, held_by), (state, is_paused, start),
+                              (state, is_paused, is_given_up, has_failed, is_at_limit, kind, error))
       having grouping(state) = 1 or state is not null
          and (grouping(kind, held_by, start) = 7 or num_nonnulls(kind, held_by, start) > 0)
     ) g
