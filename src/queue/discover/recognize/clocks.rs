@@ -93,6 +93,16 @@ pub(super) fn shows_own_zone(
     is_left_to_server || is_utc_default(column) || zones.is_present(column) && !zones.is_present(other)
 }
 
+/// Whether a value of the column is in the future, in whatever zone it is.
+pub(super) fn is_in_future(time: &ServerTime, group: &Group, column: &Column) -> bool {
+    let seconds = group.latest.get(&column.name).and_then(|value| match column.kind {
+        Kind::Timestamptz => Some(*value),
+        Kind::Timestamp | Kind::Date => Some(value - time.offset.max(0.0)),
+        _ => units_of(*value).map(|(_, units)| value / units as f64),
+    });
+    seconds.is_some_and(|seconds| seconds > time.now + 1.0)
+}
+
 /// Whether a number that's named like a time holds something else, such as a duration.
 pub(super) fn is_too_small(sample: &Sample, column: &Column) -> bool {
     column.kind.is_number()

@@ -1,7 +1,9 @@
 //! What a person can say that a column holds, and what that changes.
 
+use super::clocks::is_in_future;
 use super::draft::Draft;
 use super::topic::ANSWERED;
+use super::waiting::doubtful_due_times;
 use super::{life, names};
 use crate::model::JobState;
 use crate::queue::profile::{Column, Kind, Role};
@@ -53,6 +55,11 @@ pub(super) fn possible_roles(column: &Column) -> Vec<Role> {
     MEANINGS.into_iter().map(|(role, _)| role).filter(is_possible).collect()
 }
 
+pub(super) struct OpenColumn<'a> {
+    pub name: &'a String,
+    pub doubt: &'static str,
+}
+
 impl Draft {
     /// The time of creation may stand in for the due time, but that's not what it holds.
     pub(super) fn role_of(&self, name: &str) -> Option<Role> {
@@ -67,11 +74,23 @@ impl Draft {
         self.shape.columns.iter().filter(|column| self.shape.key != [column.name.as_str()])
     }
 
-    /// The column that may mean running or done, while too few rows show which.
-    pub(super) fn open_column(&self) -> Option<&Column> {
-        let mark = life::lone_mark_of_taking(&self.shape, self.layout())?;
-        let is_answered = self.reading.why_column.contains_key(&mark.name);
-        (self.layout().is_guessed && !self.shape.has_deletes && !is_answered).then_some(mark)
+    /// A column with two possible meanings, of which one would run jobs twice or too early.
+    pub(super) fn open_column(&self) -> Option<OpenColumn<'_>> {
+        let layout = self.layout();
+        let is_open =
+            |column: &&Column| layout.is_guessed && !self.reading.why_column.contains_key(&column.name);
+        if let Some(mark) = life::lone_mark_of_taking(&self.shape, layout).filter(is_open)
+            && !self.shape.has_deletes
+        {
+            return Some(OpenColumn { name: &mark.name, doubt: "it may mean running or done" });
+        }
+        for time in doubtful_due_times(&self.shape, layout).into_iter().filter(is_open) {
+            let is_ahead = self.groups.iter().any(|group| is_in_future(&self.time, group, time));
+            if is_ahead || self.role_of(&time.name) == Some(Role::RunAt) {
+                return Some(OpenColumn { name: &time.name, doubt: "it may be a due time or an expiry" });
+            }
+        }
+        None
     }
 
     pub(super) fn set_role(&mut self, name: &str, role: Option<Role>) {

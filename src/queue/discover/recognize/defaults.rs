@@ -37,7 +37,7 @@ impl Draft {
                     || self.zone_of_newest_row().is_some()
                     || created.is_some_and(|name| self.is_zoneless(name) && self.defaults_to_now(name))
             }
-            (Topic::Column(name), _) => self.open_column().is_none_or(|open| open.name != *name),
+            (Topic::Column(name), _) => self.open_column().is_none_or(|open| open.name != name),
             (Topic::Columns | Topic::Hold | Topic::Dropouts | Topic::Channel, _) => true,
         };
         is_safe.then_some(likely)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::assumptions::note_assumptions;
-use super::clocks::{self, is_too_small, units_of};
+use super::clocks::{self, is_too_small};
 use super::fencing::choose_fencing;
 use super::life;
 use super::names::{self, fits, is_aside, is_expiry, starts_unset};
@@ -11,6 +11,7 @@ use super::order::{find_order, is_default_order};
 use super::retries::MANY_ATTEMPTS;
 use super::sample::{self, Group, Sample};
 use super::states::{LOCKS, PARTLY_RETRIED, USUAL, Words, known_words, missing_usual_words};
+use super::waiting::{doubtful_due_times, possible_markers};
 use crate::model::JobState;
 use crate::queue::profile::{
     AttemptsCount, Column, HAVE_USUAL_WORDS, Kind, Layout, Role, Shape, rank, usual_state,
@@ -139,15 +140,8 @@ impl<'a> Guesser<'a> {
         self.found.layout.add(Role::CreatedAt, &other.name);
     }
 
-    /// Whether a value of the column is in the future, in whatever zone it is.
     fn is_in_future(&self, group: &Group, column: &Column) -> bool {
-        let time = &self.sample.time;
-        let seconds = group.latest.get(&column.name).and_then(|value| match column.kind {
-            Kind::Timestamptz => Some(*value),
-            Kind::Timestamp | Kind::Date => Some(value - time.offset.max(0.0)),
-            _ => units_of(*value).map(|(_, units)| value / units as f64),
-        });
-        seconds.is_some_and(|seconds| seconds > time.now + 1.0)
+        clocks::is_in_future(&self.sample.time, group, column)
     }
 
     fn is_put_off(&self, group: &Group) -> bool {
@@ -224,12 +218,18 @@ impl<'a> Guesser<'a> {
 
     /// A time that's in the future for waiting rows, and for no row that has run, is the due time.
     fn find_due_by_values(&mut self) {
+        // Read as a due time, such a column runs no job early. And a job that's late by it is late in any case.
+        let mut doubtful = doubtful_due_times(self.shape, &self.found.layout);
+        if possible_markers(self.shape, &self.found.layout).next().is_some() {
+            // With a due time, nobody would be asked about that marker.
+            doubtful.clear();
+        }
         let is_due = |column: &&Column| {
             let (waiting, others): (Vec<&Group>, _) =
                 self.sample.groups.iter().partition(|g| self.is_waiting(g));
             let is_later = |group: &&Group| self.is_in_future(group, column);
             let was_later = self.sample.memory.due_columns.contains(&column.name);
-            !is_expiry(&column.name)
+            (!is_expiry(&column.name) || doubtful.contains(column))
                 && (was_later || waiting.iter().any(is_later))
                 && !others.iter().any(is_later)
         };

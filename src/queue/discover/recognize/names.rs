@@ -124,6 +124,14 @@ pub(super) fn is_expiry(name: &str) -> bool {
     fits(name, EXPIRY)
 }
 
+/// Whether a claim or a delay may move this time ahead to hide a row, as with `timeout`. It then starts as the present.
+pub(super) fn may_hide_row(column: &Column) -> bool {
+    const PRESENT: &str =
+        "now currenttimestamp localtimestamp clocktimestamp statementtimestamp transactiontimestamp";
+    let is_present = column.default.as_deref().is_some_and(|sql| fits(sql, PRESENT) && !sql.contains('+'));
+    is_present && may_hold_times(column) && !fits(&column.name, "expir ttl keep retain purge")
+}
+
 pub(super) fn is_aside(name: &str) -> bool {
     fits(name, ASIDE)
 }

@@ -2,12 +2,11 @@
 
 use std::cmp::Reverse;
 
+use super::column_roles::OpenColumn;
 use super::draft::Draft;
 use super::topic::{ANSWERED, Topic};
 use crate::model::{Counted, JobState, ReadingLine, WriteNeed};
-use crate::queue::profile::{
-    Basis, Clock, Column, Hold, LayoutSql, Role, Rule, STATES, Unknown, usual_state,
-};
+use crate::queue::profile::{Basis, Clock, Hold, LayoutSql, Role, Rule, STATES, Unknown, usual_state};
 use crate::text::{clean, quote_literal, sql_name};
 
 struct Line {
@@ -108,7 +107,7 @@ impl Draft {
         if self.lack().is_some() {
             return lines.into_iter().find(|line| line.shown.is_unclear)?.topic;
         }
-        // A release, or a worker, would run finished jobs again.
+        // A release, or a worker, would run finished jobs again, or delayed ones early.
         let mut topics =
             Vec::from_iter(self.open_column().map(|column| Topic::Column(column.name.clone())));
         if matches!(need, WriteNeed::Work | WriteNeed::Failures) {
@@ -271,12 +270,8 @@ impl Draft {
         }
         if let Some(name) = &self.asked_column {
             lines.push(unclear(&format!("the column {name}"), "", Topic::Column(name.clone())));
-        } else if let Some(Column { name, .. }) = self.open_column() {
-            lines.push(unclear(
-                &format!("the column {name}"),
-                "it may mean running or done",
-                Topic::Column(name.clone()),
-            ));
+        } else if let Some(OpenColumn { name, doubt }) = self.open_column() {
+            lines.push(unclear(&format!("the column {name}"), doubt, Topic::Column(name.clone())));
         }
         lines.sort_by_cached_key(|line| Reverse(line.topic.as_ref().map(|topic| self.usefulness(topic))));
         lines

@@ -21,6 +21,15 @@ impl Waiting {
         if let Some(word) = layout.assumed_word(JobState::Ready) {
             return Self::Assumed(format!("assuming that '{}' means ready", clean(word)));
         }
+        if layout.reviewed_words.is_none()
+            && let Some(due) = layout.column(Role::RunAt)
+            && doubtful_due_times(shape, layout).iter().any(|column| column.name == due)
+        {
+            return Self::Assumed(format!(
+                "assuming that {} says when a job is due",
+                clean(&sql_name(due))
+            ));
+        }
         if has_marker(layout) || layout.every_row_waits && layout.reviewed_words.is_some() {
             return Self::Known;
         }
@@ -36,9 +45,29 @@ impl Waiting {
 
 /// Whether a column says which rows wait.
 pub(super) fn has_marker(layout: &Layout) -> bool {
+    has_state_column(layout) || has_due_column(layout)
+}
+
+fn has_state_column(layout: &Layout) -> bool {
     let markers =
         [Role::Status, Role::DoneAt, Role::FinishedAt, Role::LockedAt, Role::LockedUntil, Role::LockedBy];
-    markers.iter().any(|role| layout.has(*role)) || has_due_column(layout)
+    markers.iter().any(|role| layout.has(*role))
+}
+
+/// In a table where no name says which rows wait: the times that may be either a due time or an expiry.
+pub(super) fn doubtful_due_times<'a>(shape: &'a Shape, layout: &Layout) -> Vec<&'a Column> {
+    if has_state_column(layout) {
+        return Vec::new();
+    }
+    let by_names = names::assign(shape, true);
+    if by_names.has(Role::RunAt) {
+        return Vec::new();
+    }
+    let is_unused = |name: &str| !by_names.uses(name) || by_names.is(name, &[Role::CreatedAt]);
+    let is_doubtful = |column: &&Column| {
+        names::is_expiry(&column.name) && names::may_hide_row(column) && is_unused(&column.name)
+    };
+    shape.columns.iter().filter(is_doubtful).collect()
 }
 
 pub(super) fn has_due_column(layout: &Layout) -> bool {
