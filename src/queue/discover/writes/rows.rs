@@ -18,6 +18,8 @@ const FROM_INDEX: u32 = 2_000;
 pub(super) struct Row {
     /// The columns that have a value. That's seconds from now for a time, the number for a count, and a hash for a name.
     values: BTreeMap<String, f64>,
+    /// A hash of each column that could be a flag, also if it's null, 0 or false.
+    flags: BTreeMap<String, i32>,
     /// The CHECK constraints that reject the row.
     pub rejected_by: Vec<String>,
 }
@@ -36,6 +38,12 @@ pub(super) fn filled(rows: &[Row], column: &Column) -> usize {
 /// False without rows.
 pub(super) fn all_have(rows: &[Row], column: &Column) -> bool {
     !rows.is_empty() && filled(rows, column) == rows.len()
+}
+
+/// The hash of the value that all these rows have, in a column that could be a flag.
+pub(super) fn common_value(rows: &[Row], column: &Column) -> Option<i32> {
+    let first = rows.first()?.flags.get(&column.name)?;
+    rows.iter().all(|row| row.flags.get(&column.name) == Some(first)).then_some(*first)
 }
 
 #[derive(Debug, Default)]
@@ -170,11 +178,13 @@ fn after(table: LayoutSql<'_>, update: &Update<'_>, rows: &str) -> String {
 async fn measure(session: &Session, table: LayoutSql<'_>, rows: &str) -> Result<Vec<Row>, Error> {
     let shape = table.shape;
     let values: Vec<String> = shape.columns.iter().map(|column| value(table, column)).collect();
+    let flags: Vec<String> = shape.columns.iter().map(|column| flag(table, column)).collect();
     let rejects: Vec<String> =
         shape.rules.iter().map(|rule| format!("({}) is false", rule.condition)).collect();
     let sql = format!(
-        "select array[{}]::float8[] as measures, array[{}]::bool[] as rejects\nfrom ({rows}) t",
+        "select array[{}]::float8[] as measures, array[{}]::int4[] as flags, array[{}]::bool[] as rejects\nfrom ({rows}) t",
         values.join(", "),
+        flags.join(", "),
         rejects.join(", ")
     );
     let of_claim = [
@@ -187,6 +197,9 @@ async fn measure(session: &Session, table: LayoutSql<'_>, rows: &str) -> Result<
         let mut row = Row::default();
         for (column, value) in shape.columns.iter().zip(column::<Vec<Option<f64>>>(&found, "measures")?) {
             row.values.extend(value.map(|value| (column.name.clone(), value)));
+        }
+        for (column, hash) in shape.columns.iter().zip(column::<Vec<Option<i32>>>(&found, "flags")?) {
+            row.flags.extend(hash.map(|hash| (column.name.clone(), hash)));
         }
         for (rule, rejects) in shape.rules.iter().zip(column::<Vec<bool>>(&found, "rejects")?) {
             if rejects {
@@ -213,4 +226,18 @@ fn value(table: LayoutSql<'_>, column: &Column) -> String {
         _ => "0".to_owned(),
     };
     format!("case when {} then {value} end", column.marks(true))
+}
+
+fn flag(table: LayoutSql<'_>, column: &Column) -> String {
+    let is_plain =
+        matches!(column.kind, Kind::Bool | Kind::Integer | Kind::Number | Kind::Text | Kind::Enum)
+            || ["bit", "char"].contains(&column.base_type.as_str());
+    if !is_plain || table.layout.uses(&column.name) {
+        return "null".to_owned();
+    }
+    // Unlike a cast, concat runs no function of the type's owner.
+    match column.base_type.as_str() {
+        "text" | "varchar" => format!("hashtext(concat(substr({}, 1, 100)))", column.stored_sql()),
+        _ => format!("hashtext(concat({}))", column.stored_sql()),
+    }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::difference::{Difference, Fix, Harm, adjective};
-use super::rows::{Row, Rows, all_have, filled};
+use super::rows::{Rows, all_have, common_value, filled};
 use crate::model::JobState;
 use crate::queue::discover::recognize::{fits, is_cancel_mark, is_step_of_work, may_name_worker};
 use crate::queue::profile::{Column, Kind, LayoutSql, Role, Transition, Written};
@@ -62,8 +62,8 @@ pub(super) fn compare(table: LayoutSql<'_>, rows: &Rows, at: Transition) -> Vec<
         } else if at.leads_to() == JobState::Ready {
             found.extend(this.keeps_job_from_waiting(column));
         } else {
-            found.extend(this.left_empty(column));
-            found.extend(this.left_set(column));
+            let by_presence = this.left_empty(column).or_else(|| this.left_set(column));
+            found.extend(by_presence.or_else(|| this.left_unchanged(column)));
         }
     }
     found
@@ -227,12 +227,29 @@ impl Columns<'_> {
         Some(self.differs(harm, format!("leaves {} set", column.name), theirs, fix))
     }
 
+    /// A flag such as 'N' and 'Y' is never empty.
+    fn left_unchanged(self, column: &Column) -> Option<Difference> {
+        let ours = format!("leaves {} unchanged", column.name);
+        let theirs = "done jobs have another value".to_owned();
+        self.flips_with_success(column).then(|| self.differs(Harm::Likely, ours, theirs, None))
+    }
+
+    /// Whether all done jobs have one value, and those that pgwake finishes would keep another.
+    fn flips_with_success(self, column: &Column) -> bool {
+        let done = self.rows.theirs(JobState::Done);
+        let values = common_value(done, column).zip(common_value(self.rows.ours(self.at), column));
+        // Without a default, a few rows may differ in an input.
+        let is_enough = done.len() >= SEVERAL || column.default_value().is_some();
+        self.at == Transition::Done
+            && is_enough
+            && !may_name_worker(column)
+            && values.is_some_and(|(theirs, ours)| theirs != ours)
+    }
+
     /// The application may go by such a flag, and not by the state.
     fn is_flag_of_success(self, column: &Column) -> bool {
-        let is_one = |row: &Row| row.get(column) == Some(1.0);
-        let is_number_flag = column.is_number_flag()
-            || column.kind == Kind::Integer && self.rows.theirs(JobState::Done).iter().all(is_one);
-        self.at == Transition::Done && (column.kind == Kind::Bool || is_number_flag)
+        let is_flag = column.kind == Kind::Bool || column.is_number_flag();
+        self.at == Transition::Done && is_flag || self.flips_with_success(column)
     }
 
     /// Whether it records something that a worker did, and that no waiting job has.
