@@ -271,6 +271,7 @@ impl Worker {
             names: &self.queues,
             concurrency: self.concurrency,
             polls: !self.handler.handling.is_fallback_set,
+            on_streak: worker::OnStreak::Warn,
             ..worker::Scope::default()
         };
         let mut backoff = Backoff::default();

@@ -44,6 +44,7 @@ use tokio::sync::watch;
 use tokio::try_join;
 
 pub(crate) use finishing::inflight::time_asleep;
+pub(crate) use finishing::streaks::OnStreak;
 pub(crate) use opening::{Concurrency, Scope};
 use opening::{Opened, announce, open};
 pub use running::exec::{Exec, ExecError};
@@ -313,11 +314,14 @@ pub(crate) async fn run_on(
     let mut run = run::Run::prepare(setup, handler, session, queues, listener, sink, stop).await;
     run.trial = scope.is_trial.then(running::trial::Trial::default);
     run.changes = changes;
+    run.on_streak = scope.on_streak;
     for served in &mut run.served {
         served.poll =
             (scope.polls && served.queue.profile().is_hand_written()).then(waking::poll::Poll::default);
         let skipped = scope.skipped.iter().filter(|job| job.queue == served.queue.name());
         served.skipped = skipped.map(|job| job.id.clone()).collect();
+        let streaks = scope.streaks.iter().filter(|runs| runs.queue == served.queue.name());
+        served.on_last_try = streaks.flat_map(|runs| runs.jobs.clone()).collect();
         let left_out = scope.left_out.iter().filter(|left| left.queue == served.queue.name());
         served.left_out = left_out.map(|left| left.job_type.clone()).collect();
     }

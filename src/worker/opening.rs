@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
+use super::finishing::streaks::OnStreak;
 use super::running::handler::AnyHandler;
 use super::running::row_file;
 use super::{Setup, WorkerError, row_lock};
-use crate::model::{Event, LeftOut, Note, Sink, UnrecordedFailure, WorkReview};
+use crate::model::{Event, FailedRuns, LeftOut, Note, Sink, UnrecordedFailure, WorkReview};
 use crate::postgres::{Session, Used};
 use crate::queue::profile::Profile;
 use crate::queue::{self, LocalReports, Queue, QueueError, SentRows};
@@ -28,6 +29,9 @@ pub(crate) struct Scope<'a> {
     /// Jobs that it leaves alone.
     pub skipped: &'a [UnrecordedFailure],
     pub left_out: &'a [LeftOut],
+    pub on_streak: OnStreak,
+    /// Earlier streaks. Each of their jobs gets one more try.
+    pub streaks: &'a [FailedRuns],
 }
 
 /// Where the setting `concurrency` counts on hand-written tables. Elsewhere, jobs run one at a time and keep their order.

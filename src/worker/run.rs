@@ -20,6 +20,7 @@ use super::claiming::budget::Budget;
 use super::claiming::suspects::Suspects;
 use super::finishing::inflight::{InFlight, Key, time_asleep};
 use super::finishing::results::Deferrals;
+use super::finishing::streaks::OnStreak;
 use super::finishing::unfinished::Unfinished;
 use super::reporting::heartbeat::{Heartbeat, read_paused};
 use super::reporting::stats::Pace;
@@ -31,7 +32,7 @@ use super::sessions::{Answer, Outcome, Sessions, stop_patience};
 use super::waking::debounce::Debounce;
 use super::waking::listening::Listening;
 use super::{Setup, Summary, WorkerError};
-use crate::model::{DrainEvent, Event, Note, Sink, TableEvent, UnrecordedFailure, WorkerEvent};
+use crate::model::{DrainEvent, Event, Note, Sink, TableEvent, WorkerEvent};
 use crate::postgres::{Listener, Session};
 use crate::queue::Queue;
 use crate::text::counted;
@@ -78,8 +79,7 @@ pub(super) struct Run {
     /// If it runs only one job.
     pub(super) trial: Option<Trial>,
     pub(super) changes: CatalogCheck,
-    /// The job at which it stops, because the table can't record its failure.
-    pub(super) failed_job: Option<UnrecordedFailure>,
+    pub(super) on_streak: OnStreak,
     trouble: Option<Trouble>,
 }
 
@@ -87,6 +87,8 @@ pub(super) struct Run {
 struct Trouble {
     queue: usize,
     why: String,
+    /// Only if the command has failed, so that another try may help.
+    failure: Option<DrainEvent>,
 }
 
 impl Run {
@@ -132,7 +134,7 @@ impl Run {
             asleep: time_asleep(),
             trial: None,
             changes: CatalogCheck::default(),
-            failed_job: None,
+            on_streak: OnStreak::default(),
             trouble: None,
         }
     }
@@ -148,8 +150,10 @@ impl Run {
         if self.setup.until_empty {
             summary.left = self.count_left(summary.unrecorded).await;
         }
+        let has_row_to_show =
+            |trouble: &Trouble| matches!(trouble.failure, Some(DrainEvent::FailedWithoutRule(_)));
         if let Some(trial) = self.trial.take()
-            && self.failed_job.is_none()
+            && self.trouble.as_ref().is_none_or(has_row_to_show)
         {
             let queues: Vec<&Queue> = self.served.iter().map(|served| &served.queue).collect();
             let session = self.sessions.any().map(|(_, session)| session);
@@ -157,10 +161,11 @@ impl Run {
             self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Tried(report))));
         }
         self.sessions.close().await;
-        if let Some(job) = self.failed_job.take() {
-            self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Failed(job))));
+        let Some(Trouble { queue, why, failure }) = self.trouble else { return Ok(summary) };
+        // After a refused result, another try would run that job twice.
+        if let Some(failure) = failure.filter(|_| self.unfinished.refused_jobs() == 0) {
+            self.sink.emit(Event::Table(TableEvent::Drain(failure)));
         }
-        let Some(Trouble { queue, why }) = self.trouble else { return Ok(summary) };
         let served = &self.served[queue];
         let done = counted(served.stats.counters.jobs_done.unsigned_abs(), "done job");
         let why = format!(
@@ -173,7 +178,15 @@ impl Run {
 
     /// Makes the worker stop in an orderly way, and end with an error.
     pub(super) fn stop_with_error(&mut self, at: usize, why: &str) {
-        self.trouble.get_or_insert_with(|| Trouble { queue: at, why: why.to_owned() });
+        self.trouble.get_or_insert_with(|| Trouble { queue: at, why: why.to_owned(), failure: None });
+    }
+
+    pub(super) fn stop_for_command(&mut self, at: usize, why: &str, failure: DrainEvent) {
+        self.trouble.get_or_insert_with(|| Trouble {
+            queue: at,
+            why: why.to_owned(),
+            failure: Some(failure),
+        });
     }
 
     pub(super) fn note_for_trial(&mut self, error: &dyn Display) {

@@ -9,6 +9,7 @@
 
 use std::time::{Duration, Instant};
 
+use super::finishing::streaks::Streaks;
 use super::reporting::stats::Stats;
 use super::reporting::steps::Moments;
 use super::sessions::SentClaim;
@@ -82,6 +83,9 @@ pub(super) struct ServedQueue {
     pub deletes_done: bool,
     /// Ids that a person wants left alone.
     pub skipped: Vec<String>,
+    /// Jobs that are skipped if they fail once more.
+    pub on_last_try: Vec<String>,
+    pub streaks: Streaks,
     /// Types that a person wants left alone.
     pub left_out: Vec<String>,
     /// Why the last claims got no row lock, and how many in a row had that reason.
@@ -122,6 +126,8 @@ impl ServedQueue {
             results_fail_since: None,
             deletes_done,
             skipped: Vec::new(),
+            on_last_try: Vec::new(),
+            streaks: Streaks::default(),
             left_out: Vec::new(),
             obstacle: None,
             claims_at_obstacle: 0,

@@ -18,8 +18,8 @@ use crate::cli::work::REPEAT_STOP;
 use crate::config::WorkerSettings;
 use crate::demo::Demo;
 use crate::model::{
-    ActionEvent, DrainEvent, Ended, Event, Intent, LeftOut, Operation, Preview, Sink, TableEvent,
-    TableIntent, UnrecordedFailure, WorkReview, WorkerEvent,
+    ActionEvent, DrainEvent, Ended, Event, FailedRuns, Intent, LeftOut, Operation, Preview, Sink,
+    TableEvent, TableIntent, UnrecordedFailure, WorkReview, WorkerEvent,
 };
 use crate::operations::{Operator, Stopper, failed_preview};
 use crate::postgres::Listener;
@@ -62,6 +62,8 @@ pub(super) struct EmbeddedWorker {
     queues: Mutex<Vec<String>>,
     /// The jobs that a person has skipped since the last preview.
     skipped: parking_lot::Mutex<Vec<UnrecordedFailure>>,
+    /// The failures that a person has gone on from since then.
+    streaks: parking_lot::Mutex<Vec<FailedRuns>>,
     left_out: parking_lot::Mutex<Vec<LeftOut>>,
     /// By queue, where a person has changed it.
     jobs_at_once: parking_lot::Mutex<BTreeMap<String, usize>>,
@@ -232,8 +234,21 @@ pub(super) fn recount(queue: &str, jobs: u64) -> Intent {
 
 impl EmbeddedWorker {
     pub(super) fn new(parts: WorkerParts, listener: Arc<Listener>, sink: Arc<dyn Sink>) -> Self {
-        let (setup, is_typed, running, queues, skipped, left_out, jobs_at_once) = Default::default();
-        Self { parts, setup, is_typed, listener, sink, running, queues, skipped, left_out, jobs_at_once }
+        let (setup, is_typed, running, queues, skipped, streaks, left_out, jobs_at_once) =
+            Default::default();
+        Self {
+            parts,
+            setup,
+            is_typed,
+            listener,
+            sink,
+            running,
+            queues,
+            skipped,
+            streaks,
+            left_out,
+            jobs_at_once,
+        }
     }
 
     pub(super) fn set_watched(&self, is_watched: bool) {
@@ -328,6 +343,7 @@ impl EmbeddedWorker {
 
     async fn review(&self, queues: Vec<String>, proposal: Option<&str>) {
         self.skipped.lock().clear();
+        self.streaks.lock().clear();
         self.find_handler();
         let reviews = self.reviews(&queues, proposal).await;
         self.sink.emit(Event::Table(TableEvent::Drain(DrainEvent::Reviewed { queues, reviews })));
@@ -405,6 +421,7 @@ impl EmbeddedWorker {
         status.is_running.store(true, Ordering::Relaxed);
         let concurrency = self.concurrency(&queues, &handler, &mut setup.settings);
         let skipped = self.skipped.lock().clone();
+        let streaks = self.streaks.lock().clone();
         let left_out = self.left_out.lock().clone();
         let task = tokio::spawn(async move {
             let scope = worker::Scope {
@@ -413,6 +430,8 @@ impl EmbeddedWorker {
                 local: Some(&reports),
                 skipped: &skipped,
                 left_out: &left_out,
+                on_streak: worker::OnStreak::Stop,
+                streaks: &streaks,
                 polls: !handler.handling.is_fallback_set,
                 concurrency,
             };
@@ -495,6 +514,7 @@ async fn carry_out(worker: &EmbeddedWorker, demo: Option<&Arc<Demo>>, intent: In
             worker.start(queues.clone(), true).await;
         }
         Intent::LeaveOut(types) => worker.left_out.lock().clone_from(types),
+        Intent::TryOnceMore(runs) => worker.streaks.lock().push(runs.clone()),
         Intent::JobsAtOnce { queues, jobs } => {
             worker.jobs_at_once.lock().extend(queues.iter().map(|queue| (queue.clone(), *jobs)));
         }

@@ -117,6 +117,29 @@ pub struct UnrecordedFailure {
     pub error: String,
 }
 
+/// Failed runs that the table has recorded. Types, ids and the error are as they're stored, so clean them for the screen.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct FailedRuns {
+    pub queue: String,
+    /// If they have one type, which can be left out.
+    pub job_type: Option<String>,
+    pub jobs: Vec<String>,
+    /// That of the last run.
+    pub error: String,
+}
+
+impl FailedRuns {
+    /// So many failures in a row stop a drain.
+    pub(crate) const IN_A_ROW: usize = 5;
+
+    pub(crate) fn summary(&self) -> String {
+        match self.job_type.as_deref() {
+            None | Some("") => format!("{} runs in a row have failed", Self::IN_A_ROW),
+            Some(name) => format!("{} runs of {name} in a row have failed", Self::IN_A_ROW),
+        }
+    }
+}
+
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum DrainEvent {
     /// The error says why no worker can start.
@@ -127,4 +150,8 @@ pub enum DrainEvent {
     Tried(FirstJob),
     /// The worker stops because of it.
     Failed(UnrecordedFailure),
+    /// The worker stops, so that it doesn't use up the jobs' attempts.
+    KeepsFailing(FailedRuns),
+    /// The worker stops, because the profile doesn't say when a job has failed for good.
+    FailedWithoutRule(FailedRuns),
 }

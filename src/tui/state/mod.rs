@@ -155,6 +155,7 @@ pub struct App {
     long_actions: Vec<long_action::LongAction>,
     /// Whether the worker has stopped since the last key.
     pub(in crate::tui) has_worker_just_stopped: bool,
+    worker_stop: dialogs::worker_stop::WorkerStop,
     notice: Option<Notice>,
     /// Cursor, filter and sort order of each [`List`].
     lists: [Table; List::ALL.len()],

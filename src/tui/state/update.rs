@@ -73,7 +73,7 @@ pub fn update(app: &mut App, msg: Msg, now: Now) -> Vec<Intent> {
     if (screen == Screen::Overview) != (app.screen == Screen::Overview) {
         arrange_for_screen(app);
     }
-    intents.extend(drain_steps::advance(app));
+    intents.extend(drain_steps::advance(app, now));
     if was_searching && app.jobs.as_ref().is_none_or(|view| view.is_stopped) {
         intents.push(Intent::StopSearch);
     }
@@ -173,7 +173,7 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
             if let crate::model::WorkerEvent::Stopped { trouble, .. } = &event {
                 app.has_worker_just_stopped = app.playing.is_none();
                 if let Some(why) = trouble {
-                    on_no_start(app, why);
+                    super::dialogs::worker_stop::on_trouble(app, why);
                 }
             }
             on_worker(&mut app.world, event);

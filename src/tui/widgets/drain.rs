@@ -11,7 +11,9 @@ use crate::tui::{Role, Ui};
 pub(super) fn title(ui: Ui<'_>, view: &DrainView, cells: usize) -> String {
     let step = match view.stage {
         DrainStage::Refused(_) => return "Can't start a worker here".to_owned(),
-        DrainStage::Failed { is_trial: false, .. } => "stopped",
+        DrainStage::Failed { is_trial: false, .. }
+        | DrainStage::KeepsFailing(_)
+        | DrainStage::FailedWithoutRule(_) => "stopped",
         DrainStage::Failed { .. } | DrainStage::Trying | DrainStage::Tried(_) => "step 2 of 3",
         _ => "step 1 of 3",
     };
@@ -23,8 +25,10 @@ pub(super) fn title(ui: Ui<'_>, view: &DrainView, cells: usize) -> String {
 pub(super) fn rows(ui: Ui<'_>, view: &DrainView, cells: usize, room: usize) -> Rows {
     let mut rows = Rows::new();
     let mut keys = vec![("Esc", "back")];
+    // A command from a flag or the configuration stays as it is.
+    let change = ("c", if ui.app.setup().asks_for_command { "change the command" } else { "step 1" });
     match &view.stage {
-        DrainStage::Unread | DrainStage::Reading | DrainStage::Changing(_) => {
+        DrainStage::Unread | DrainStage::Reading | DrainStage::Changing(_) | DrainStage::AskingForRule => {
             push_wrapped(ui, &mut rows, "comparing pgwake's writes with the rows …", Role::Dim, cells)
         }
         DrainStage::Reviewed => return drain_plan::rows(ui, view, cells, room),
@@ -52,6 +56,31 @@ pub(super) fn rows(ui: Ui<'_>, view: &DrainView, cells: usize, room: usize) -> R
                 ("c", "step 1"),
                 ("Esc", "stay stopped"),
             ];
+        }
+        DrainStage::KeepsFailing(runs) | DrainStage::GoingOn { runs, .. } => {
+            push_wrapped(ui, &mut rows, &clean(&format!("{}:", runs.summary())), Role::Text, cells);
+            push_last_rows(ui, &mut rows, &runs.error, cells);
+            rows.push(Vec::new());
+            let jobs = if runs.jobs.len() == 1 { "job" } else { "jobs" };
+            let effect = format!(
+                "That used attempts of {jobs} {}. If you go on, each that still waits gets one more try, and is then skipped.",
+                runs.jobs.join(", ")
+            );
+            push_wrapped(ui, &mut rows, &clean(&effect), Role::Text, cells);
+            keys = vec![("t", "go on"), change];
+            if runs.job_type.is_some() {
+                keys.push(("l", "leave this type out"));
+            }
+            keys.push(("Esc", "stop"));
+        }
+        DrainStage::FailedWithoutRule(run) => {
+            let what = format!("Job {} has failed, and waits again:", run.jobs.join(", "));
+            push_wrapped(ui, &mut rows, &clean(&what), Role::Text, cells);
+            push_last_rows(ui, &mut rows, &run.error, cells);
+            rows.push(Vec::new());
+            let doubt = "No row shows when or how your application gives a job up.";
+            push_wrapped(ui, &mut rows, doubt, Role::Text, cells);
+            keys = vec![("t", "answer that, and try again"), change, ("Esc", "stop")];
         }
         DrainStage::Trying => {
             push_wrapped(ui, &mut rows, "running one job …", Role::Dim, cells);

@@ -2,9 +2,11 @@
 
 #[cfg(test)]
 mod bookkeeping_test;
+mod failed_runs;
 pub(super) mod inflight;
 mod leases;
 pub(super) mod prune;
 mod record_results;
 pub(super) mod results;
+pub(super) mod streaks;
 pub(super) mod unfinished;

@@ -7,10 +7,9 @@ use tokio::task::{Id, JoinError};
 
 use super::inflight::{ClaimedJob, Key, Stage};
 use super::results::{JobResults, Kind, retry_delay};
-use crate::model::{ErrorDetails, Trouble, UnrecordedFailure, WorkerEvent};
+use crate::model::{ErrorDetails, Trouble, WorkerEvent};
 use crate::postgres::Error;
 use crate::queue::{self, Failure, Finished};
-use crate::text::{clean, without_secrets};
 use crate::worker::changes::table_changes::HOPELESS_AFTER;
 use crate::worker::row_lock::Interruption;
 use crate::worker::run::{HandlerResult, Run};
@@ -50,6 +49,7 @@ impl Run {
                 if let Err(error) = &result {
                     self.note_for_trial(error);
                 }
+                self.count_run(&ended.key, &ended.job_type, &result);
                 if result.as_ref().is_err_and(HandlerError::is_unknown_type) {
                     self.skip_type(ended.key.0, ended.job_type, now);
                 }
@@ -190,7 +190,12 @@ impl Run {
 
     fn delay_after(&self, error: &HandlerError, key: &Key, job: &ClaimedJob) -> Duration {
         // In order, all other jobs would wait for a retry that never comes.
-        if error.is_unknown_type() || !error.is_later() && self.is_skipped_after(key.0, job) {
+        let served = &self.served[key.0];
+        let is_left_alone = served.queue.keeps_order() && served.skipped.contains(&key.1);
+        if error.is_unknown_type()
+            || is_left_alone
+            || !error.is_later() && self.is_skipped_after(key.0, job)
+        {
             return Duration::ZERO;
         }
         // The table's attempt counter doesn't include deferrals.
@@ -216,18 +221,10 @@ impl Run {
                 counters.jobs_failed += gave_up;
             }
         }
-        if results.kind == Kind::Failed && !self.served[at].queue.records_failures() {
-            for failure in results.all.iter().filter(|job| finished.recorded.contains(&job.id)) {
-                self.stop_at_failure(at, failure);
-            }
-        }
-        if results.kind == Kind::Failed
-            && let Some(id) = finished.recorded.first()
-            && let Some(doubt) = self.served[at].queue.failure_doubt()
-        {
-            self.stop_with_error(at, &format!("job {id} failed and waits again, and {doubt}"));
-        }
         if results.kind == Kind::Failed {
+            if let Some(failure) = results.all.iter().find(|job| finished.recorded.contains(&job.id)) {
+                self.check_failure(at, failure);
+            }
             let mut last = finished.recorded.clone();
             last.retain(|id| {
                 self.inflight.get(&(at, id.clone())).is_some_and(|job| self.is_skipped_after(at, job))
@@ -276,18 +273,6 @@ impl Run {
         }
         let left = self.inflight.in_queue(at).count() as u64;
         self.served[at].moments.finished(Instant::now(), &finished.recorded, results.word(), left);
-    }
-
-    /// Nothing in the table would show the failure, and later jobs may depend on this one.
-    fn stop_at_failure(&mut self, at: usize, Failure { id, error, .. }: &Failure) {
-        let error = clean(&without_secrets(error));
-        self.stop_with_error(
-            at,
-            &format!("job {id} failed, which the table can't record, so its row stays as it was: {error}"),
-        );
-        let job =
-            UnrecordedFailure { queue: self.served[at].queue.name().to_owned(), id: id.clone(), error };
-        self.failed_job.get_or_insert(job);
     }
 
     /// The job isn't given back, because it would run again at once. And the next ones would end the same way.

@@ -5,14 +5,15 @@ use super::dialog::Dialog;
 use super::drain_plan::PlanLine;
 use super::drain_view::{DrainStage, DrainView};
 use super::table_view::{Next, TableView};
+use super::worker_stop;
 use crate::model::{DrainEvent, Intent, Now, TableIntent, WriteNeed};
-use crate::text::clean;
 use crate::tui::state::embedded_worker::note_start;
 use crate::tui::state::work_choices;
-use crate::tui::state::{App, notice};
+use crate::tui::state::{App, notice, refuse};
 
 /// Called after each message.
-pub(in crate::tui::state) fn advance(app: &mut App) -> Vec<Intent> {
+pub(in crate::tui::state) fn advance(app: &mut App, now: Now) -> Vec<Intent> {
+    worker_stop::show(app);
     return_from_table(app);
     let Some(Dialog::Drain(view)) = &app.dialog else { return Vec::new() };
     let mut known = app.world.server.iter().flat_map(|server| &server.queues);
@@ -20,7 +21,7 @@ pub(in crate::tui::state) fn advance(app: &mut App) -> Vec<Intent> {
     // A guess is a reason to refuse changes, too.
     let refusal = if is_saved { app.refusal() } else { app.connection_refusal() };
     let Some(Dialog::Drain(view)) = &mut app.dialog else { return Vec::new() };
-    match view.stage {
+    match view.stage.clone() {
         DrainStage::Unread => {
             view.enter(DrainStage::Reading);
             vec![Intent::ReviewWork { queues: view.queues.clone(), proposal: view.plan.proposal.clone() }]
@@ -30,12 +31,21 @@ pub(in crate::tui::state) fn advance(app: &mut App) -> Vec<Intent> {
             work_choices::keep_plan(app, &view.queues, &view.plan);
             Vec::new()
         }
-        DrainStage::Changing(line) => {
-            let (queue, next) = (view.tables[0].clone(), Some(Next::Worker(view.clone())));
-            let table =
-                TableView { queue: queue.clone(), next, changes: Some(line), ..TableView::default() };
-            app.dialog = Some(Dialog::Table(Box::new(table)));
-            vec![Intent::Table(TableIntent::Prepare { queue, need: WriteNeed::Work })]
+        DrainStage::Changing(line) => open_table(view.clone(), Some(line), WriteNeed::Work, app),
+        DrainStage::AskingForRule => open_table(view.clone(), None, WriteNeed::Failures, app),
+        DrainStage::GoingOn { runs, left_out } => {
+            if let Some(why) = refusal {
+                view.enter(DrainStage::KeepsFailing(runs));
+                refuse(app, "start a worker", &why, now);
+                return Vec::new();
+            }
+            view.plan.left_out.extend(left_out);
+            let DrainView { queues, plan, .. } = *view.clone();
+            app.dialog = None;
+            work_choices::keep_plan(app, &queues, &plan);
+            let start = Intent::StartWorker { queues };
+            note_start(app, &start);
+            vec![Intent::LeaveOut(plan.left_out), Intent::TryOnceMore(runs), start]
         }
         DrainStage::Confirmed if refusal.is_some() => {
             view.plan.trouble = refusal;
@@ -46,6 +56,19 @@ pub(in crate::tui::state) fn advance(app: &mut App) -> Vec<Intent> {
         DrainStage::Confirmed if is_saved || view.plan.proposal.is_some() => go_on(app),
         _ => Vec::new(),
     }
+}
+
+fn open_table(
+    view: Box<DrainView>,
+    changes: Option<PlanLine>,
+    need: WriteNeed,
+    app: &mut App,
+) -> Vec<Intent> {
+    let queue = view.tables[0].clone();
+    let table =
+        TableView { queue: queue.clone(), next: Some(Next::Worker(view)), changes, ..TableView::default() };
+    app.dialog = Some(Dialog::Table(Box::new(table)));
+    vec![Intent::Table(TableIntent::Prepare { queue, need })]
 }
 
 /// Takes the next thing that a confirmed plan needs: the command, the saved profile, and then the worker.
@@ -112,18 +135,15 @@ pub(in crate::tui::state) fn on_drain(app: &mut App, event: DrainEvent, now: Now
         (DrainEvent::Tried(job), Some(Dialog::Drain(view))) if view.stage == DrainStage::Trying => {
             view.enter(DrainStage::Tried(job))
         }
-        (DrainEvent::Failed(job), Some(Dialog::Drain(view))) if view.stage == DrainStage::Trying => {
-            view.enter(DrainStage::Failed { job, is_trial: true });
-        }
-        (DrainEvent::Failed(job), None) if app.playing.is_none() => {
-            let queues = app.world.worker_queues.clone();
-            let mut view =
-                DrainView::new(work_choices::plan(app, &queues), queues, vec![job.queue.clone()]);
-            view.enter(DrainStage::Failed { job, is_trial: app.world.is_worker_on_trial });
-            app.dialog = Some(Dialog::Drain(Box::new(view)));
-        }
         (DrainEvent::Failed(job), _) => {
-            notice(app, format!("job {} has failed: {}", clean(&job.id), job.error), now)
+            let is_trial = app.world.is_worker_on_trial;
+            worker_stop::on_failure(app, job.queue.clone(), DrainStage::Failed { job, is_trial });
+        }
+        (DrainEvent::KeepsFailing(runs), _) => {
+            worker_stop::on_failure(app, runs.queue.clone(), DrainStage::KeepsFailing(runs))
+        }
+        (DrainEvent::FailedWithoutRule(run), _) => {
+            worker_stop::on_failure(app, run.queue.clone(), DrainStage::FailedWithoutRule(run))
         }
         (DrainEvent::Tried(job), _) => notice(app, &job.outcome, now),
     }

@@ -4,7 +4,7 @@ use super::command_view::CommandView;
 use super::drain_plan::{DrainPlan, PlanLine};
 use super::outcome::{Outcome, close_on_any_leave};
 use crate::config::keys::Key;
-use crate::model::{FirstJob, Intent, UnrecordedFailure};
+use crate::model::{FailedRuns, FirstJob, Intent, LeftOut, UnrecordedFailure};
 use crate::tui::state::editor::Cursor;
 
 const PAGE: usize = 10;
@@ -41,6 +41,15 @@ pub(in crate::tui) enum DrainStage {
         job: UnrecordedFailure,
         is_trial: bool,
     },
+    /// The worker has stopped after failures in a row.
+    KeepsFailing(FailedRuns),
+    GoingOn {
+        runs: FailedRuns,
+        left_out: Option<LeftOut>,
+    },
+    /// The worker has stopped, because the profile doesn't say when a job has failed for good.
+    FailedWithoutRule(FailedRuns),
+    AskingForRule,
 }
 
 impl DrainView {
@@ -76,7 +85,12 @@ impl DrainView {
     pub(super) fn key(&mut self, key: Key) -> Outcome {
         match self.stage.clone() {
             DrainStage::Reviewed => self.plan_key(key),
-            DrainStage::Tried(_) | DrainStage::Failed { .. } if key == Key::Char('c') => {
+            DrainStage::Tried(_)
+            | DrainStage::Failed { .. }
+            | DrainStage::KeepsFailing(_)
+            | DrainStage::FailedWithoutRule(_)
+                if key == Key::Char('c') =>
+            {
                 self.enter(DrainStage::Unread);
                 Outcome::Stay
             }
@@ -88,6 +102,15 @@ impl DrainView {
             _ if key == Key::Esc => Outcome::Close,
             DrainStage::Tried(job) => self.tried_key(key, job.is_done),
             DrainStage::Failed { job, is_trial } => self.failed_key(key, job, is_trial),
+            DrainStage::KeepsFailing(runs) => self.streak_key(key, runs),
+            DrainStage::FailedWithoutRule(_) => match key {
+                Key::Char('t') => {
+                    self.enter(DrainStage::AskingForRule);
+                    Outcome::Stay
+                }
+                Key::Char('n' | 'q') => Outcome::Close,
+                _ => Outcome::Unused,
+            },
             DrainStage::Trying if matches!(key, Key::Char('n' | 'q')) => Outcome::Close,
             _ => Outcome::TooEarly,
         }
@@ -158,6 +181,18 @@ impl DrainView {
             Key::Char('n' | 'q') => Outcome::Close,
             _ => Outcome::Unused,
         }
+    }
+
+    /// The dialog opens by itself, so an Enter may have been meant for something else.
+    fn streak_key(&mut self, key: Key, runs: FailedRuns) -> Outcome {
+        let left_out = match (key, runs.job_type.clone()) {
+            (Key::Char('t'), _) => None,
+            (Key::Char('l'), Some(job_type)) => Some(LeftOut { queue: runs.queue.clone(), job_type }),
+            (Key::Char('n' | 'q'), _) => return Outcome::Close,
+            _ => return Outcome::Unused,
+        };
+        self.enter(DrainStage::GoingOn { runs, left_out });
+        Outcome::Stay
     }
 
     fn try_one_job(&mut self) -> Outcome {

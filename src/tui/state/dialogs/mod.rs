@@ -13,3 +13,4 @@ pub(super) mod release_lock;
 pub mod start_operation;
 pub mod table_view;
 pub(super) mod tables;
+pub(super) mod worker_stop;

@@ -1,0 +1,67 @@
+//! The failures at which a worker on an application's table stops.
+
+use super::inflight::Key;
+use super::streaks::OnStreak;
+use crate::model::{DrainEvent, FailedRuns, UnrecordedFailure};
+use crate::queue::Failure;
+use crate::text::{clean, without_secrets};
+use crate::worker::run::Run;
+use crate::worker::running::handler::HandlerError;
+
+impl Run {
+    /// Called when a handler ends, before another job is claimed in its place.
+    pub(super) fn count_run(&mut self, (at, id): &Key, job_type: &str, result: &Result<(), HandlerError>) {
+        if self.on_streak == OnStreak::GoOn || !self.has_hand_written || self.is_stopping() {
+            return;
+        }
+        let served = &mut self.served[*at];
+        let Err(error) = result else { return served.streaks.add_success(job_type) };
+        let queue = &served.queue;
+        let stops_anyway = !queue.records_failures() || queue.failure_doubt().is_some();
+        if error.is_later() || stops_anyway || !queue.profile().is_hand_written() {
+            return;
+        }
+        // Otherwise, a few bad rows at the head would stop the worker again and again.
+        if served.on_last_try.contains(id) {
+            served.skipped.push(id.clone());
+            return self.warn(*at, format!("job {id} has failed again, so this worker leaves it alone"));
+        }
+        let Some(streak) = served.streaks.add_failure(job_type, id) else { return };
+        let has_types = queue.work_profile().columns.job_type.is_some();
+        let runs = FailedRuns {
+            queue: queue.name().to_owned(),
+            job_type: (streak.is_of_type && has_types).then(|| job_type.to_owned()),
+            jobs: streak.jobs,
+            error: without_secrets(&error.to_string()),
+        };
+        if self.on_streak == OnStreak::Warn {
+            let effect = "this worker doesn't stop for that, and each failure uses up an attempt";
+            return self.warn(*at, format!("warning: {}; {effect}", runs.summary()));
+        }
+        let why = format!("{}: {}", runs.summary(), runs.error);
+        self.stop_for_command(*at, &why, DrainEvent::KeepsFailing(runs));
+    }
+
+    /// Stops at a failure if nothing in the table would show it, or if nobody has said what becomes of its job.
+    pub(super) fn check_failure(&mut self, at: usize, Failure { id, error, .. }: &Failure) {
+        let queue = &self.served[at].queue;
+        let error = || clean(&without_secrets(error));
+        if !queue.records_failures() {
+            let job = UnrecordedFailure { queue: queue.name().to_owned(), id: id.clone(), error: error() };
+            let why = format!(
+                "job {id} failed, which the table can't record, so its row stays as it was: {}",
+                job.error
+            );
+            self.stop_for_command(at, &why, DrainEvent::Failed(job));
+        } else if let Some(doubt) = queue.failure_doubt() {
+            let run = FailedRuns {
+                queue: queue.name().to_owned(),
+                job_type: None,
+                jobs: vec![id.clone()],
+                error: error(),
+            };
+            let why = format!("job {id} failed and waits again, and {doubt}");
+            self.stop_for_command(at, &why, DrainEvent::FailedWithoutRule(run));
+        }
+    }
+}
