@@ -75,6 +75,12 @@ async fn the_database_and_the_profile_of_e04fb778_open_whole() {
 }
 
 #[tokio::test]
+async fn the_database_and_the_profile_of_f6593e11_open_whole() {
+    assert_pauses_hold(&opens_whole("f6593e11").await);
+    open_saved_profile("f6593e11").await;
+}
+
+#[tokio::test]
 async fn the_file_that_28309c1e_wrote_undoes_its_give_up() {
     let db = undo_by_values("28309c1e").await;
     assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "17", "18"], "job 19 is scheduled");
@@ -90,6 +96,12 @@ async fn the_file_that_045be9c9_wrote_undoes_its_give_up() {
 async fn the_file_that_e04fb778_wrote_undoes_its_give_up() {
     let db = undo_by_values("e04fb778").await;
     assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "23", "24"], "job 25 is scheduled");
+}
+
+#[tokio::test]
+async fn the_file_that_f6593e11_wrote_undoes_its_give_up() {
+    let db = undo_by_values("f6593e11").await;
+    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "26", "27"], "job 28 is scheduled");
 }
 
 /// A file of format 2 knows its rows by their values, so the copy gets only the new server and database.

@@ -66,6 +66,11 @@ mod public_items_of_045be9c9;
 #[path = "stored/e04fb778/items.rs"]
 mod public_items_of_e04fb778;
 
+#[allow(unused, clippy::all)]
+#[rustfmt::skip]
+#[path = "stored/f6593e11/items.rs"]
+mod public_items_of_f6593e11;
+
 // The later commits have the same example, byte for byte.
 #[allow(non_local_definitions, clippy::all)]
 #[rustfmt::skip]
