@@ -8,7 +8,7 @@ const UP: &str = "\x1b[A";
 const DOWN: &str = "\x1b[B";
 const RIGHT: &str = "\x1b[C";
 
-fn start(scene: &Scene, options: &[&str]) -> Screen {
+pub fn start(scene: &Scene, options: &[&str]) -> Screen {
     let config = scene.file("config.toml");
     std::fs::write(&config, patient_config("")).unwrap();
     let args = [&[scene.db.conninfo(), "--config", config.to_str().unwrap()], options].concat();
@@ -22,7 +22,7 @@ fn press_w(scene: &Scene, options: &[&str]) -> Screen {
     screen
 }
 
-fn answer(screen: &mut Screen, steps: &[(&str, &str)]) {
+pub fn answer(screen: &mut Screen, steps: &[(&str, &str)]) {
     for (shown, keys) in steps {
         screen.wait_for(shown);
         screen.press(keys);
@@ -198,4 +198,55 @@ async fn enter_gives_no_limit_of_attempts() {
     screen.close_dialog("has failed");
     answer(&mut screen, &[("worker failed", "w"), ("How often does the application try", "\r")]);
     screen.wait_for("Enter does nothing here");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_typed_pipe_fails_with_its_sender_and_a_success_shows_standard_error() {
+    let scene = Scene::with_rows(4).await;
+    let mut screen = press_w(&scene, &["--table", "outbox"]);
+    answer(
+        &mut screen,
+        &[
+            ("run one job", "false &\r"),
+            ("Remove the &", "\u{15}false | cat\r"),
+            ("has failed: exit status 1", "c"),
+        ],
+    );
+    assert_eq!(scene.unsent().await, "1 2 3 4");
+    answer(&mut screen, &[("Enter run one job", "\u{15}echo HTTP $((499 + 1)) >&2\r")]);
+    assert!(screen.wait_for("is done").contains("HTTP 500"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_time_that_may_hide_rows_is_asked_about_and_an_expiry_is_not() {
+    for (name, default, check_code) in
+        [("expires_at", "now()", 2), ("timeout", "now() + interval '1 day'", 2), ("timeout", "now()", 0)]
+    {
+        let sql = format!(
+            "create table outbox (id serial primary key, body text, created_at timestamptz not null default now(),
+               {name} timestamptz not null default {default});
+             insert into outbox (created_at, {name}) select now() - interval '2 h', now() + interval '22 h' from generate_series(1, 4)"
+        );
+        let scene = Scene::on(server(), &sql, "").await;
+        let ran = crate::program::run(&["check", scene.db.conninfo(), "--table", "outbox"], &[], "");
+        assert_eq!(ran.code, check_code, "{name} {default}: {ran:?}");
+        let mut screen = start(&scene, &["--table", "outbox", "--command", "true"]);
+        if check_code != 0 {
+            answer(&mut screen, &[("4 ready", "w"), ("DELETE each row", "")]);
+            continue;
+        }
+        scene.sql("insert into outbox default values").await;
+        answer(
+            &mut screen,
+            &[
+                ("1 ready", "w"),
+                ("What does the column timeout say?", "\r"),
+                ("Enter does nothing here", "1"),
+                ("DELETE each row", "2"),
+                ("run one job", "\r"),
+                ("Job 5 of public.outbox is done", "o"),
+                ("No due job", ""),
+            ],
+        );
+    }
 }

@@ -64,9 +64,15 @@ async fn a_flag_of_all_done_rows_is_a_warning() {
         ("boolean not null default false", "true", "leaves zapped empty"),
         ("boolean not null default true", "false", "leaves zapped set"),
         ("smallint not null default 0", "1", "leaves zapped empty"),
+        ("smallint not null default 0", "-1", "leaves zapped unchanged"),
+        ("int not null default 1", "2", "leaves zapped unchanged"),
+        ("char(1) not null default 'N'", "'Y'", "leaves zapped unchanged"),
+        ("answer default 'no'", "'yes'", "leaves zapped unchanged"),
+        ("text", "'x'", "leaves zapped empty"),
     ] {
         let sql = format!(
-            "{JOBS} alter table jobs add zapped {flag}; update jobs set zapped = {value} where state = 'done'"
+            "{JOBS} create type answer as enum ('no', 'yes');
+             alter table jobs add zapped {flag}; update jobs set zapped = {value} where state = 'done'"
         );
         let scene = Scene::on(server(), &sql, PROFILE).await;
         scene.drain("true").ends_with(0, &format!("warning: A success {difference}")).await;

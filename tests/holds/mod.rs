@@ -10,3 +10,4 @@ mod refusals;
 mod repeated_ids;
 mod row_locks;
 mod scene;
+mod stops;

@@ -421,3 +421,32 @@ ignore = ["job-repeats"]
     let printed: toml::Table = ran.out.parse().unwrap();
     assert_eq!(printed.get("limits"), limits.parse::<toml::Table>().unwrap().get("limits"), "{ran:?}");
 }
+
+#[test]
+fn a_folder_of_profiles_that_cannot_be_read_is_named_and_a_missing_one_is_empty() {
+    let home = open_folder(0o755);
+    let program = home.path().join("program");
+    // Another test's child could inherit a file that this process writes, and then it couldn't be run.
+    assert!(Command::new("cp").arg(env!("CARGO_BIN_EXE_pgwake")).arg(&program).status().unwrap().success());
+    let pgwake = |args: &[&str]| {
+        let mut command = Command::new(&program);
+        command.args(args).env_clear().env("XDG_CONFIG_HOME", home.path()).env("PGHOST", home.path());
+        if is_root() {
+            command.uid(65534).gid(65534);
+        }
+        command.output().unwrap()
+    };
+    assert!(pgwake(&["profile", "list"]).status.success());
+    let folder = home.path().join("pgwake/profiles");
+    fs::create_dir_all(&folder).unwrap();
+    set_mode(&folder, 0o000);
+    for (args, code) in [(&["profile", "list"][..], 2), (&["check"], 3)] {
+        let ran = pgwake(args);
+        let said = String::from_utf8([ran.stdout, ran.stderr].concat()).unwrap();
+        assert!(
+            ran.status.code() == Some(code) && said.contains("pgwake/profiles: Permission denied"),
+            "{said}"
+        );
+    }
+    set_mode(&folder, 0o700);
+}

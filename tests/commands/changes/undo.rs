@@ -321,3 +321,32 @@ async fn the_file_of_another_server_needs_the_word_that_the_database_has_moved()
     assert_eq!(scene.undo_first("--yes --same-database").code, 0);
     assert_eq!(scene.failed().await, "");
 }
+
+#[tokio::test]
+async fn the_note_goes_although_other_rows_have_lists_of_errors_by_now() {
+    let sql = "create table mails (id serial primary key, status text default 'new', errors text);
+               insert into mails select from generate_series(1, 2)";
+    let scene = Scene::of(database().await, sql).await;
+    let path = scene.state.path().join("mails.toml");
+    let profile = "table = 'mails'\ncolumns = { status = 'status', last_error = 'errors' }\nstates = { ready = 'new', failed = 'dead' }";
+    std::fs::write(&path, profile).unwrap();
+    let options = format!("--yes --profile {}", path.display());
+    let rows = async || {
+        ask(
+            &scene.client,
+            "select string_agg(concat(status, left(errors, 5)), ' ' order by id) from mails where id <= 2",
+        )
+        .await
+        .unwrap()
+    };
+    scene.job(&format!("give-up --all {options}"));
+    assert_eq!(rows().await, "deadgiven deadgiven");
+    run(
+        &scene.client,
+        "insert into mails (status, errors) select 'dead', '[\"timeout\"]' from generate_series(1, 20)",
+    )
+    .await;
+    scene.job(&format!("retry 1 {options}"));
+    scene.undo_first(&options);
+    assert_eq!(rows().await, "new new");
+}
