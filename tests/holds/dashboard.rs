@@ -250,3 +250,25 @@ async fn a_time_that_may_hide_rows_is_asked_about_and_an_expiry_is_not() {
         );
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_flag_in_words_is_asked_about_where_nothing_else_marks_done_rows() {
+    for flag in ["zapped text default 'N'", "sent char(1) not null"] {
+        let sql = format!(
+            "create table outbox (id int primary key, {flag}, payload text, created_at timestamptz default now());
+             insert into outbox select n, case when n > 9 then 'N' else 'Y' end from generate_series(1, 13) n"
+        );
+        let scene = Scene::on(server(), &sql, "").await;
+        let mut screen = start(&scene, &["--table", "outbox", "--command", "true"]);
+        answer(
+            &mut screen,
+            &[
+                ("may say which", "w"),
+                ("when its job is done?", "1"),
+                ("DELETE each row", "2"),
+                ("run one job", "\r"),
+            ],
+        );
+        screen.wait_for("Job 10 of public.outbox is done");
+    }
+}

@@ -293,6 +293,16 @@ impl Column {
         self.kind.is_number() && is_flag_name(&self.name)
     }
 
+    /// Whether it says yes or no in words, such as 'Y' and 'N'.
+    pub(crate) fn is_word_flag(&self) -> bool {
+        let is_no = |word: String| ["n", "no", "f", "false"].contains(&word.to_lowercase().as_str());
+        let is_short = self.max_length() == Some(1) || self.labels.len() == 2;
+        let has_default = self.default_value().is_some_and(|word| !word.is_empty());
+        matches!(self.kind, Kind::Text | Kind::Enum)
+            && (self.default_value().is_some_and(is_no)
+                || is_flag_name(&self.name) && (is_short || has_default))
+    }
+
     /// The condition that this column marks a row: it's true, or has a value. A number that can't be null uses 0 for none.
     pub(crate) fn marks(&self, is_set: bool) -> String {
         let sql = self.stored_sql();

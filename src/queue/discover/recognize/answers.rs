@@ -65,6 +65,23 @@ fn named(name: &str) -> Choice {
     choice(name, Meaning::Name(name.to_owned()))
 }
 
+/// The answer that this column marks the done rows.
+fn marks_done(column: &Column) -> Choice {
+    let (name, sql) = (&column.name, column.sql());
+    if !column.is_word_flag() {
+        return choice(&format!("{name} is set"), Meaning::Name(name.clone()));
+    }
+    match column.default_value().as_deref().map(quote_literal) {
+        Some(word) => {
+            choice(&format!("{name} is no longer {word}"), Meaning::DoneIf(format!("{sql} <> {word}")))
+        }
+        None => choice(
+            &format!("{name} becomes 'Y', 'yes', 'T', 'true' or '1'"),
+            Meaning::DoneIf(format!("lower({sql}::text) in ('y', 'yes', 't', 'true', '1')")),
+        ),
+    }
+}
+
 impl Draft {
     pub(super) fn question(&self, topic: &Topic) -> Question {
         let (text, takes_text) = match topic {
@@ -160,7 +177,9 @@ impl Draft {
             Topic::Deletion => {
                 all.push(choice("no", Meaning::Nothing));
                 all.push(choice("yes, as my application does", Meaning::Delete));
-                for Column { name, .. } in self.possible_markers().take(MAX_LISTED) {
+                for Column { name, .. } in
+                    self.possible_markers().filter(|it| !it.is_word_flag()).take(MAX_LISTED)
+                {
                     all.push(choice(
                         &format!("no, my application sets {name}"),
                         Meaning::Name(name.clone()),
@@ -180,9 +199,7 @@ impl Draft {
                 all.extend(self.retry_choices());
             }
             Topic::Marker => {
-                for Column { name, .. } in self.possible_markers().take(MAX_LISTED) {
-                    all.push(choice(&format!("{name} is set"), Meaning::Name(name.clone())));
-                }
+                all.extend(self.possible_markers().take(MAX_LISTED).map(marks_done));
                 all.push(choice("it's deleted, so every row waits", Meaning::Nothing));
                 for flag in
                     self.possible_markers().take(MAX_LISTED).filter(|column| column.kind == Kind::Bool)
@@ -281,7 +298,9 @@ impl Draft {
             Topic::Deletion if layout.deletes_done() => return Meaning::Delete,
             Topic::Deletion | Topic::Form(_) => None,
             Topic::Marker if layout.every_row_waits => None,
-            Topic::Marker => self.possible_markers().next().map(|column| column.name.clone()),
+            Topic::Marker => {
+                return self.possible_markers().next().map_or(Meaning::Nothing, |it| marks_done(it).meaning);
+            }
             Topic::Clock(name) => Some(self.likely_clock(name).to_owned()),
             Topic::Zone => Some(self.likely_zone()),
             Topic::AttemptLimit => {

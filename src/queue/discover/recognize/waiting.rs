@@ -83,7 +83,7 @@ pub(super) fn possible_markers<'a>(
         let is_unused = layout.roles().all(|(_, name)| name != column.name);
         let is_event =
             names::may_hold_times(column) && names::starts_unset(column) && !names::is_expiry(&column.name);
-        let is_flag = column.kind == Kind::Bool || column.is_number_flag();
+        let is_flag = column.kind == Kind::Bool || column.is_number_flag() || column.is_word_flag();
         is_unused && !names::is_aside(&column.name) && (is_flag || is_event)
     })
 }
