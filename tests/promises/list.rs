@@ -75,9 +75,7 @@ fn writing_a_list_adds_lines_and_never_removes_one() {
 
 #[test]
 fn the_lists_have_every_line_of_earlier_commits() {
-    let stored = ["17509d3e", "202ce220", "c9d01924", "28309c1e", "045be9c9", "e04fb778", "f6593e11"]
-        .map(|commit| super::stored::read(commit, "interface.txt"))
-        .concat();
+    let stored = super::stored::read(super::stored::COMMITS.last().unwrap(), "interface.txt");
     let mut listed = Lines::new();
     for line in stored.lines() {
         match line.strip_prefix("# ") {
