@@ -100,6 +100,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario("demo", "every_worker_was_killed", &[ms("headline", 3_000.0)]),
     scenario("demo", "no_worker_has_ever_run", &[ms("headline", 1_000.0)]),
     scenario("demo", "due_rows_are_locked", &[ms("headline", 3_000.0)]),
+    scenario("demo", "locked_due_jobs_keep_waiting", &[ms("headline", 3_000.0)]),
     scenario("demo", "the_table_is_locked", &[ms("headline", 2_000.0)]),
     scenario("demo", "wake_ups_are_muted", &[ms("headline", 4_000.0)]),
     scenario("demo", "a_foreign_listener_has_a_long_transaction", &[ms("headline", 7_000.0)]),
@@ -109,8 +110,8 @@ pub const SCENARIOS: &[Scenario] = &[
         "the_notification_queue_is_full",
         &[ms("headline", 3_000.0), ms("the listener is named", 10_000.0)],
     ),
-    scenario("demo", "a_listener_does_not_read", &[ms("headline", 6_000.0)]),
-    scenario("demo", "a_commit_waits_for_a_standby", &[ms("headline", 3_000.0)]),
+    scenario("demo", "a_listener_that_does_not_read", &[ms("headline", 6_000.0)]),
+    scenario("demo", "a_commit_waiting_for_a_standby", &[ms("headline", 3_000.0)]),
     scenario(
         "demo",
         "the_server_is_read_only",
@@ -122,7 +123,7 @@ pub const SCENARIOS: &[Scenario] = &[
         "a_worker_crashed_with_half_hour_leases",
         &[ms("headline", 4_000.0), ms("the alert fires", 6_000.0), ms("healthy again", 10_000.0)],
     ),
-    scenario("demo", "the_demos_listener_has_a_long_transaction", &[ms("headline", 7_000.0)]),
+    scenario("demo", "a_listener_in_a_transaction_blocks", &[ms("headline", 7_000.0)]),
     scenario(
         "demo",
         "an_old_snapshot_keeps_dead",

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::dashboard::Dashboard;
 use super::light::{self, Running};
+use super::watched::{CRITICAL, WARNING, Watched};
 use crate::support::processes::state_of;
 use crate::support::{DEADLINE, connect, wait_until};
 use pgwake::demo::DemoOptions;
@@ -71,6 +72,18 @@ impl Broken {
         self.demo.inject(fault).await.unwrap()
     }
 
+    /// Also asserts that the headline, `status` and `check` name this cause, the last with this exit code.
+    async fn inject_and_name(&self, fault: Fault, cause: &str, code: i32) -> String {
+        let mut queue = Watched::start(&self.text).await;
+        queue.wait_for("healthy").await;
+        if code == CRITICAL {
+            queue.page_soon().await;
+        }
+        let said = self.inject(fault).await;
+        queue.names(cause, code).await;
+        said
+    }
+
     async fn until(&self, what: &str, sql: &str) {
         let client = self.client().await;
         wait_until(what, DEADLINE, async || (number(&client, sql).await > 0).then_some(())).await;
@@ -127,10 +140,10 @@ async fn jobs_committed_while_no_worker_ran_are_found_by_the_startup_scan() {
     demo.flows().await;
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread")]
 async fn a_listener_in_a_transaction_blocks_the_notification_queue_until_ended() {
     let demo = Broken::start().await;
-    let said = demo.inject(Fault::HoldQueue).await;
+    let said = demo.inject_and_name(Fault::HoldQueue, "listener-transaction", WARNING).await;
     let client = demo.client().await;
     let holders = "select count(*) from pg_stat_activity
                    where state = 'idle in transaction' and application_name like '%/listen'";
@@ -268,9 +281,12 @@ async fn workers_recover_from_a_server_restart_and_a_server_crash() {
 
 /// Tests a fault that blocks the queue until it's injected again. Its message must contain `says`, and the query
 /// `holds` must return a positive number while the fault is active, and 0 afterwards.
-async fn blocks_until_chosen_again(fault: Fault, says: &str, holds: &str) {
+async fn blocks_until_chosen_again(fault: Fault, says: &str, holds: &str, named: Option<(&str, i32)>) {
     let broken = Broken::start().await;
-    let said = broken.demo.inject(fault).await.unwrap();
+    let said = match named {
+        Some((cause, code)) => broken.inject_and_name(fault, cause, code).await,
+        None => broken.inject(fault).await,
+    };
     assert!(said.contains(says), "{said}");
     let client = broken.client().await;
     wait_until("it holds", DEADLINE, async || (number(&client, holds).await > 0).then_some(())).await;
@@ -282,24 +298,42 @@ async fn blocks_until_chosen_again(fault: Fault, says: &str, holds: &str) {
     broken.flows().await;
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread")]
 async fn a_listener_that_does_not_read_stays_until_the_fault_ends() {
     let holds = "select count(*) from pg_stat_activity where application_name = 'deaf-listener' and wait_event = 'ClientWrite'";
-    blocks_until_chosen_again(Fault::DeafListener, "doesn't read", holds).await;
+    blocks_until_chosen_again(
+        Fault::DeafListener,
+        "doesn't read",
+        holds,
+        Some(("listener-not-reading", WARNING)),
+    )
+    .await;
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread")]
 async fn a_commit_waiting_for_a_standby_blocks_producers_until_the_fault_ends() {
     let holds =
         "select count(*) from pg_locks where locktype = 'object' and classid = 'pg_database'::regclass
                  and objid = 0 and database = 0 and not granted";
-    blocks_until_chosen_again(Fault::HoldCommit, "waits for a standby that doesn't exist", holds).await;
+    blocks_until_chosen_again(
+        Fault::HoldCommit,
+        "waits for a standby that doesn't exist",
+        holds,
+        Some(("notify-lock", WARNING)),
+    )
+    .await;
 }
 
-#[tokio::test]
+#[tokio::test(flavor = "multi_thread")]
 async fn locked_due_jobs_keep_waiting_until_the_fault_ends() {
     let holds = "select case when count(*) >= 200 then 1 else 0 end from pgwake.jobs where status = 'ready' and run_at <= now()";
-    blocks_until_chosen_again(Fault::LockRows, "waiting jobs locked", holds).await;
+    blocks_until_chosen_again(
+        Fault::LockRows,
+        "waiting jobs locked",
+        holds,
+        Some(("rows-locked", CRITICAL)),
+    )
+    .await;
 }
 
 #[tokio::test]
@@ -318,5 +352,5 @@ async fn producers_resume_when_the_session_that_locked_the_jobs_is_terminated() 
 #[tokio::test]
 async fn a_waiting_alter_blocks_the_queue_until_the_fault_ends() {
     let holds = "select count(*) from pg_locks where mode = 'AccessExclusiveLock' and not granted";
-    blocks_until_chosen_again(Fault::PendingAlter, "alters the table and waits for", holds).await;
+    blocks_until_chosen_again(Fault::PendingAlter, "alters the table and waits for", holds, None).await;
 }

@@ -3,175 +3,20 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use pgwake::config::Settings;
 use pgwake::demo::{Binaries, Demo, DemoOptions};
-use pgwake::diagnosis::{Tracker, Verdict, find};
-use pgwake::model::{Fault, Wake};
-use pgwake::postgres::{ListenConfig, Listener};
+use pgwake::diagnosis::{Verdict, find};
+use pgwake::model::Fault;
 use pgwake::queue::Job;
-use pgwake::sampler::{Sampler, Setup, SlowSampler};
+use pgwake::sampler::Sampler;
 use pgwake::worker::{self, Handler, HandlerError, Stop};
-use tempfile::NamedTempFile;
-use tokio::sync::broadcast::{self, error::TryRecvError};
 use tokio_postgres::Client;
 
-use super::light::{self, Running};
+use super::light;
+use super::watched::{CRITICAL, SECOND, WARNING, Watched, setup};
 use crate::program::run;
-use crate::support::figures::{is_benchmark, report_skipped, report_time};
+use crate::support::figures::{report_skipped, report_time};
 use crate::support::queue::{ask, conninfo, migrated, number, run as sql};
-use crate::support::{DEADLINE, backend_pid, connect, library, wait_until};
-
-/// Settings under which causes show within seconds, and a busy machine is no cause of its own.
-fn settings() -> Settings {
-    let mut settings = Settings::default();
-    if !is_benchmark() {
-        settings.sampling.probe_timeout = 8 * SECOND;
-        settings.sampling.slow_interval = 3 * SECOND;
-        settings.thresholds.claim_p99_ms = 3_600_000.0;
-        settings.thresholds.listener_transaction_s = 2.0;
-        settings.thresholds.resolve_after_s = 1.0;
-    }
-    settings
-}
-
-fn setup(text: &str, settings: &Settings) -> Setup {
-    Setup { sampling: settings.sampling, thresholds: settings.thresholds, ..Setup::new(conninfo(text)) }
-}
-
-/// The first queue of a database, watched as the dashboard does.
-struct Watched {
-    conninfo: String,
-    settings: Settings,
-    sampler: Sampler,
-    slow: SlowSampler,
-    slow_at: Instant,
-    tracker: Tracker,
-    _listener: Listener,
-    wakes: broadcast::Receiver<Wake>,
-}
-
-impl Watched {
-    async fn start(conninfo: &str) -> Self {
-        Self::start_with(conninfo, settings()).await
-    }
-
-    /// Starts to watch anew, with settings that shorten a wait. The benchmark waits it out.
-    async fn shorten(&mut self, change: impl FnOnce(&mut Settings)) {
-        if !is_benchmark() {
-            change(&mut self.settings);
-            *self = Self::start_with(&self.conninfo, self.settings.clone()).await;
-        }
-    }
-
-    /// With `broken_for`, a cause pages before work counts as stopped.
-    async fn page_soon(&mut self) {
-        self.settings.thresholds.broken_for_s = 1.0;
-        *self = Self::start_with(&self.conninfo, self.settings.clone()).await;
-    }
-
-    async fn start_with(conninfo: &str, settings: Settings) -> Self {
-        let setup = setup(conninfo, &settings);
-        let sampler = Sampler::connect(setup.clone()).await.unwrap();
-        let channels = sampler.queues()[0].channels().map(str::to_owned).collect();
-        let mut config = ListenConfig::new(setup.conninfo.clone(), channels).unwrap();
-        config.deadline = DEADLINE;
-        let listener = Listener::start(config, Arc::new(|_| {}));
-        Self {
-            conninfo: conninfo.to_owned(),
-            sampler,
-            slow: SlowSampler::new(setup),
-            // The dashboard runs slow passes in the background. Here they would delay the first samples.
-            slow_at: Instant::now() + settings.sampling.slow_interval / 3,
-            tracker: Tracker::new(settings.thresholds, settings.worker.fallback.as_secs_f64()),
-            settings,
-            wakes: listener.wakes(),
-            _listener: listener,
-        }
-    }
-
-    /// Starts the demo and waits until it's healthy.
-    async fn demo() -> (Running, Self) {
-        Self::demo_with(light::options()).await
-    }
-
-    async fn demo_with(options: DemoOptions) -> (Running, Self) {
-        let demo = Running::start(options).await;
-        let mut watched = Self::start(&demo.server(|s| s.conninfo("demo")).unwrap()).await;
-        watched.wait_for("healthy").await;
-        (demo, watched)
-    }
-
-    async fn client(&self) -> Client {
-        connect(&self.conninfo).await
-    }
-
-    /// Samples every second until the headline has this name. Returns how long it took.
-    async fn wait_for(&mut self, name: &str) -> Duration {
-        let began = Instant::now();
-        let mut seen = Vec::new();
-        loop {
-            if self.slow_at <= Instant::now() {
-                self.slow_at = Instant::now() + self.settings.sampling.slow_interval;
-                self.slow
-                    .pass()
-                    .await
-                    .unwrap()
-                    .into_iter()
-                    .for_each(|backlog| self.tracker.set_backlog(backlog));
-            }
-            let sample = self.sampler.sample().await.unwrap().swap_remove(0);
-            let mut heard = 0;
-            loop {
-                match self.wakes.try_recv() {
-                    Ok(wake) => heard += wake.count,
-                    // The oldest wake-ups were dropped, but the rest can still be read.
-                    Err(TryRecvError::Lagged(_)) => {}
-                    Err(_) => break,
-                }
-            }
-            drop(self.tracker.observe(&sample, Some(heard as f64)));
-            let found = self.tracker.diagnose(&sample);
-            if found.name == name {
-                println!("{name}: {} · {}", found.headline, found.detail);
-                return began.elapsed();
-            }
-            seen.push(format!("{:.1?}: {} {}", began.elapsed(), found.headline, found.detail));
-            assert!(began.elapsed() < DEADLINE, "no {name}:\n{}", seen.join("\n"));
-            tokio::time::sleep(SECOND).await;
-        }
-    }
-
-    async fn until_detail_has(&mut self, part: &str) {
-        wait_until(part, DEADLINE, async || {
-            let sample = self.sampler.sample().await.unwrap().swap_remove(0);
-            self.tracker.diagnose(&sample).detail.contains(part).then_some(())
-        })
-        .await;
-    }
-
-    /// Waits until the headline reports the cause, and asserts that `status` and `check` then report it too.
-    async fn names(&mut self, name: &str, code: i32) {
-        self.headline_names(name).await;
-        self.commands_name(name, code);
-    }
-
-    async fn headline_names(&mut self, name: &str) {
-        report_time("headline", self.wait_for(name).await);
-    }
-
-    fn commands_name(&self, name: &str, code: i32) {
-        let config = NamedTempFile::new().unwrap();
-        std::fs::write(&config, self.settings.to_toml()).unwrap();
-        let queue = self.sampler.queues()[0].name();
-        let options = ["--config", config.path().to_str().unwrap(), "--profile", queue, &self.conninfo];
-        let ran = run(&[&["status", "--json"][..], &options].concat(), &[], "");
-        let status: serde_json::Value = serde_json::from_str(&ran.out).unwrap_or_default();
-        assert_eq!(status["queues"][0]["diagnosis"]["name"], name, "{ran:?}");
-        let title = find(name).unwrap().1.title;
-        let ran = run(&[&["check"][..], &options].concat(), &[], "");
-        assert!(ran.code == code && ran.out.contains(title), "no {name}: {ran:?}");
-    }
-}
+use crate::support::{DEADLINE, backend_pid, library, wait_until};
 
 /// Kills the workers and waits for their backends to exit, since those may still commit a claim or a heartbeat.
 async fn kill_workers(demo: &Demo, client: &Client) {
@@ -188,10 +33,6 @@ async fn until_jobs_wait(client: &Client) {
         "select count(*) from pgwake.jobs where status = 'ready' and run_at < now() - interval '3 s'";
     wait_until("jobs wait", DEADLINE, async || (number(client, waits).await > 0).then_some(())).await;
 }
-
-const SECOND: Duration = Duration::from_secs(1);
-const WARNING: i32 = 1;
-const CRITICAL: i32 = 2;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn every_worker_was_killed() {
@@ -214,14 +55,6 @@ async fn no_worker_has_ever_run() {
     sql(&client, "select pgwake.enqueue('mail', '{}') from generate_series(1, 20)").await;
     until_jobs_wait(&client).await;
     Watched::start(db.conninfo()).await.names("no-worker", CRITICAL).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn due_rows_are_locked() {
-    let (demo, mut queue) = Watched::demo().await;
-    queue.page_soon().await;
-    demo.inject(Fault::LockRows).await.unwrap();
-    queue.names("rows-locked", CRITICAL).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -309,20 +142,6 @@ async fn the_notification_queue_is_full() {
         assert!(began.elapsed() < DEADLINE, "no {pid} in {detail}");
         tokio::time::sleep(SECOND).await;
     }
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_listener_does_not_read() {
-    let (demo, mut queue) = Watched::demo().await;
-    demo.inject(Fault::DeafListener).await.unwrap();
-    queue.names("listener-not-reading", WARNING).await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_commit_waits_for_a_standby() {
-    let (demo, mut queue) = Watched::demo().await;
-    demo.inject(Fault::HoldCommit).await.unwrap();
-    queue.names("notify-lock", WARNING).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -458,13 +277,6 @@ async fn due_rows_are_locked_by_a_prepared_transaction() {
     .await;
     queue.names("rows-locked", CRITICAL).await;
     sql(&client, "rollback prepared 'forgotten'").await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn the_demos_listener_has_a_long_transaction() {
-    let (demo, mut queue) = Watched::demo().await;
-    demo.inject(Fault::HoldQueue).await.unwrap();
-    queue.names("listener-transaction", WARNING).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

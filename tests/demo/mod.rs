@@ -10,3 +10,4 @@ mod lessons;
 mod light;
 mod past;
 mod running;
+mod watched;
