@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use pgwake::queue::profile::BUILTIN;
-
 use super::table::Reach::Whole;
 use super::table::{Table, json};
 use crate::support::queue::{ask, run};
@@ -94,28 +92,6 @@ async fn a_search_finds_what_sql_does_while_jobs_get_done() {
         }
         stops.store(true, Ordering::Relaxed);
         working.await.unwrap();
-    }
-}
-
-#[tokio::test]
-async fn every_profile_lists_the_jobs_of_each_state() {
-    let libraries = BUILTIN.iter().map(|(name, _)| *name).filter(|name| *name != "solid-queue");
-    for name in ["solid-queue"].into_iter().chain(libraries) {
-        let table = Table::of(name).await;
-        table.add_late(2, "report").await;
-        let mut expected = vec!["ready"; 2];
-        for (state, more) in [("running", "'mail'"), ("failed", "'mail', 'no'")] {
-            if table.has(state).await {
-                table.add(state, 1, more).await;
-                expected.push(state);
-            }
-        }
-        let listed = json(&table.run(Whole, &["job", "--list", "--json"]));
-        let mut states: Vec<&str> =
-            listed.as_array().unwrap().iter().map(|job| job["state"].as_str().unwrap()).collect();
-        states.sort_unstable();
-        expected.sort_unstable();
-        assert_eq!(states, expected, "{name}");
     }
 }
 

@@ -49,6 +49,8 @@ pub struct Table {
     pub client: Client,
     /// The options that open it.
     pub options: Vec<String>,
+    /// The name of a built-in profile. Its table is opened by a role that's named like the database, and starts without rights.
+    pub built_in: Option<&'static str>,
     /// Without the jobs in states that its application doesn't have.
     pub story: Story,
     pub records: Records,
@@ -110,6 +112,14 @@ impl Table {
         let mut dump = std::process::Command::new(server().binaries().program("pg_dump"));
         assert!(dump.args(["-f", &format!("{path}.sql"), self.db.conninfo()]).status().unwrap().success());
         std::fs::write(format!("{path}.txt"), &self.description).unwrap();
+    }
+
+    /// Names the profile, which saves a quarter of a command's time.
+    pub fn run_named(&self, command: &[&str]) -> Ran {
+        match self.built_in.filter(|_| self.options.iter().all(|option| option != "--profile")) {
+            Some(profile) => self.run(&[command, &["--profile", profile]].concat()),
+            None => self.run(command),
+        }
     }
 
     pub fn run(&self, command: &[&str]) -> Ran {

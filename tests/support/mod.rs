@@ -8,6 +8,7 @@
 
 mod cleanup;
 pub mod figures;
+pub mod grants;
 pub mod library;
 pub mod library_fixture;
 pub mod library_scene;

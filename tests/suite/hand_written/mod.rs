@@ -49,6 +49,7 @@ pub async fn store(seed: u64) -> Table {
         db,
         client,
         options,
+        built_in: None,
         story,
         records: Box::new(move |job, fact| design.records(job, fact)),
         changes: design.changes(),

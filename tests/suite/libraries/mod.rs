@@ -23,8 +23,9 @@ use super::story::Story;
 use super::table::{Fact, Table};
 use super::writes::Writes;
 use crate::support::database;
+use crate::support::grants::add_role_without_rights;
 use crate::support::library::in_manual;
-use crate::support::queue::{ask, run};
+use crate::support::queue::run;
 use crate::support::schemas::{header, load_schema};
 
 fn read(name: &str) -> String {
@@ -78,21 +79,6 @@ fn writes(sql: &str) -> Writes {
     writes
 }
 
-/// An ordinary role that may use all tables.
-async fn add_operator(client: &Client, role: &str) {
-    let schemas =
-        "select string_agg(nspname, ', ') from pg_namespace where nspname !~ '^(pg_|information_schema)'";
-    let schemas = ask(client, schemas).await.unwrap();
-    run(
-        client,
-        &format!("create role {role} login in role pg_monitor; grant usage on schema {schemas} to {role}"),
-    )
-    .await;
-    for objects in ["tables", "sequences", "functions"] {
-        run(client, &format!("grant all on all {objects} in schema {schemas} to {role}")).await;
-    }
-}
-
 pub async fn store(profile: &'static str) -> Table {
     let sql = read(&format!("tables/{profile}"));
     let db = database().await;
@@ -111,7 +97,7 @@ pub async fn store(profile: &'static str) -> Table {
     run(&client, "select setval(seqrelid, 1000) from pg_sequence").await;
     story.read_back(&client).await;
 
-    add_operator(&client, &db.name).await;
+    add_role_without_rights(&client, &db.name).await;
     let mut options = words(header(&sql, "options"));
     options.extend(["-U".to_owned(), db.name.clone()]);
     let lacks = lacks(&client, &sql).await;
@@ -120,6 +106,7 @@ pub async fn store(profile: &'static str) -> Table {
         db,
         client,
         options,
+        built_in: Some(profile),
         story,
         records: Box::new(move |job, fact| {
             !lacks.iter().any(|it| it.facts.contains(&fact) && it.jobs.contains(&job.n))

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 
 use chrono::Utc;
+use pgwake::model::{JobAction, JobMatch, Operation, Which};
 
 use super::exam::Exam;
+use super::operator::OpenOperator;
 use crate::program::{Ran, undo};
 use crate::suite::story::{DECLINED, Job, State};
 use crate::suite::table::{Change, Fact, Rows};
@@ -34,11 +36,55 @@ pub async fn has_changed(exam: &Exam<'_>, what: &str, before: &Rows, orders: &[i
     exam.expect(faults.is_empty(), || format!("{faults:?} after {what}{example}"));
 }
 
+/// The jobs that an action names.
+#[derive(Clone, Copy, Debug)]
+enum Jobs<'a> {
+    All,
+    Id(&'a str),
+    Type(&'a str),
+    Cause(&'a str),
+    Worker(&'a str),
+}
+
+/// Without an operator, it runs a command.
+async fn request(exam: &Exam<'_>, operator: Option<&OpenOperator>, change: Change, jobs: Jobs<'_>) -> Ran {
+    let (action, verb) = match change {
+        Change::Release | Change::ReleaseExpired => (JobAction::Release, "release"),
+        Change::Retry | Change::RetryCancelled => (JobAction::Retry, "retry"),
+        Change::RunNow => (JobAction::RunNow, "run-now"),
+        Change::GiveUp => (JobAction::GiveUp, "give-up"),
+        Change::Undo | Change::Work => panic!("{change:?} names no jobs"),
+    };
+    let live = change == Change::Release;
+    let all = JobMatch { live, ..JobMatch::default() };
+    let (options, which) = match jobs {
+        Jobs::All => (vec!["--all"], Which::All(all)),
+        Jobs::Id(id) => (vec![id], Which::Job(id.to_owned())),
+        Jobs::Type(name) => {
+            (vec!["--type", name], Which::All(JobMatch { job_type: Some(name.to_owned()), ..all }))
+        }
+        Jobs::Cause(text) => {
+            (vec!["--cause", text], Which::All(JobMatch { cause: Some(text.to_owned()), ..all }))
+        }
+        Jobs::Worker(name) => {
+            (vec!["--worker", name], Which::All(JobMatch { workers: Some(vec![name.to_owned()]), ..all }))
+        }
+    };
+    if let Some(operator) = operator {
+        return operator.run(&Operation::Jobs { queue: operator.queue.clone(), action, which }).await;
+    }
+    let mut command = vec!["job", verb, "--yes"];
+    command.extend(live.then_some("--live"));
+    command.extend(options);
+    exam.table.run(&command)
+}
+
 /// Where the table doesn't allow the change, or doesn't record what the command goes by, nothing may change.
 async fn act(
     exam: &Exam<'_>,
+    operator: Option<&OpenOperator>,
     change: Change,
-    command: &[&str],
+    named: Jobs<'_>,
     needs: Fact,
     chosen: impl Fn(&Job) -> bool,
 ) -> Ran {
@@ -51,12 +97,12 @@ async fn act(
     let jobs =
         table.jobs(|job| is_allowed && chosen(job) && is_untouched(job) && table.records(job, needs));
     let orders: Vec<i64> = jobs.iter().map(|job| job.order_no).collect();
-    let command = [&["job"], command, &["--yes"]].concat();
     let began = Utc::now();
-    let ran = table.run(&command);
+    let ran = request(exam, operator, change, named).await;
     let during = since(began);
-    let what = format!("{command:?}: {ran:?}");
+    let what = format!("{change:?} of {named:?}: {ran:?}");
     exam.expect(ran.code == 0 || orders.is_empty(), || format!("a refusal of {what}"));
+    exam.expect(!ran.err.contains("permission denied"), || format!("no right for {what}"));
     has_changed(exam, &what, &before, &orders, if change == Change::GiveUp { STOPPED } else { READY })
         .await;
     if orders.is_empty() {
@@ -69,24 +115,24 @@ async fn act(
             exam.wrong(format!("after {change:?}, {fault}"));
         }
     }
-    let again = table.run(&command);
-    has_changed(exam, &format!("the second {command:?}: {again:?}"), &after, &[], &[]).await;
+    let again = request(exam, operator, change, named).await;
+    has_changed(exam, &format!("the second {change:?} of {named:?}: {again:?}"), &after, &[], &[]).await;
     ran
 }
 
 /// Acts on the last job of a state.
-async fn act_by_id(exam: &Exam<'_>, change: Change, command: &[&str], state: State) {
+async fn act_by_id(exam: &Exam<'_>, operator: Option<&OpenOperator>, change: Change, state: State) {
     let Some(job) = exam.in_state(state).pop() else { return };
     let Some(row) = exam.table.rows().await.remove(&job.order_no) else { return };
-    act(exam, change, &[command, &[&row.id]].concat(), Fact::Row, |other| other.n == job.n).await;
+    act(exam, operator, change, Jobs::Id(&row.id), Fact::Row, |other| other.n == job.n).await;
 }
 
 async fn give_up_and_undo(exam: &Exam<'_>) {
     let has_types = exam.table.records_all(&exam.in_state(State::Ready), Fact::Type);
     let mail = exam.table.story.type_name("mail");
-    let command: &[&str] = if has_types { &["give-up", "--type", mail] } else { &["give-up", "--all"] };
+    let named = if has_types { Jobs::Type(mail) } else { Jobs::All };
     let chosen = |job: &Job| job.state.waits() && (!has_types || job.kind == "mail");
-    let ran = act(exam, Change::GiveUp, command, Fact::Row, chosen).await;
+    let ran = act(exam, None, Change::GiveUp, named, Fact::Row, chosen).await;
     if !exam.table.changes.contains(&Change::Undo) {
         return;
     }
@@ -99,31 +145,30 @@ async fn give_up_and_undo(exam: &Exam<'_>) {
 }
 
 /// The worker that's gone comes first, so that its release could take the other's leases by mistake.
-async fn release_by_holder(exam: &Exam<'_>) {
+async fn release_by_holder(exam: &Exam<'_>, operator: Option<&OpenOperator>) {
     for worker in ["w-gone", "w-west"] {
         let has_names = exam.table.records_all(&exam.in_state(State::Running), Fact::Worker);
         let holder = if has_names { exam.table.story.holder(worker) } else { worker };
-        let command = ["release", "--live", "--worker", holder];
         let is_held = |job: &Job| job.state == State::Running && job.worker == Some(worker);
-        act(exam, Change::Release, &command, Fact::Worker, is_held).await;
+        act(exam, operator, Change::Release, Jobs::Worker(holder), Fact::Worker, is_held).await;
     }
 }
 
-pub async fn each_action(exam: &Exam<'_>) {
+pub async fn each_action(exam: &Exam<'_>, operator: Option<&OpenOperator>) {
     let story = &exam.table.story;
     give_up_and_undo(exam).await;
     let is_later_mail = |job: &Job| job.state == State::Scheduled && job.kind == "mail";
     let mail = if story.type_name("mail").contains("mail") { story.type_name("mail") } else { "mail" };
-    act(exam, Change::RunNow, &["run-now", "--type", mail], Fact::Type, is_later_mail).await;
-    act_by_id(exam, Change::RunNow, &["run-now"], State::Scheduled).await;
-    act_by_id(exam, Change::Release, &["release", "--live"], State::Running).await;
-    act(exam, Change::ReleaseExpired, &["release", "--all"], Fact::LeaseEnd, Job::is_expired).await;
-    release_by_holder(exam).await;
-    act_by_id(exam, Change::Retry, &["retry"], State::Failed).await;
-    act(exam, Change::Retry, &["retry", "--cause", story.error_line(DECLINED)], Fact::Error, |job| {
+    act(exam, operator, Change::RunNow, Jobs::Type(mail), Fact::Type, is_later_mail).await;
+    act_by_id(exam, operator, Change::RunNow, State::Scheduled).await;
+    act_by_id(exam, operator, Change::Release, State::Running).await;
+    act(exam, operator, Change::ReleaseExpired, Jobs::All, Fact::LeaseEnd, Job::is_expired).await;
+    release_by_holder(exam, operator).await;
+    act_by_id(exam, operator, Change::Retry, State::Failed).await;
+    act(exam, operator, Change::Retry, Jobs::Cause(story.error_line(DECLINED)), Fact::Error, |job| {
         job.error == Some(DECLINED)
     })
     .await;
-    act(exam, Change::Retry, &["retry", "--all"], Fact::Row, |job| job.state == State::Failed).await;
-    act_by_id(exam, Change::GiveUp, &["give-up"], State::Ready).await;
+    act(exam, operator, Change::Retry, Jobs::All, Fact::Row, |job| job.state == State::Failed).await;
+    act_by_id(exam, operator, Change::GiveUp, State::Ready).await;
 }

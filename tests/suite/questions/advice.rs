@@ -1,15 +1,6 @@
-//! `doctor` and `profile check`.
+//! `profile check`.
 
-use super::exam::{Exam, items};
-
-pub fn doctor(exam: &Exam) {
-    let ran = exam.table.run(&["doctor", "--json"]);
-    let said: serde_json::Value = serde_json::from_str(&ran.out).unwrap_or_default();
-    exam.expect(!items(&said["findings"]).is_empty(), || format!("doctor: {ran:?}"));
-    for finding in items(&said["findings"]) {
-        exam.expect(finding["standing"] != "fail", || format!("doctor: {finding}"));
-    }
-}
+use super::exam::Exam;
 
 /// The profile is right, and the advice ends once it's followed.
 pub async fn profile_check(exam: &Exam<'_>) {

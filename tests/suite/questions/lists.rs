@@ -20,7 +20,7 @@ pub fn all_jobs(exam: &Exam) {
 }
 
 pub fn cut(exam: &Exam) {
-    let ran = exam.table.run(&["job", "--list", "--ids", "--limit", "7"]);
+    let ran = exam.table.run_named(&["job", "--list", "--ids", "--limit", "7"]);
     let ids: BTreeSet<&str> =
         ran.out.lines().filter(|id| exam.job_with_id(&(*id).into()).is_some()).collect();
     exam.expect(ids.len() == 7 && ran.err.contains("cut at 7"), || format!("a cut list: {ran:?}"));
@@ -29,7 +29,7 @@ pub fn cut(exam: &Exam) {
 /// The list has no other job than those that match, and all of them that the table can tell. If that isn't all, it says so.
 fn filter(exam: &Exam, options: &[&str], needs: Fact, matches: impl Fn(&Job) -> bool) {
     let table = exam.table;
-    let ran = table.run(&[&["job", "--list", "--json"], options].concat());
+    let ran = table.run_named(&[&["job", "--list", "--json"], options].concat());
     let said: Value = serde_json::from_str(&ran.out).unwrap_or_default();
     let listed: Vec<&Job> = items(&said).iter().filter_map(|it| exam.job_with_id(&it["id"])).collect();
     let mut faults = BTreeSet::new();
