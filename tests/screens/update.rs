@@ -569,14 +569,13 @@ fn the_past_shows_its_own_listener_log_and_backlog() {
 #[test]
 fn an_hour_of_samples_stays_within_its_bound() {
     let mut app = connected(setup());
-    for t in 1..=4_000 {
+    for t in (1..=4_000).step_by(super::effort::effort(4, 1)) {
         let mut s = flowing(t, 400.0, 400.0, 1_204);
         let leases = (0..40).map(|i| lease(t, t * 40 + i, &format!("worker-{i}"), 1, 100)).collect();
         hold(&mut s, leases, &[]);
         send(&mut app, t as f64, Event::Sample(Box::new(s)));
     }
     let history = app.past().history("jobs").unwrap();
-    println!("4,000 samples with 40 leases each: {} bytes", app.past().bytes());
     assert!(app.past().bytes() <= pgwake::tui::state::history::BOUND + 100_000);
     assert!(history.first().unwrap().0.as_secs() <= 4_000 - 3_600);
 }

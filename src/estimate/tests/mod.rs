@@ -140,6 +140,7 @@ fn jobs_that_start_and_never_end_are_named_and_page_although_none_waits() {
     let verdict = run(&mut model, 90, &[Level::Ok]);
     assert_eq!((verdict.name, verdict.is_pending), ("nothing-finishes", true));
     // No run was ever seen to end, so twenty are far too long only after an hour.
+    model.traffic.gap_s *= effort(20, 1);
     run(&mut model, 4_000, ANY);
     run(&mut model, 60, &[Level::Critical]);
 }
