@@ -25,6 +25,7 @@ pub mod standby;
 pub mod turns;
 
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{LazyLock, Mutex, OnceLock};
@@ -43,13 +44,19 @@ struct Shared {
     migrated: tokio::sync::OnceCell<Db>,
 }
 
-/// Call it on the test's own thread, whose name begins with the folder.
+/// Call it on the test's own thread, whose name begins with the folder. A subfolder shares nothing with its parent.
 fn shared() -> &'static Shared {
-    static FOLDERS: Mutex<BTreeMap<String, &Shared>> = Mutex::new(BTreeMap::new());
+    static FOLDERS: Mutex<BTreeMap<PathBuf, &Shared>> = Mutex::new(BTreeMap::new());
     turns::wait_for_turn();
     let thread = std::thread::current();
-    let folder = thread.name().and_then(|name| name.split("::").next()).unwrap_or_default();
-    FOLDERS.lock().unwrap().entry(folder.to_owned()).or_insert_with(|| Box::leak(Box::default()))
+    let mut folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
+    for module in thread.name().unwrap_or_default().split("::") {
+        if !folder.join(module).is_dir() {
+            break;
+        }
+        folder.push(module);
+    }
+    FOLDERS.lock().unwrap().entry(folder).or_insert_with(|| Box::leak(Box::default()))
 }
 
 /// The server of this test's folder. Tests that stop, crash or freeze a server start their own.
