@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::harm::{TABLE, add, check, expect, table, waiting};
 use crate::program::patient_config;
+use crate::support::levels::{TABLE, add, check, expect, table, waiting};
 use crate::support::own_table::Own;
 
 /// The last of them ended `ago`, and the others `apart` before each other.

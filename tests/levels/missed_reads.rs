@@ -3,9 +3,9 @@
 use serde_json::Value;
 
 use super::failure_levels::ended;
-use super::harm::{TABLE, done, table, waiting};
 use super::recovery::cancelled;
 use crate::program;
+use crate::support::levels::{TABLE, done, table, waiting};
 use crate::support::library::database_of;
 use crate::support::own_table::Own;
 use crate::support::proxy::Proxy;

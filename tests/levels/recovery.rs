@@ -1,6 +1,6 @@
 //! What people and timers do to jobs neither hides an outage nor raises an alarm of its own.
 
-use super::harm::{TABLE, check, done, table, waiting};
+use crate::support::levels::{TABLE, check, done, table, waiting};
 use crate::support::own_table::Own;
 use crate::support::queue::migrated;
 

@@ -3,7 +3,7 @@
 use serde_json::Value;
 use tokio_postgres::Client;
 
-use super::harm::{TABLE, add, check, done, table, waiting};
+use crate::support::levels::{TABLE, add, check, done, table, waiting};
 use crate::support::own_table::Own;
 use crate::support::queue::{ask, run};
 use crate::support::{DEADLINE, database, wait_until};

@@ -9,6 +9,7 @@
 mod cleanup;
 pub mod figures;
 pub mod grants;
+pub mod levels;
 pub mod library;
 pub mod library_fixture;
 pub mod library_scene;
