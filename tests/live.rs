@@ -11,15 +11,16 @@ mod pooler;
 mod ports;
 #[path = "support/program.rs"]
 mod program;
+mod shifts;
+mod suite;
 mod support;
 #[path = "support/work.rs"]
 mod work;
 
-mod holds;
-mod keys;
-mod levels;
+mod actions;
+mod dashboard;
+mod drain;
 mod queue;
-mod shifts;
-mod suite;
 mod tables;
+mod verdict;
 mod worker;

@@ -1,4 +1,4 @@
-//! The tests with a PostgreSQL server that `cargo test` leaves out: `cargo test --test more`.
+//! The tests with a PostgreSQL server that `cargo test` leaves out, from each topic's folder `slow`: `cargo test --test more`.
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
@@ -28,8 +28,10 @@ mod pooler;
 mod ports;
 #[path = "support/program.rs"]
 mod program;
+mod shifts;
 #[path = "support/shop.rs"]
 mod shop;
+mod suite;
 mod support;
 #[path = "support/tls_proxy.rs"]
 mod tls_proxy;
@@ -38,21 +40,38 @@ mod wire;
 #[path = "support/work.rs"]
 mod work;
 
-mod actions;
-mod all_tables;
-mod commands;
-mod connection;
-mod dashboard;
-mod demo;
-mod hostile;
-mod manual;
-mod outages;
-mod profiles;
 mod promises;
-mod sampler;
-mod schema;
-mod shifts;
-mod sizes;
-mod suite;
-mod traps;
-mod verdict;
+
+mod actions {
+    mod slow;
+}
+mod cli {
+    pub mod slow;
+}
+mod connection {
+    mod slow;
+}
+mod dashboard {
+    mod slow;
+}
+mod demo {
+    mod slow;
+}
+mod drain {
+    mod slow;
+}
+mod queue {
+    mod slow;
+}
+mod safety {
+    mod slow;
+}
+mod tables {
+    mod slow;
+}
+mod verdict {
+    mod slow;
+}
+mod worker {
+    mod slow;
+}

@@ -9,7 +9,7 @@ pub struct Limit {
 
 /// Tests that report figures, and the limits for those figures.
 pub struct Scenario {
-    /// The folder in `tests/`. If it's empty, the tests may be in any folder.
+    /// The folder in `tests/`, as a module's path. If it's empty, the tests may be in any folder.
     pub folder: &'static str,
     /// A part of the tests' names. If it's empty, the whole folder runs.
     pub tests: &'static str,
@@ -74,9 +74,9 @@ pub const SCENARIOS: &[Scenario] = &[
         &[ms("scan after the wake-up", 2_000.0), ms("claim after the commit", 5_000.0)],
     ),
     scenario("worker", "one_job_of_a_type", &[ms("median claim of a rare type", 10.0)]),
-    scenario("schema", "producers_continue_while_an_upgrade", &[ms("producer blocked", 2_000.0)]),
+    scenario("queue", "producers_continue_while_an_upgrade", &[ms("producer blocked", 2_000.0)]),
     scenario(
-        "hostile",
+        "safety",
         "payloads_are_not_fetched_in_full",
         &[at_most("figures that timed out", 0.0, "figures")],
     ),
@@ -87,7 +87,7 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario("connection", "switches_to_polling", &[ms("switch to polling", 10_000.0)]),
     scenario("connection", "does_not_hold_up_the_stop", &[ms("stop", 5_000.0)]),
     scenario(
-        "outages",
+        "connection::slow::outages",
         "",
         &[
             ms("error reported", 2_000.0),
@@ -135,45 +135,45 @@ pub const SCENARIOS: &[Scenario] = &[
     scenario("demo", "late_commit_passes_with_network_latency", &[ms("recovery", 3_000.0)]),
     scenario("demo", "wakeups_lost_catches_a_worker", &[ms("recovery", 4_000.0)]),
     scenario("dashboard", "an_idle_dashboard", &[at_most("idle output", 2_048.0, "bytes a second")]),
-    scenario("keys", "r_and_enter_release_an", &[ms("exit", 3_000.0)]),
-    scenario("keys", "w_starts_a_worker_that", &[ms("exit", 4_000.0)]),
-    scenario("keys", "a_lost_server_is_reported", &[ms("exit", 3_000.0)]),
-    scenario("keys", "signals_end_the_dashboard_gracefully", &[ms("exit", 3_000.0)]),
-    scenario("keys", "q_kills_commands_that_ignore", &[ms("exit", 8_000.0)]),
+    scenario("dashboard", "r_and_enter_release_an", &[ms("exit", 3_000.0)]),
+    scenario("dashboard", "w_starts_a_worker_that", &[ms("exit", 4_000.0)]),
+    scenario("dashboard", "a_lost_server_is_reported", &[ms("exit", 3_000.0)]),
+    scenario("dashboard", "signals_end_the_dashboard_gracefully", &[ms("exit", 3_000.0)]),
+    scenario("dashboard", "q_kills_commands_that_ignore", &[ms("exit", 8_000.0)]),
     scenario("dashboard", "ctrl_z_gives_the_shell", &[ms("sessions end", 2_000.0)]),
     scenario("dashboard", "a_worker_disconnects_on_suspend", &[ms("sessions end", 3_000.0)]),
     scenario("dashboard", "sigtstp_suspends_the_dashboard_like", &[ms("sessions end", 2_000.0)]),
-    scenario("sampler", "a_waiting_alter_is_shown", &[ms("a pass", 2_000.0)]),
+    scenario("verdict", "a_waiting_alter_is_shown", &[ms("a pass", 2_000.0)]),
     scenario(
-        "sampler",
+        "verdict",
         "a_locked_table_does_not",
         &[ms("the interval", 1_000.0), ms("the slow interval", 15_000.0)],
     ),
     scenario(
-        "sampler",
+        "verdict",
         "network_latency_does_not_lengthen",
         &[ms("the interval", 1_000.0), ms("the slow interval", 15_000.0), ms("a pass", 1_000.0)],
     ),
-    scenario("sampler", "a_type_that_changes_is", &[ms("new counts", 3_000.0)]),
-    scenario("sampler", "causes_of_jobs_that_were", &[ms("new causes", 8_000.0)]),
-    scenario("sampler", "the_slow_sampler_answers_requests", &[ms("exit", 5_000.0)]),
+    scenario("verdict", "a_type_that_changes_is", &[ms("new counts", 3_000.0)]),
+    scenario("verdict", "causes_of_jobs_that_were", &[ms("new causes", 8_000.0)]),
+    scenario("verdict", "the_slow_sampler_answers_requests", &[ms("exit", 5_000.0)]),
     scenario(
-        "sampler",
+        "verdict",
         "a_hung_server_leaves_no",
         &[ms("figures are stale", 10_000.0), ms("a scrape", 1_000.0), ms("exit", 2_000.0)],
     ),
     scenario(
-        "sampler",
+        "verdict",
         "when_the_database_is_down",
         &[ms("the loss is noticed", 10_000.0), ms("a scrape", 1_000.0)],
     ),
     scenario(
-        "sampler",
+        "verdict",
         "misbehaving_clients_do_not_block",
         &[ms("a scrape", 1_000.0), ms("endless headers are cut off", 8_000.0)],
     ),
-    scenario("sampler", "a_signal_stops_the_exporter", &[ms("exit", 2_000.0)]),
-    scenario("commands", "a_server_that_stops_answering", &[ms("the checkup", 25_000.0)]),
+    scenario("verdict", "a_signal_stops_the_exporter", &[ms("exit", 2_000.0)]),
+    scenario("cli", "a_server_that_stops_answering", &[ms("the checkup", 25_000.0)]),
     scenario("offline", "a_client_that_stops_reading", &[ms("another client", 600.0)]),
     scenario("offline", "fuzz::", &[ms("one input", 5_000.0)]),
 ];

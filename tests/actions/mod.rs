@@ -1,8 +1,3 @@
-//! Actions on other libraries' jobs, and actions that meet workers, locks or each other.
+//! Releases, retries, give-ups and pauses.
 
-mod action_sequences;
-mod actions_at_once;
-mod giving_up;
-mod in_the_way;
-mod library_actions;
-mod library_signals;
+mod release;

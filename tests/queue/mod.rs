@@ -1,11 +1,5 @@
-//! The statements that add, read, claim, finish and release jobs.
+//! pgwake's own queues, and the statements that claim and finish their jobs.
 
 mod claim;
-mod enqueue;
 mod finish;
-mod job_actions;
-mod operations;
-mod places;
-mod reads;
-mod release;
 mod sql_files;

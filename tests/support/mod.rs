@@ -7,6 +7,7 @@
 #![allow(dead_code, clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 mod cleanup;
+pub mod drain_scene;
 pub mod figures;
 pub mod grants;
 pub mod levels;
@@ -20,8 +21,10 @@ pub mod own_table;
 pub mod processes;
 pub mod proxy;
 pub mod queue;
+pub mod repeating;
 pub mod schemas;
 pub mod server_errors;
+pub mod sized_table;
 pub mod standby;
 pub mod turns;
 

@@ -1,4 +1,4 @@
-//! The empty tables in `tests/sizes/tables`, which has a file for each built-in profile.
+//! The empty tables in `tests/suite/schemas`, which has a file for each built-in profile.
 
 use std::path::{Path, PathBuf};
 
@@ -14,7 +14,7 @@ pub fn header<'a>(sql: &'a str, name: &str) -> Option<&'a str> {
 
 /// Returns the text of the file.
 pub async fn load_schema(db: &Db, client: &Client, name: &str) -> String {
-    let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("tests/sizes/tables/{name}.sql"));
+    let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join(format!("tests/suite/schemas/{name}.sql"));
     run(client, "set timezone = 'UTC'; set jit = off").await;
     load(db, client, &file).await
 }

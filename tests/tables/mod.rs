@@ -1,8 +1,5 @@
-//! The suite on a few tables, and a short shift.
+//! The suite on a few tables.
 
-mod sums;
-
-use crate::shifts::{Episode, Plan, play, tables};
 use crate::suite::{
     FIRST_PROFILES, FIRST_SEEDS, ask_built_in, ask_hand_written, ask_the_guess, ask_with_enter_alone,
 };
@@ -25,9 +22,4 @@ fn a_guess_is_right_or_says_that_it_does_not_know() {
 #[test]
 fn enter_alone_runs_only_due_jobs_and_holds_them() {
     ask_with_enter_alone(FIRST_SEEDS);
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
-async fn a_short_shift_agrees_with_the_ledger() {
-    play(Plan::on(tables::JOBS), &[Episode::Backlog, Episode::Crash]).await;
 }

@@ -1,7 +1,3 @@
-//! The verdict on real tables: its cause and its evidence.
+//! The level of the verdict on real tables: what pages, what warns, and what counts as work.
 
-mod library_verdicts;
-mod own_evidence;
-mod side_evidence;
-mod stuck_leases;
-mod verdicts;
+mod harm;

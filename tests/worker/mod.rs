@@ -2,16 +2,6 @@
 
 mod basics;
 mod commands;
-mod crashes;
 mod creation_time;
-mod far_away;
-mod faults;
-mod leases;
-mod locks;
-mod results;
-mod rewinds;
-mod slow_links;
-mod speed;
 mod steps;
-mod tables;
 mod types;

@@ -117,9 +117,11 @@ mod tests {
 
     #[test]
     fn a_test_presses_the_first_key_of_each_finding() {
-        let tests =
-            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/dashboard/first_keys.rs"))
-                .unwrap();
+        let tests = std::fs::read_to_string(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/tests/dashboard/slow/first_keys.rs"
+        ))
+        .unwrap();
         for finding in FINDINGS.iter().filter(|finding| !finding.remedies.is_empty()) {
             let name = format!("{}_is_helped_by_{}(", finding.name, finding.remedies[0].key().name())
                 .replace('-', "_");

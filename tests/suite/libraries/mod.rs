@@ -1,4 +1,4 @@
-//! The table of each built-in profile. Its schema is in `tests/sizes/tables`, and its file in `tables/` stores the story.
+//! The table of each built-in profile. Its schema is in `tests/suite/schemas`, and its file in `tables/` stores the story.
 //!
 //! Such a file first changes the story where the library works differently. It ends with the view `stored`, which has the
 //! columns of [`Row`](super::table::Row). These comments in it have a meaning, and the first of a kind counts:

@@ -299,7 +299,10 @@ impl Draft {
             Topic::Deletion | Topic::Form(_) => None,
             Topic::Marker if layout.every_row_waits => None,
             Topic::Marker => {
-                return self.possible_markers().next().map_or(Meaning::Nothing, |it| marks_done(it).meaning);
+                return self
+                    .possible_markers()
+                    .next()
+                    .map_or(Meaning::Nothing, |it| marks_done(it).meaning);
             }
             Topic::Clock(name) => Some(self.likely_clock(name).to_owned()),
             Topic::Zone => Some(self.likely_zone()),

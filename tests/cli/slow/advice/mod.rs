@@ -1,0 +1,4 @@
+//! What `doctor` advises for tables that aren't pgwake's.
+
+mod grants;
+mod library_advice;

@@ -1,0 +1,4 @@
+//! Searches in the libraries' tables and payloads.
+
+mod finding;
+mod payloads;

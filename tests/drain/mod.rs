@@ -1,0 +1,4 @@
+//! `w` on a hand-written table.
+
+mod dashboard;
+mod stops;

@@ -1,0 +1,11 @@
+//! The worker on tables that hold a job by a row lock or a marker.
+
+mod backlog;
+mod beside_a_relay;
+mod guest;
+mod holders;
+mod new_profiles;
+mod refusals;
+mod repeated_ids;
+mod row_locks;
+mod writes;

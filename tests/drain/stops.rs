@@ -1,0 +1,144 @@
+//! `w` stops before it has used up the application's attempts, and says why it has stopped.
+
+use super::dashboard::{answer, start};
+use crate::program::{Screen, patient_config, run};
+use crate::support::drain_scene::{COLUMNS, Scene};
+use crate::support::{DEADLINE, wait_until};
+
+/// The rows have the types t1, t2 and t0 in turn. `more` continues the profile.
+async fn outbox(rows: u32, more: &str) -> Scene {
+    let scene = Scene::with_rows(rows).await;
+    scene
+        .sql(
+            "alter table outbox add topic text, add attempts int not null default 0, add error text, add locked_at timestamptz,
+               add failed_at timestamptz;
+             update outbox set topic = 't' || id % 3",
+        )
+        .await;
+    scene.set_profile(&format!(
+        "{COLUMNS}\ncolumns.job_type = 'topic'\ncolumns.attempts = 'attempts'\ncolumns.last_error = 'error'\n{more}"
+    ));
+    scene
+}
+
+const BY_MARKER: &str =
+    "hold = 'marker'\ncolumns.locked_at = 'locked_at'\ncolumns.failed_at = 'failed_at'\nattempt_limit = 9";
+const IN_ORDER: &str = "hold = 'row-lock'\ncolumns.failed_at = 'failed_at'\nattempt_limit = 9";
+
+/// Starts on all jobs. A job fails unless the shell's `condition` holds.
+fn drain(scene: &Scene, backoff: &str, condition: &str) -> Screen {
+    let path = |name: &str| scene.file(name).display().to_string();
+    std::fs::write(path("config.toml"), patient_config(&format!("[worker]\nbackoff = '{backoff}'")))
+        .unwrap();
+    let command = format!(
+        "cd {}; id=$PGWAKE_JOB_ID; echo $id >>ran; {condition} || {{ echo token expired >&2; exit 1; }}",
+        path("")
+    );
+    let args = [
+        scene.db.conninfo(),
+        "--config",
+        &path("config.toml"),
+        "--profile",
+        &path("profile.toml"),
+        "--command",
+        &command,
+    ];
+    let mut screen = Screen::start(&args, &[], (80, 24));
+    answer(&mut screen, &[(" t1 ", "w"), ("a all jobs", "a")]);
+    screen
+}
+
+async fn until_unsent(scene: &Scene, ids: &str) {
+    wait_until("the others are sent", DEADLINE, async || (scene.unsent().await == ids).then_some(())).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_broken_type_of_three_stops_the_drain_and_can_be_left_out() {
+    let scene = outbox(21, BY_MARKER).await;
+    let mut screen = drain(&scene, "30m", "test $PGWAKE_JOB_TYPE != t0");
+    assert!(screen.wait_for("5 runs of t0 in a row have failed").contains("token expired"));
+    answer(&mut screen, &[("l leave this type out", "l")]);
+    until_unsent(&scene, "3 6 9 12 15 18 21").await;
+    assert_eq!(scene.text("select sum(attempts) from outbox where topic = 't0'").await, "5");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_backlog_of_three_rows_gets_five_runs_and_goes_on_once_the_command_works() {
+    for profile in [BY_MARKER, IN_ORDER] {
+        let scene = outbox(3, profile).await;
+        let mut screen = drain(&scene, "100ms", "test ! -e gate");
+        answer(&mut screen, &[("t go on", "\r"), ("Enter does nothing here", "")]);
+        assert_eq!(scene.ran().len(), 5);
+        scene.open_gate();
+        screen.press("t");
+        until_unsent(&scene, "").await;
+        assert_eq!(scene.ran()[5..], [1, 2, 3]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn going_on_gets_past_five_bad_rows_at_the_head() {
+    let scene = outbox(8, BY_MARKER).await;
+    let mut screen = drain(&scene, "30m", "test $id -gt 5");
+    let shown = screen.wait_for("t go on");
+    assert!(shown.contains("jobs 1, 2, 3, 4, 5.") && !shown.contains("this type"), "{shown}");
+    screen.press("t");
+    until_unsent(&scene, "1 2 3 4 5").await;
+    assert_eq!(scene.ran(), [1, 2, 3, 4, 5, 1, 2, 3, 4, 5, 6, 7, 8]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_refused_result_opens_a_dialog_without_another_try() {
+    let scene = outbox(4, BY_MARKER).await;
+    scene.sql("alter table outbox add constraint never_two check (id <> 2 or published_at is null)").await;
+    let mut screen = drain(&scene, "30m", "true");
+    assert!(screen.wait_for("The worker has stopped").contains("never_two"));
+    answer(&mut screen, &[("never_two", "t"), ("t does nothing here", "")]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stop_for_an_unknown_limit_leads_to_its_question_which_takes_for_ever() {
+    let scene = Scene::with_rows(4).await;
+    scene.sql("alter table outbox add attempts int not null default 0, add failed_at timestamptz").await;
+    let mut screen = start(&scene, &["--table", "outbox"]);
+    answer(
+        &mut screen,
+        &[
+            ("4 ready", "w"),
+            ("run one job", "test $PGWAKE_JOB_ID = 1\r"),
+            ("is done", "\r"),
+            ("Job 2 has failed, and waits again", "t"),
+            ("How often does the application try", "for ever\r"),
+        ],
+    );
+    screen.wait_for("save, and run one job");
+    scene.sql("update outbox set attempts = 100 where id = 2").await;
+    screen.press("\r");
+    screen.wait_for("Job 2 of public.outbox has failed");
+    assert_eq!(scene.text("select attempts from outbox where id = 2 and failed_at is null").await, "101");
+    let saved = std::fs::read_to_string(scene.file("profiles/public.outbox.toml")).unwrap();
+    assert!(saved.contains("attempt_limit = \"forever\""), "{saved}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn pgwake_work_warns_once_and_rows_at_the_limit_are_not_to_be_retried() {
+    let scene = outbox(20, "hold = 'row-lock'\nattempt_limit = 1\ncolumns.started_at = 'locked_at'").await;
+    let said = scene.drain("exit 1").ends_with(3, "20 due jobs are left").await;
+    assert_eq!((scene.ran().len(), said.matches("in a row have failed").count()), (20, 1), "{said}");
+
+    scene.sql("update outbox set locked_at = now()").await;
+    let profile = scene.file("profile.toml");
+    for command in [&["job", "failures"][..], &["job", "failures", "--ended-since", "1h"], &["status"]] {
+        let ran = run(
+            &[command, &["-d", scene.db.conninfo(), "--profile", profile.to_str().unwrap()]].concat(),
+            &[],
+            "",
+        );
+        assert!(
+            ran.out.contains("with no attempt left")
+                && !ran.out.contains("to be retried")
+                && !ran.out.contains("retrying"),
+            "{ran:?}"
+        );
+    }
+}

@@ -1,0 +1,4 @@
+//! Hostile text and other people's code.
+
+mod hostile;
+mod traps;

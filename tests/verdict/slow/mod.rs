@@ -1,0 +1,10 @@
+//! The verdict on real tables: its cause and its evidence.
+
+mod levels;
+mod library_verdicts;
+mod own_evidence;
+mod records;
+mod sampler;
+mod side_evidence;
+mod stuck_leases;
+mod verdicts;

@@ -1,0 +1,135 @@
+//! What the libraries' own tables and the server's sessions prove about workers and failures.
+
+use serde_json::Value;
+
+use crate::support::queue::{ask, run};
+use crate::support::sized_table::Reach::Whole;
+use crate::support::sized_table::{Table, json};
+use crate::support::{DEADLINE, backend_pid, wait_until};
+
+fn status(table: &Table) -> Value {
+    json(&table.run(Whole, &["status", "--json"]))["queues"][0].clone()
+}
+
+#[track_caller]
+fn assert_check(table: &Table, code: i32, text: &str) {
+    let ran = table.run(Whole, &["check"]);
+    assert!(ran.code == code && ran.out.contains(text), "{ran:?}");
+}
+
+#[tokio::test]
+async fn a_hangfire_server_without_a_row_is_dead() {
+    let table = Table::of("hangfire").await;
+    table
+        .sql(
+            "select add_jobs(1, 'mail', 'Processing', now() - interval '10 min', now() - interval '10 min');
+             insert into hangfire.server values ('w2', '{}', now() + interval '1 h')",
+        )
+        .await;
+    assert_check(&table, 1, "w1 is dead");
+    table.sql("update hangfire.server set id = 'w1'").await;
+    assert_check(&table, 0, "0 ready");
+}
+
+#[tokio::test]
+async fn a_stopped_oban_has_no_worker_although_no_job_is_ready() {
+    let table = Table::of("oban").await;
+    table
+        .sql(
+            "select add_jobs(30, 'mail', 'scheduled', now() - interval '20 min');
+             insert into oban_peers values ('Oban', 'web', now() - interval '1 h', now() - interval '20 min')",
+        )
+        .await;
+    assert_eq!(status(&table)["diagnosis"]["name"], "no-worker");
+    table.sql("update oban_peers set expires_at = now() + interval '1 h'").await;
+    assert_eq!(status(&table)["diagnosis"]["name"], "scheduled-overdue");
+}
+
+#[tokio::test]
+async fn a_db_scheduler_job_is_silent_after_two_missed_heartbeats() {
+    let table = Table::of("db-scheduler").await;
+    table
+        .sql("select add_jobs(1, 'mail', 'picked', now() - interval '1 h', now() - interval '9 min')")
+        .await;
+    assert_check(&table, 0, "0 ready");
+    table.sql("update scheduled_tasks set last_heartbeat = now() - interval '25 min'").await;
+    assert_check(&table, 1, "no heartbeat for");
+}
+
+#[tokio::test]
+async fn a_recurring_task_fails_by_its_own_row() {
+    let table = Table::of("db-scheduler").await;
+    table
+        .sql(
+            "insert into scheduled_tasks (task_name, task_instance, execution_time, picked, last_success, last_failure, consecutive_failures)
+             select name, 'recurring', now() + '21 h', false, now() - interval '2 days 3 h', now() - interval '3 h', 2
+             from unnest(array['invoices', 'reports', 'backup']) name",
+        )
+        .await;
+    assert_check(&table, 0, "0 ready");
+    table
+        .sql(
+            "update scheduled_tasks set consecutive_failures = 9, last_success = now() - interval '9 days 3 h'
+             where task_name = 'invoices'",
+        )
+        .await;
+    assert_check(&table, 1, "every invoices job fails, 9 in the last 8d");
+}
+
+#[tokio::test]
+async fn failures_that_outlive_rivers_successes_are_no_streak() {
+    let table = Table::of("river").await;
+    table
+        .sql(
+            "select add_jobs(1, 'report', 'discarded', at, at, at, 'no')
+             from generate_series(now() - interval '6 days', now() - interval '5 h', '19 h') at;
+             select add_jobs(1, 'mail', 'completed', at, at, at)
+             from generate_series(now() - interval '23 h', now(), '10 min') at",
+        )
+        .await;
+    assert_check(&table, 0, "0 ready");
+}
+
+#[tokio::test]
+async fn the_session_that_holds_a_que_job_is_listed() {
+    let table = Table::of("que").await;
+    table.add_late(1, "mail").await;
+    let worker = table.db.connect().await;
+    run(&worker, "select pg_advisory_lock(id) from que_jobs").await;
+    let (pid, sessions) = (backend_pid(&worker).await, status(&table)["sessions"]["value"].clone());
+    assert!(sessions.as_array().unwrap().iter().any(|session| session["pid"] == pid), "{sessions}");
+}
+
+#[tokio::test]
+async fn a_type_of_a_paused_queue_names_the_command_that_resumes_it() {
+    let table = Table::of("river").await;
+    table.add_late(1, "mail").await;
+    table
+        .sql("delete from river_queue; insert into river_queue (name, paused_at, updated_at) values ('default', now(), now())")
+        .await;
+    for name in ["default/mail", "mail", "--all"] {
+        let ran = table.run(Whole, &["job", "resume", name, "--yes"]);
+        assert!(ran.code != 0 && ran.err.contains("pgwake job resume default"), "{ran:?}");
+    }
+    assert_eq!(table.run(Whole, &["job", "resume", "default", "--yes"]).code, 0);
+    assert_eq!(ask(&table.client, "select count(paused_at) from river_queue").await.unwrap(), "0");
+    let ran = table.run(Whole, &["job", "pause", "default/mail", "--yes"]);
+    assert!(ran.code != 0 && ran.err.contains("pgwake job pause default"), "{ran:?}");
+}
+
+#[tokio::test]
+async fn a_claim_that_runs_long_is_the_cause_of_a_backlog() {
+    let table = Table::of("own-status").await;
+    table.add_late(50, "mail").await;
+    let worker = table.db.connect().await;
+    let pid = backend_pid(&worker).await;
+    let claim = "select id from email_queue where (select pg_sleep(600)) is not null limit 1 for update skip locked";
+    let running = tokio::spawn(async move { worker.batch_execute(claim).await });
+    let is_old = format!(
+        "select 1 from pg_stat_activity where pid = {pid} and query_start < now() - interval '20 s'"
+    );
+    wait_until("the claim is old", DEADLINE, async || ask(&table.client, &is_old).await).await;
+    assert_check(&table, 2, &format!("claims are slow, pid {pid} has run what looks like a claim for"));
+    table.sql(&format!("select pg_terminate_backend({pid})")).await;
+    running.await.unwrap().unwrap_err();
+}
