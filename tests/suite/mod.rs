@@ -46,8 +46,8 @@ fn ask_all<C: Send + std::fmt::Display>(cases: Vec<C>, exam: impl AsyncFn(C) + S
 }
 
 /// `cargo test` asks the tables of these seeds and profiles. The program `more` asks the others.
-pub const FIRST_SEEDS: Range<u64> = 0..3;
-pub const FIRST_PROFILES: [&str; 3] = ["laravel", "solid-queue", "river"];
+pub const FIRST_SEEDS: Range<u64> = 0..1;
+pub const FIRST_PROFILES: [&str; 1] = ["river"];
 
 pub fn ask_hand_written(seeds: impl IntoIterator<Item = u64>) {
     ask_all(Vec::from_iter(seeds), async |seed| questions::ask(&hand_written::store(seed).await).await);

@@ -13,7 +13,6 @@ mod operator;
 mod rights;
 mod screens;
 
-use super::FIRST_PROFILES;
 use super::table::Table;
 use crate::support::grants::follow;
 use crate::support::server_errors::NoServerErrors;
@@ -27,6 +26,9 @@ const READING: [&[fn(&Exam)]; 4] = [
     &[jobs::types, screens::each_screen, jobs::latest_of_a_type],
     &[lists::all_jobs, lists::filters, lists::cut, jobs::leases, jobs::failures],
 ];
+
+/// These and the hand-written tables get their actions from the command line.
+const BY_COMMANDS: [&str; 4] = ["jobs", "laravel", "solid-queue", "river"];
 
 /// Panics with all wrong answers.
 pub async fn ask(table: &Table) {
@@ -46,8 +48,7 @@ pub async fn ask(table: &Table) {
     exam.expect(table.rows().await == exam.rows, || "reading has changed rows".to_owned());
     advice::profile_check(&exam).await;
     let operator = OpenOperator::of(table, &report);
-    // Hand-written tables and a few libraries get their actions from the command line.
-    let uses_commands = table.built_in.is_none_or(|name| FIRST_PROFILES.contains(&name));
+    let uses_commands = table.built_in.is_none_or(|name| BY_COMMANDS.contains(&name));
     actions::each_action(&exam, operator.as_ref().filter(|_| !uses_commands)).await;
     if let Some(operator) = operator {
         rights::pauses(&exam, &operator).await;
