@@ -5,10 +5,6 @@
 
 #[path = "support/exporter.rs"]
 mod exporter;
-#[path = "support/pooler.rs"]
-mod pooler;
-#[path = "support/ports.rs"]
-mod ports;
 #[path = "support/program.rs"]
 mod program;
 mod shifts;

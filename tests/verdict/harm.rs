@@ -1,14 +1,11 @@
 //! Harm sets the level, and `status`, `check` and the alerts agree on it.
 
-use serde_json::Value;
-
 use crate::exporter::Exporter;
 use crate::program::patient_config;
-use crate::support::database;
 use crate::support::levels::{TABLE, add, check, done, expect, running, table, waiting};
 use crate::support::library::database_of;
 use crate::support::own_table::Own;
-use crate::support::queue::{migrated, run as sql};
+use crate::support::queue::migrated;
 
 #[tokio::test]
 async fn a_stopped_queue_is_critical_unless_the_users_range_allows_the_wait() {

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use crate::support::queue::{ask, run};
 use crate::support::sized_table::Reach::Whole;
-use crate::support::sized_table::{Table, json};
+use crate::support::sized_table::Table;
 
 struct Kind {
     name: &'static str,
