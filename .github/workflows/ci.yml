@@ -8,11 +8,15 @@ permissions:
 jobs:
   checks:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [lint, test, more, shifts, end-to-end]
     steps:
       - uses: actions/checkout@v6
       - run: rustup update stable
-      - run: .ci/run
+      - run: .ci/run ${{ matrix.part }}
   packages:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
