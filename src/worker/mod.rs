@@ -320,8 +320,12 @@ pub(crate) async fn run_on(
             (scope.polls && served.queue.profile().is_hand_written()).then(waking::poll::Poll::default);
         let skipped = scope.skipped.iter().filter(|job| job.queue == served.queue.name());
         served.skipped = skipped.map(|job| job.id.clone()).collect();
-        let streaks = scope.streaks.iter().filter(|runs| runs.queue == served.queue.name());
-        served.on_last_try = streaks.flat_map(|runs| runs.jobs.clone()).collect();
+        for runs in scope.streaks.iter().filter(|runs| runs.queue == served.queue.name()) {
+            served.on_last_try.extend_from_slice(&runs.jobs);
+            served.skipped.extend_from_slice(&runs.skipped);
+        }
+        served.skipped.sort_unstable();
+        served.skipped.dedup();
         let left_out = scope.left_out.iter().filter(|left| left.queue == served.queue.name());
         served.left_out = left_out.map(|left| left.job_type.clone()).collect();
     }

@@ -77,14 +77,15 @@ async fn a_backlog_of_three_rows_gets_five_runs_and_goes_on_once_the_command_wor
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn going_on_gets_past_five_bad_rows_at_the_head() {
-    let scene = outbox(8, BY_MARKER).await;
-    let mut screen = drain(&scene, "30m", "test $id -gt 5");
+async fn going_on_gets_past_bad_rows_at_the_head_and_tries_each_only_once_more() {
+    let scene = outbox(12, BY_MARKER).await;
+    let mut screen = drain(&scene, "30m", "test $id -gt 10");
     let shown = screen.wait_for("t go on");
     assert!(shown.contains("jobs 1, 2, 3, 4, 5.") && !shown.contains("this type"), "{shown}");
     screen.press("t");
-    until_unsent(&scene, "1 2 3 4 5").await;
-    assert_eq!(scene.ran(), [1, 2, 3, 4, 5, 1, 2, 3, 4, 5, 6, 7, 8]);
+    answer(&mut screen, &[("5 earlier jobs", "t")]);
+    until_unsent(&scene, "1 2 3 4 5 6 7 8 9 10").await;
+    assert_eq!(scene.ran(), Vec::from_iter((1..=5).chain(1..=10).chain(6..=12)));
 }
 
 #[tokio::test(flavor = "multi_thread")]

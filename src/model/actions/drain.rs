@@ -124,6 +124,8 @@ pub struct FailedRuns {
     /// If they have one type, which can be left out.
     pub job_type: Option<String>,
     pub jobs: Vec<String>,
+    /// Jobs of earlier streaks that have failed once more.
+    pub skipped: Vec<String>,
     /// That of the last run.
     pub error: String,
 }

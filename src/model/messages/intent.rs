@@ -31,7 +31,7 @@ pub enum Intent {
     },
     /// From its next start, the dashboard's own worker takes no jobs of these types.
     LeaveOut(Vec<crate::model::LeftOut>),
-    /// Until the next [`Intent::ReviewWork`], that worker tries each of these jobs only once after each start.
+    /// Until the next [`Intent::ReviewWork`], that worker tries each of these jobs only once more.
     TryOnceMore(crate::model::FailedRuns),
     /// How many jobs the embedded worker runs at a time on these queues, from its next start on.
     JobsAtOnce {

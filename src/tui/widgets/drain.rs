@@ -4,7 +4,7 @@ use super::drain_plan;
 use super::place::place;
 use super::rows::{Rows, key_hints, push_field, push_wrapped, scroll};
 use crate::model::FirstJob;
-use crate::text::{clean, fit, fit_middle, width};
+use crate::text::{clean, counted, fit, fit_middle, width};
 use crate::tui::state::{DrainStage, DrainView};
 use crate::tui::{Role, Ui};
 
@@ -67,6 +67,13 @@ pub(super) fn rows(ui: Ui<'_>, view: &DrainView, cells: usize, room: usize) -> R
                 runs.jobs.join(", ")
             );
             push_wrapped(ui, &mut rows, &clean(&effect), Role::Text, cells);
+            if !runs.skipped.is_empty() {
+                let text = format!(
+                    "Skipped until you start again from step 1: {}.",
+                    counted(runs.skipped.len() as u64, "earlier job")
+                );
+                push_wrapped(ui, &mut rows, &text, Role::Text, cells);
+            }
             keys = vec![("t", "go on"), change];
             if runs.job_type.is_some() {
                 keys.push(("l", "leave this type out"));

@@ -32,6 +32,7 @@ impl Run {
             queue: queue.name().to_owned(),
             job_type: (streak.is_of_type && has_types).then(|| job_type.to_owned()),
             jobs: streak.jobs,
+            skipped: served.skipped.clone(),
             error: without_secrets(&error.to_string()),
         };
         if self.on_streak == OnStreak::Warn {
@@ -58,6 +59,7 @@ impl Run {
                 queue: queue.name().to_owned(),
                 job_type: None,
                 jobs: vec![id.clone()],
+                skipped: Vec::new(),
                 error: error(),
             };
             let why = format!("job {id} failed and waits again, and {doubt}");
