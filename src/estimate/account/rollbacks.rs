@@ -72,8 +72,7 @@ impl Rollbacks {
 
     fn are_all_refused(&mut self, was: RowChanges, is: RowChanges, at: DateTime<Utc>) -> bool {
         let Some(counter) = self.last_counter else { return false };
-        // Without any insert, the server may count nothing here, as for a view.
-        let is_silent = is.inserted > 0 && is.inserted == was.inserted && is.deleted == was.deleted;
+        let is_silent = is.is_counted && is.inserted == was.inserted && is.deleted == was.deleted;
         match self.reported {
             Some(then) if is_silent && counter > then.counter => {
                 at - then.at >= REPORT_IS_DUE
@@ -111,8 +110,15 @@ mod tests {
         rollbacks.correct(520, at + TimeDelta::seconds(seconds)) - before
     }
 
-    const REPORT: RowChanges =
-        RowChanges { inserted: 40, deleted: 10, live: 100, recounts: 0, aborted: 0, since_vacuum: None };
+    const REPORT: RowChanges = RowChanges {
+        is_counted: true,
+        inserted: 40,
+        deleted: 10,
+        live: 100,
+        recounts: 0,
+        aborted: 0,
+        since_vacuum: None,
+    };
 
     #[test]
     fn the_example() {
@@ -146,5 +152,9 @@ mod tests {
         assert!(is_a_job(REPORT, 1, 10), "the report may still come");
         assert!(is_a_job(REPORT, 0, 20), "a procedure reports only when it ends");
         assert!(is_a_job(RowChanges::default(), 1, 20), "a view");
+        assert!(
+            !is_a_job(RowChanges { is_counted: true, ..RowChanges::default() }, 1, 20),
+            "no insert has ever worked"
+        );
     }
 }

@@ -3,7 +3,9 @@ with recursive tree(oid) as (
   select $1::text::regclass::oid
   union select i.inhrelid from pg_inherits i join tree on i.inhparent = tree.oid
 )
-select sum(pg_stat_get_tuples_inserted(oid))::int8 as inserted,
+select current_setting('track_counts')::bool
+         and bool_and((select c.relkind in ('r', 'p') from pg_class c where c.oid = tree.oid)) as is_counted,
+       sum(pg_stat_get_tuples_inserted(oid))::int8 as inserted,
        sum(pg_stat_get_tuples_deleted(oid))::int8 as deleted,
        sum(pg_stat_get_live_tuples(oid))::int8 as live,
        sum(pg_stat_get_vacuum_count(oid) + pg_stat_get_autovacuum_count(oid)

@@ -5,9 +5,11 @@ use tokio_postgres::types::Type;
 use crate::postgres::{Error, Session, column};
 use crate::queue::Queue;
 
-/// Sessions report these about once a second. All are 0 where the server counts nothing.
+/// Sessions report these about once a second.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct RowChanges {
+    /// The server counts nothing for a view or a foreign table.
+    pub is_counted: bool,
     /// These two include what was rolled back.
     pub inserted: i64,
     pub deleted: i64,
@@ -40,6 +42,7 @@ impl Queue {
             _ => None,
         };
         Ok(RowChanges {
+            is_counted: column(&row, "is_counted")?,
             inserted: column(&row, "inserted")?,
             deleted: column(&row, "deleted")?,
             live: column(&row, "live")?,
