@@ -40,7 +40,8 @@ impl Roster {
         if let Some(at) = self.all_left_at.filter(|_| !self.ways.may_disconnect) {
             return WorkerStatus::new(WorkerEvidence::AllSessionsEnded, at);
         }
-        if let Some(at) = self.session_end_after(last_sign, &lease.holder) {
+        let all_were_there = self.possible_holders(lease).filter_map(RosterEntry::last_heartbeat).min();
+        if let Some(at) = self.session_end_after(last_sign.max(all_were_there), &lease.holder) {
             return WorkerStatus::new(WorkerEvidence::SomeSessionEnded, at);
         }
         match own.evidence {
@@ -117,10 +118,33 @@ impl Roster {
         if self.ways.may_disconnect || first_session - start <= SAME_CONNECT {
             return false;
         }
+        if self.possible_holders(lease).any(|worker| self.has_outlasted(worker, first_session)) {
+            return false;
+        }
         match heartbeat {
             Some(last) => first_session - last > SAME_CONNECT,
             None => !self.ways.are_leases_renewed(),
         }
+    }
+
+    /// If a lease names no holder: the workers with a heartbeat that aren't known to be younger than it.
+    fn possible_holders(&self, lease: &Lease) -> impl Iterator<Item = &RosterEntry> {
+        let taken_at = lease.known_start().filter(|_| !Holder::is_name(&lease.holder));
+        self.workers.iter().filter(move |worker| {
+            let Some((taken_at, record)) = taken_at.zip(worker.record.as_ref()) else { return false };
+            let is_older = worker.process_start().is_none_or(|start| start <= taken_at + SAME_START);
+            worker.role().is_none() && is_older && record.lived_at(taken_at)
+        })
+    }
+
+    /// Whether a worker was there after its pool had replaced its connections. Its next heartbeat may not be due yet.
+    fn has_outlasted(&self, worker: &RosterEntry, first_session: DateTime<Utc>) -> bool {
+        let heartbeat = worker.last_heartbeat();
+        let has_successor = self.on_record().any(|other| other.process_start() > heartbeat);
+        let is_due = worker
+            .heartbeat_gap_s(&self.ways)
+            .is_none_or(|gap_s| worker.silent_s(self.taken_at) > gap_s * MISSED_BEATS);
+        heartbeat >= Some(first_session) || worker.counts_as_alive() && !is_due && !has_successor
     }
 
     /// The last end of a session that may have been the holder's. Its later claims speak against any other than its own.

@@ -2,7 +2,9 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::members::MOST_REMEMBERED;
 use super::{Death, Roster, RosterChange, WorkerEvidence, WorkerState};
-use crate::model::{Arrival, Departure, Holder, Lease, LibraryWorker, Reading, Rescue, Sample};
+use crate::model::{
+    Arrival, Departure, Holder, Lease, LibraryWorker, Reading, Rescue, Sample, WorkerSessions,
+};
 
 fn at(second: i64) -> DateTime<Utc> {
     DateTime::UNIX_EPOCH + TimeDelta::seconds(second)
@@ -156,4 +158,30 @@ fn the_roster_is_bounded_however_often_names_change() {
     assert_eq!(roster.workers.len(), 20 + MOST_REMEMBERED);
     assert!(roster.ended_sessions.len() <= 100 && roster.events.len() <= 40);
     assert!(roster.find("w298-0").is_some(), "the newest stay");
+}
+
+#[test]
+fn new_sessions_prove_no_restart_while_an_older_worker_sends_heartbeats() {
+    // A job has run since 100, and the oldest session began at 990. Each worker has a start and a last heartbeat.
+    for (workers, has_restarted) in [
+        (vec![(0, 995)], false),
+        (vec![(0, 960)], false),
+        (vec![(0, 960), (985, 995)], true),
+        (vec![(0, 750)], true),
+    ] {
+        let mut sample = with_heartbeats(1_000, &[]);
+        let row = |(start, seen): &(i64, i64)| LibraryWorker {
+            name: format!("w{start}"),
+            started_at: Some(at(*start)),
+            seen_at: at(*seen),
+            dead_after_s: 300.0,
+            ..LibraryWorker::default()
+        };
+        sample.library_workers = Reading::exact(workers.iter().map(row).collect(), at(1_000));
+        let sessions =
+            WorkerSessions { workers: 1, first_started: Some(at(990)), ..WorkerSessions::default() };
+        sample.activity.sessions = Reading::exact(sessions, at(1_000));
+        let evidence = Roster::of(&sample).of_lease(&lease("a worker of mail", 100)).evidence;
+        assert_eq!(evidence == WorkerEvidence::OthersRestarted, has_restarted, "{workers:?}");
+    }
 }

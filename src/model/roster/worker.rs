@@ -117,6 +117,10 @@ impl RosterEntry {
         self.record.as_ref().map(WorkerRecord::seen_at)
     }
 
+    pub(super) fn heartbeat_gap_s(&self, ways: &Ways) -> Option<f64> {
+        self.record.as_ref()?.gap_s(ways)
+    }
+
     /// Seconds since its last heartbeat. Infinite if it sends none.
     pub(crate) fn silent_s(&self, now: DateTime<Utc>) -> f64 {
         self.last_heartbeat().map_or(f64::INFINITY, |at| (now - at).as_seconds_f64())
