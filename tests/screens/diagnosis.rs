@@ -316,6 +316,9 @@ fn a_type_that_waits_while_others_are_done_is_named() {
         Level::Critical,
         "3 report jobs wait · other types get done · the oldest for 22h00m",
     );
+    let no_other_ran = |s: &mut Sample| s.activity.pace.as_mut().unwrap().runs.clear();
+    let found = diagnose(&with(&[], [1.0, 79_200.0], no_other_ran));
+    assert!(!found.detail.contains("other types"), "{found:?}");
     expect(&with(&["mail"], [70.0, 75.0], same), "type-waits", Level::Warn, "no worker claims this type");
     assert_ne!(diagnose(&with(&[], [70.0, 75.0], same)).name, "type-waits", "all types are late");
     // The types were counted before the sample was taken.

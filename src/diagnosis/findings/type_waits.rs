@@ -178,13 +178,28 @@ fn why_it_waits(facts: Facts<'_>, of: &TypeCount) -> Option<String> {
     if waited <= patience || has_run || do_all_stand || next * SKIPPED_TYPE >= waited {
         return None;
     }
-    if are_others_done(facts, waited) || is_passed_over {
+    let are_done = are_others_done(facts, waited);
+    if is_passed_over || are_done && has_other_type_run(facts, job_type, lately_s(facts, waited)) {
         return Some(match facts.standing_queue(job_type, waited) {
             Some(queue) => format!("the queue {queue} stands, and other queues get done"),
             None => "other types get done".to_owned(),
         });
     }
-    facts.probably_moves().then(|| "other types probably get done".to_owned())
+    // The jobs that have left may have been of this type, unless they came later.
+    if are_done && facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.is_first_overtaken) {
+        return Some("newer jobs get done".to_owned());
+    }
+    facts.probably_moves().then(|| "newer jobs probably get done".to_owned())
+}
+
+fn has_other_type_run(facts: Facts<'_>, job_type: &str, within_s: f64) -> bool {
+    let has_run = |name: &str| facts.flow_of(name).ran_ago_s.is_some_and(|ago_s| ago_s < within_s);
+    let mut held = facts.sample.shown_leases().current().into_iter().flatten();
+    facts
+        .types_that_ran()
+        .chain(facts.ready_types().map(|of| of.job_type.as_str()))
+        .any(|name| name != job_type && has_run(name))
+        || held.any(|lease| lease.job_type != job_type)
 }
 
 fn is_running(facts: Facts<'_>, job_type: &str) -> bool {
@@ -193,11 +208,14 @@ fn is_running(facts: Facts<'_>, job_type: &str) -> bool {
 
 /// Whether any job ran lately, and long after those of the waiting type became due.
 fn are_others_done(facts: Facts<'_>, waited: f64) -> bool {
-    // Once these jobs are late, it stays the better cause through the pauses of the others.
-    let limit_s = facts.wait_limit(None);
-    let lately_s = if waited > limit_s { limit_s } else { JUST_NOW_S };
     // A job that starts again and again isn't getting done.
-    facts.work().queue.last_success_s.is_some_and(|ago_s| ago_s < lately_s.min(waited / 2.0))
+    facts.work().queue.last_success_s.is_some_and(|ago_s| ago_s < lately_s(facts, waited))
+}
+
+/// Once these jobs are late, it stays the better cause through the pauses of the others.
+fn lately_s(facts: Facts<'_>, waited: f64) -> f64 {
+    let limit_s = facts.wait_limit(None);
+    (if waited > limit_s { limit_s } else { JUST_NOW_S }).min(waited / 2.0)
 }
 
 /// How long this type may be passed over.
@@ -223,7 +241,7 @@ mod tests {
     use super::*;
     use crate::config::Thresholds;
     use crate::diagnosis::findings::calm;
-    use crate::model::{Attempts, Backlog, ByType, Lease, Pace, Reading, TypeOutcomes};
+    use crate::model::{Attempts, Backlog, ByType, Lease, Outcomes, Pace, Reading, TypeOutcomes};
 
     const AT: DateTime<Utc> = DateTime::UNIX_EPOCH;
 
@@ -234,7 +252,9 @@ mod tests {
             sample.counts.ready = Reading::exact(390, AT);
             sample.vitals.oldest_ready = Reading::exact(Some(390.0), AT);
             sample.activity.pace = Some(Pace { last_progress: Some(AT), ..Pace::default() });
-            let types = vec![TypeOutcomes { job_type: ended_type.to_owned(), ..TypeOutcomes::default() }];
+            let outcomes = Outcomes { last_success_s: Some(0.0), ..Outcomes::default() };
+            let types =
+                vec![TypeOutcomes { job_type: ended_type.to_owned(), outcomes, ..TypeOutcomes::default() }];
             sample.activity.attempts =
                 Reading::exact(Attempts { has_successes: true, types, ..Attempts::default() }, AT);
             let mail = TypeCount {
