@@ -134,3 +134,20 @@ fn failures_that_cant_be_seen_are_not_called_none() {
         );
     }
 }
+
+#[test]
+fn none_fails_only_where_a_failure_would_show() {
+    let says_none_fails = |ways: fn(&mut Ways)| {
+        let found = said(|s| {
+            s.flow.done = Reading::estimate(3.0, s.taken_at);
+            ways(&mut s.ways);
+        });
+        assert_eq!(found.headline.name, "healthy");
+        found.headline.detail.contains("none fails")
+    };
+    assert!(says_none_fails(|_| ()));
+    assert!(!says_none_fails(|ways| ways.lack_of_failures = Some("the library deletes them".to_owned())));
+    assert!(!says_none_fails(
+        |ways| ways.rescue = Some(toml::from_str("by = 'claim'\non_failure = 'waits'").unwrap())
+    ));
+}

@@ -288,6 +288,9 @@ fn succeeds(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
         return match recorded.succeeded + failed {
             0 => Answer::Idle,
             _ if failed == 0 && sample.ways.hides_retries => HIDDEN_RETRIES,
+            all if failed == 0 && shows_no_failure(sample) => {
+                Answer::Yes(format!("{} succeeded in 1 min", count(all)))
+            }
             all => {
                 Answer::Yes(format!("{} of {} succeeded in 1 min", count(recorded.succeeded), count(all)))
             }
@@ -318,9 +321,19 @@ fn succeeds(facts: Facts<'_>, verdicts: &Verdicts) -> Answer {
             }
         }
         _ if any_ends && sample.ways.hides_retries => HIDDEN_RETRIES,
+        _ if any_ends && shows_no_failure(sample) => Answer::NotRecorded("whether jobs succeed"),
+        // Such a library shows a retry, but may delete a job that isn't tried again.
+        _ if sample.ways.lack_of_failures.is_some() && !sample.ways.is_hand_written => Answer::Idle,
         _ if any_ends => Answer::Yes("none fails".to_owned()),
         _ => Answer::Idle,
     }
+}
+
+/// Whether a job that has just failed looks like one that runs, waits or is done.
+fn shows_no_failure(sample: &Sample) -> bool {
+    let ways = &sample.ways;
+    let is_unmarked = ways.lack_of_failures.is_some() && ways.unrecorded.attempts && ways.unrecorded.errors;
+    is_unmarked || ways.on_failure() == OnFailure::Waits
 }
 
 /// Whether no job arrives, and the table has none that may have failed.

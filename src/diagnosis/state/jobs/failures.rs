@@ -176,8 +176,9 @@ impl<'a> Facts<'a> {
             && self.surges().any(|surge| surge.failed_share >= Some(PROBABLE_SHARE) && !surge.stands_out)
     }
 
+    /// On an application's table, pgwake's worker reports only its own part.
     pub(in crate::diagnosis) fn are_ends_reported(&self) -> bool {
-        !self.reports_no_workers() && self.sample.flow.failed.is_current()
+        !self.sample.ways.is_foreign && !self.reports_no_workers() && self.sample.flow.failed.is_current()
     }
 
     /// Why it means nothing if no failures were found.
@@ -189,7 +190,8 @@ impl<'a> Facts<'a> {
         if !activity.last_jobs.is_unread() {
             return activity.last_jobs.trouble().cloned();
         }
-        let is_missed = self.reports_no_workers() && activity.why_attempts_missed().is_some();
+        let is_missed = (self.sample.ways.is_foreign || self.reports_no_workers())
+            && activity.why_attempts_missed().is_some();
         if (self.sample.flow.failed.is_current() || activity.seen_ends.is_some()) && !is_missed {
             return None;
         }
