@@ -44,6 +44,9 @@ impl Releases {
             };
             for of_type in &mut ends.types {
                 of_type.logged.retain(|end| !is_released(end, from));
+                // The release has left its own error in their rows.
+                let listed = of_type.retried.iter().chain(&of_type.held_with_error).map(|end| end.job);
+                of_type.with_old_error.extend(listed.filter(|job| release.jobs.contains(job)));
                 // A job that waits for a retry may be dated by the start of its last run.
                 of_type.retried.retain(|end| !is_released(end, f64::NEG_INFINITY));
             }

@@ -12,14 +12,16 @@
 //! | file | sums up |
 //! |---|---|
 //! | `jobs` | each job once, and whether the successes of its time are known |
+//! | `held_failures` | the rows that fail and keep their lease |
 //! | `recent` | rates, the last minute, and usual waits and runs |
 //! | `shares` | the share of failures, where successes are known |
 //! | `unbroken_ids` | the failures beside which no success can have been deleted |
 //! | `surge` | the other failures, against the jobs that were seen to go |
 //! | `hour` | the last hour, from one deeper read when a dashboard opens |
 //!
-//! A watch leaves out the attempts that releases have ended (`releases`). `account::done_rate` chooses between this history and a guess.
+//! A watch leaves out the attempts that releases have ended (`releases`).
 
+mod held_failures;
 mod hour;
 mod in_a_row;
 mod jobs;
@@ -91,6 +93,7 @@ impl History {
             next.ends.first_id = next.ends.first_id.into_iter().chain(self.ends.first_id).min();
         }
         self.merge_old_ends();
+        self.find_held_failures(&mut next.ends);
         self.date_failures(&mut next.ends);
         let mut places = HashMap::new();
         for (place, of) in next.ends.types.iter().enumerate() {
@@ -107,7 +110,12 @@ impl History {
                     of.failed.append(&mut known.failed);
                 }
                 None if known.logged.is_empty() && known.failed.is_empty() => {}
-                None => next.ends.types.push(EndsOfType { retried: Vec::new(), ..known }),
+                None => next.ends.types.push(EndsOfType {
+                    retried: Vec::new(),
+                    held_with_error: Vec::new(),
+                    with_old_error: Vec::new(),
+                    ..known
+                }),
             }
         }
         keep_few_types(&mut next.ends.types);
@@ -218,6 +226,8 @@ fn keep_few_types(types: &mut Vec<EndsOfType>) {
         others.logged.append(&mut of.logged);
         others.failed.append(&mut of.failed);
         others.retried.append(&mut of.retried);
+        others.held_with_error.append(&mut of.held_with_error);
+        others.with_old_error.append(&mut of.with_old_error);
     }
     others.logged.sort_by(|a, b| time(b).total_cmp(&time(a)));
     types.push(others);

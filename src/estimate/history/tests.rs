@@ -138,6 +138,23 @@ fn a_failure_without_a_time_gets_that_of_the_read_which_finds_it() {
 }
 
 #[test]
+fn a_held_row_fails_once_when_it_gains_an_error() {
+    let with_errors = |now: f64, waiting: &[i64], held: &[i64]| {
+        let mut read = read(&[], now, ROWS, None);
+        read.record.is_hand_written = true;
+        read.types[0].with_old_error = waiting.to_vec();
+        read.types[0].held_with_error =
+            held.iter().map(|job| end(*job, Outcome::RunsAgain, NOW - 60.0)).collect();
+        read
+    };
+    let history = History::new(with_errors(NOW - 6.0, &[7], &[6]))
+        .with(with_errors(NOW - 3.0, &[], &[6, 7, 8]))
+        .with(with_errors(NOW, &[], &[6, 7, 8]));
+    let all = attempts(&history).all;
+    assert_eq!((all.just_now.failed, all.last_failure_s), (1, Some(3.0)));
+}
+
+#[test]
 fn a_job_that_is_retried_has_failed_since_its_first_failure() {
     let with_retry = |attempts: i64, now: f64| {
         let mut read = read(&ends(30, Outcome::Succeeded, 60.0, 1.0), now, ROWS, None);

@@ -222,7 +222,8 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
     from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
     lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
          from (select e.error from ends e, coalesce(e.ago, case when e.outcome = 'dead' then e.due end) a(ago)
-               where e.kind = t.kind and e.error is not null and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
+               where e.kind = t.kind and e.error is not null and e.outcome <> 'old'
+                 and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
                order by a.ago limit 25) x) end as errors
 from bounds b left join types t on true
 order by t.place;
@@ -306,7 +307,8 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
     from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
     lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
          from (select e.error from ends e, coalesce(e.ago, case when e.outcome = 'dead' then e.due end) a(ago)
-               where e.kind = t.kind and e.error is not null and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
+               where e.kind = t.kind and e.error is not null and e.outcome <> 'old'
+                 and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
                order by a.ago limit 25) x) end as errors
 from bounds b left join types t on true
 order by t.place;
@@ -393,7 +395,8 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
     from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
     lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
          from (select e.error from ends e, coalesce(e.ago, case when e.outcome = 'dead' then e.due end) a(ago)
-               where e.kind = t.kind and e.error is not null and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
+               where e.kind = t.kind and e.error is not null and e.outcome <> 'old'
+                 and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
                order by a.ago limit 25) x) end as errors
 from bounds b left join types t on true
 order by t.place;
@@ -471,7 +474,8 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
     from (select (x.error)::text offset 0) pgwake_stored(e) offset 0) pgwake_error(e),
     lateral (select case when octet_length(e) <= 100000 then e else case when getdatabaseencoding() <> 'UTF8' then right(e, 8000) else convert_from(ltrim(substr(convert_to(e, 'UTF8'), octet_length(e) - 8000), decode('808182838485868788898a8b8c8d8e8f909192939495969798999a9b9c9d9e9fa0a1a2a3a4a5a6a7a8a9aaabacadaeafb0b1b2b3b4b5b6b7b8b9babbbcbdbebf', 'hex')), 'UTF8') end end) pgwake_end(ending))
          from (select e.error from ends e, coalesce(e.ago, case when e.outcome = 'dead' then e.due end) a(ago)
-               where e.kind = t.kind and e.error is not null and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
+               where e.kind = t.kind and e.error is not null and e.outcome <> 'old'
+                 and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
                order by a.ago limit 25) x) end as errors
 from bounds b left join types t on true
 order by t.place;

@@ -70,6 +70,9 @@ pub(crate) struct EndsOfType {
     pub failed: Vec<End>,
     /// The jobs that wait for a retry, or run one.
     pub retried: Vec<End>,
+    /// In an application's table: the other held rows with an error, and the ids of the other waiting ones. It may be an old error.
+    pub held_with_error: Vec<End>,
+    pub with_old_error: Vec<i64>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -85,6 +88,8 @@ pub(crate) struct End {
     pub attempts: i64,
     /// Whether the record says that this failure wasn't the job's last attempt.
     pub is_retried: bool,
+    /// Whether it was seen to gain its error, and still has its lease.
+    pub is_still_held: bool,
     /// For a job that's retried: the first of its failures that an earlier read had.
     pub first_failed: Option<f64>,
     /// It stands for this many more ends of about the same time.
@@ -239,6 +244,11 @@ fn of_type(row: &Row, now: f64) -> Result<Option<EndsOfType>, Error> {
             "failed" | "retried" => (Outcome::Failed, &mut of.logged),
             "dead" => (Outcome::Failed, &mut of.failed),
             "waits" => (Outcome::WaitsForRetry, &mut of.retried),
+            "holds" => (Outcome::RunsAgain, &mut of.held_with_error),
+            "old" => {
+                of.with_old_error.extend(jobs[place]);
+                continue;
+            }
             _ => (Outcome::RunsAgain, &mut of.retried),
         };
         list.push(End {
@@ -249,6 +259,7 @@ fn of_type(row: &Row, now: f64) -> Result<Option<EndsOfType>, Error> {
             started: before(now, starts[place]),
             attempts: attempts[place].unwrap_or(0),
             is_retried: word == "retried",
+            is_still_held: false,
             first_failed: None,
             others: 0,
         });

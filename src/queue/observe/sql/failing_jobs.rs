@@ -10,6 +10,16 @@ use crate::queue::statement::parameters::{MOST_FAILED, MOST_WAITING};
 /// Jobs that are read from each state, however far back the record of attempts is read.
 pub(crate) const LISTED_JOBS: usize = 1_000;
 
+/// The open jobs of some states that are listed.
+struct Listing {
+    states: &'static [JobState],
+    limit: String,
+    has_failed: Option<String>,
+    /// The word for the rows that meet that condition, and for others with an error.
+    outcome: &'static str,
+    otherwise: &'static str,
+}
+
 impl LibraryBuilder<'_> {
     /// The failed jobs, and the rows that were left behind. Those are found by the index of the waiting ones.
     pub(super) fn failed_sources(&self, missing: &MissingFigures) -> Vec<&RowSource> {
@@ -126,32 +136,51 @@ impl LibraryBuilder<'_> {
         self.l.first_try.as_ref().map(|lookup| format!("({}\n)", lookup.select))
     }
 
+    /// The condition for a row with an error, in an application's table that marks its running jobs.
+    fn may_fail_while_held(&self, missing: &MissingFigures) -> Option<String> {
+        let holds = self.has_state_in_table(JobState::Running) && !missing.lacks_state(JobState::Running);
+        let error = self.l.job.error.as_ref().filter(|_| self.p.is_hand_written() && holds)?;
+        Some(format!("({error})::text not in ('', 'null', '[]', '{{}}')"))
+    }
+
     fn retried_jobs(&self, missing: &MissingFigures) -> Vec<String> {
-        let Some(has_failed) = self.has_failed() else { return Vec::new() };
-        let select = |outcome: &str, rows: &str, condition: &str| {
-            format!(
-                "(select {id}, {kind}, null::text, '{outcome}', {ago}, {created}, null::float8, {attempts}, ({error})::text\n   \
-                 from {rows} where {condition} limit {LISTED_JOBS})",
-                id = self.id(),
-                kind = self.kind(),
-                ago = self.ago_of_first(&[self.failed_at()]),
-                created = self.ago_of_first(&[self.first_try().as_ref(), self.l.job.created_at.as_ref()]),
-                attempts = Self::whole(self.l.job.attempts.as_ref()),
-                error = self.error()
-            )
+        let has_error = self.may_fail_while_held(missing);
+        let waiting = Listing {
+            states: &[JobState::Scheduled, JobState::Ready],
+            limit: MOST_WAITING.to_string(),
+            has_failed: self.has_failed(),
+            outcome: "waits",
+            otherwise: "old",
         };
-        let limit = LISTED_JOBS.to_string();
+        let running = Listing {
+            states: &[JobState::Running],
+            limit: LISTED_JOBS.to_string(),
+            has_failed: self.runs_a_retry(),
+            outcome: "runs",
+            otherwise: "holds",
+        };
         let mut selects = Vec::new();
-        for rows in self.first_rows_up_to(
-            &MOST_WAITING.to_string(),
-            &[JobState::Scheduled, JobState::Ready],
-            missing,
-        ) {
-            selects.push(select("waits", &rows, &has_failed));
-        }
-        if let Some(runs_a_retry) = self.runs_a_retry() {
-            for rows in self.first_rows_up_to(&limit, &[JobState::Running], missing) {
-                selects.push(select("runs", &rows, &runs_a_retry));
+        for Listing { states, limit, has_failed, outcome, otherwise } in [waiting, running] {
+            let (outcome, condition) = match (has_failed, &has_error) {
+                (Some(failed), Some(error)) => (
+                    format!("case when {failed} then '{outcome}' else '{otherwise}' end"),
+                    format!("{failed} or {error}"),
+                ),
+                (Some(failed), None) => (format!("'{outcome}'"), failed),
+                (None, Some(error)) => (format!("'{otherwise}'"), error.clone()),
+                (None, None) => continue,
+            };
+            for rows in self.first_rows_up_to(&limit, states, missing) {
+                selects.push(format!(
+                    "(select {id}, {kind}, null::text, {outcome}, {ago}, {created}, null::float8, {attempts}, ({error})::text\n   \
+                     from {rows} where {condition} limit {LISTED_JOBS})",
+                    id = self.id(),
+                    kind = self.kind(),
+                    ago = self.ago_of_first(&[self.failed_at()]),
+                    created = self.ago_of_first(&[self.first_try().as_ref(), self.l.job.created_at.as_ref()]),
+                    attempts = Self::whole(self.l.job.attempts.as_ref()),
+                    error = self.error()
+                ));
             }
         }
         selects

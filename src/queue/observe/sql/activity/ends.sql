@@ -38,7 +38,8 @@ select date_part('epoch', now()) as now, b.logged, b.reach, b.first_id, b.last_i
        case when t.has_error then array(
          select {error}
          from (select e.error from ends e, coalesce(e.ago, case when e.outcome = 'dead' then e.due end) a(ago)
-               where e.kind = t.kind and e.error is not null and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
+               where e.kind = t.kind and e.error is not null and e.outcome <> 'old'
+                 and (coalesce(a.ago, 0) < t.success or a.ago <= 60)
                order by a.ago limit 25) x) end as errors
 from bounds b left join types t on true
 order by t.place
