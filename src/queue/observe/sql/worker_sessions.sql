@@ -8,7 +8,7 @@ with sessions as (
          query ~ '^(\s|--[^\n]*\n)*listen'
            and exists (select from unnest($3::text[]) c where strpos(query, lower(c)) > 0) as listens,
          application_name like '%/work%' or not only_counts and coalesce(query ~* $1::text,
-           names_queue and query !~ '^\s*(with \w+ as \(\s*)?insert|add_job|enqueue|defer_job|\.send') as works
+           names_queue and query !~ '^\s*(with \w+ as \(\s*)?insert|add_job|enqueue|defer_job|\.send' and not only_adds) as works
   from (select pid, query_start, backend_start, wait_event_type, wait_event, usesysid, application_name,
                lower(encode({query}, 'escape')) as query
         from pg_stat_activity
@@ -18,6 +18,9 @@ with sessions as (
        -- a monitor's query may have the same conditions as a claim
        lateral (select query ~ '^(\s|--[^\n]*\n|/\*[^*]*\*/)*(select|with)\s' and query ~ '\m(count|min|max|avg|sum)\s*\('
                        and query !~ '\m(update|delete|insert)\M|advisory') c(only_counts),
+       -- a producer may notify a channel that has the table's name
+       lateral (select query ~ '\m(insert\s+into|notify|pg_notify)\M'
+                       and query !~ '(?<!\mdo\s)\m(update|delete)\M|advisory') p(only_adds),
        lateral (select exists (select from unnest($2::text[]) n where strpos(query, lower(n)) > 0)) q(names_queue)
   where query !~ '^/\* pgwake works on: ' or strpos(split_part(query, '*/', 1), ' ' || $6::text || ' ') > 0
 )

@@ -16,6 +16,11 @@ create table failed_jobs (id bigserial primary key, uuid varchar(255) not null u
   payload text not null, exception text not null, failed_at timestamp(0) not null default now());
 insert into jobs (attempts) select 0 from generate_series(1, 20);"#;
 
+/// A failure keeps `claimed_at`, so the lease is its delay.
+const OUTBOX: &str = "
+create table outbox (id bigserial primary key, item bigint not null default 1, attempts int not null default 0, claimed_at timestamptz,
+  failed_at timestamptz, last_error text not null default '', created_at timestamptz not null default now());";
+
 async fn watch(own: &Own) -> Sampler {
     let mut setup = Setup::new(conninfo(own.db.conninfo()));
     setup.sampling.probe_timeout = std::time::Duration::from_secs(8);
@@ -78,6 +83,49 @@ async fn a_session_that_only_reads_the_table_is_no_worker() {
         let sample = watch(&own).await.sample().await.unwrap().remove(0);
         assert_eq!(sample.activity.sessions.value().unwrap().workers, workers, "{statement}");
     }
+}
+
+#[tokio::test]
+async fn a_session_that_only_adds_jobs_and_notifies_is_no_worker() {
+    let own =
+        Own::new(&format!("{OUTBOX} insert into outbox (created_at) values (now() - interval '1 min')"))
+            .await;
+    let client = own.db.connect().await;
+    for (statement, workers) in [
+        ("select pg_notify('outbox', '')", 0),
+        ("notify outbox", 0),
+        (
+            "/* app */ insert into outbox (id) values (1) on conflict (id) do update set item = 2; notify outbox",
+            0,
+        ),
+        ("update outbox set claimed_at = null; notify outbox", 1),
+    ] {
+        sql(&client, statement).await;
+        let sample = watch(&own).await.sample().await.unwrap().remove(0);
+        assert_eq!(sample.activity.sessions.value().unwrap().workers, workers, "{statement}");
+    }
+}
+
+#[tokio::test]
+async fn a_held_row_that_gains_an_error_has_failed_and_one_with_an_old_error_has_not() {
+    let own = Own::new(&format!(
+        "{OUTBOX} insert into outbox (attempts, claimed_at, failed_at, last_error) values (3, now(), now(), 'too large');
+         insert into outbox (last_error) values ('before a retry by hand'), ('')"
+    ))
+    .await;
+    let mut sampler = watch(&own).await;
+    own.execute("update outbox set claimed_at = now() where id > 1; update outbox set attempts = 1, last_error = '502' where id = 3").await;
+    let began = std::time::Instant::now();
+    let sample = loop {
+        let sample = sampler.sample().await.unwrap().remove(0);
+        if sample.activity.attempts.current().is_some_and(|it| it.all.retrying > 0) {
+            break sample;
+        }
+        assert!(began.elapsed() < DEADLINE, "{:?}", sample.activity.attempts);
+        tokio::time::sleep(std::time::Duration::from_millis(300)).await;
+    };
+    assert_eq!(sample.activity.attempts.current().unwrap().all.retrying, 1);
+    assert_eq!(sample.counts.running.current(), Some(&2));
 }
 
 #[tokio::test]
