@@ -35,6 +35,7 @@ pub(super) struct Moment {
     set_aside: u64,
     /// Id and token of each lease, if they were all read. Leases enter and leave a partial list while their jobs run.
     leases: Option<HashSet<(String, String)>>,
+    have_leases_failed: bool,
 }
 
 impl Moment {
@@ -55,6 +56,7 @@ impl Moment {
                 .map(|open| open + failed),
             set_aside: set_aside(sample),
             leases,
+            have_leases_failed: sample.leases.failure().is_some(),
         }
     }
 
@@ -73,7 +75,16 @@ impl Moment {
         let has_left = !is_age_bound
             && !may_be_given_up
             && self.oldest_s.is_some_and(|was| now.oldest_s.is_none_or(|is| is < was + least_growth));
-        Departures { vanished: has_left, first_left: has_left, ..Departures::default() }
+        // In a crash loop, the first job leaves again and again, or each new one is lost.
+        let new_runs = self.new_runs_in(sample);
+        let is_restarted = new_runs.iter().any(|run| run.attempts > Some(FRESH_ATTEMPTS));
+        let has_only_started = is_restarted || !new_runs.is_empty() && !has_run_ended(self, now);
+        Departures {
+            vanished: has_left && !has_only_started,
+            first_left: has_left,
+            front_moved: has_left,
+            ..Departures::default()
+        }
     }
 }
 
@@ -93,6 +104,8 @@ pub(super) struct Change {
     pub left: Departures,
     /// Whether all leases of the sample before are known.
     pub are_runs_compared: bool,
+    /// Whether either read of the leases has failed, so that runs may have piled up unseen.
+    pub have_leases_failed: bool,
     pub has_new_run: bool,
     /// It may have been started before.
     pub has_any_job_started: bool,
@@ -137,6 +150,7 @@ impl RunMemory {
         let mut change = Change {
             left,
             are_runs_compared: before.leases.is_some(),
+            have_leases_failed: before.have_leases_failed || now.have_leases_failed,
             has_new_run,
             has_any_job_started: has_new_run || left.worked || left.restarted,
             // A table that counts no attempts shows a restart only by the id.

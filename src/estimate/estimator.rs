@@ -4,7 +4,7 @@ use std::mem::take;
 
 use chrono::{DateTime, Utc};
 
-use super::account::{Balance, DoneSources, JobCounts, Rollbacks, Vanished, best_rates, done_rate};
+use super::account::{Balance, DoneSources, JobCounts, Rollbacks, Vanished, set_rates};
 use super::claims;
 use super::history::Sums;
 use super::leases::{MissingWorkers, group_by_holder};
@@ -12,7 +12,7 @@ use super::observation::{Counted, Followed};
 use super::other_states::{UnknownRows, doubt_counts, forget_jobs};
 use super::pace::{FromCounters, Progress};
 use super::past::Remembered;
-use super::rates::WorkerHistory;
+use super::rates::{WorkerHistory, WorkerRates};
 use super::releases::{Release, Releases};
 use super::resumes::Resumes;
 use super::retries::Retries;
@@ -115,7 +115,16 @@ impl Estimator {
             }
         }
         let rows: &[WorkerRow] = sample.workers.current().map_or(&[], Vec::as_slice);
-        let reported = self.workers.update(rows, now);
+        // A failed read doesn't show that the workers have gone.
+        let reported = match sample.workers.failure() {
+            Some(_) => WorkerRates::default(),
+            None => self.workers.update(rows, now),
+        };
+        let by_reports = |rate: Option<f64>| match sample.workers.failure() {
+            Some(why) => self.workers.has_any().then(|| Reading::unknown(why.clone())),
+            None => rate.map(|rate| Reading::estimate(rate, now)),
+        };
+        let (reports, failed) = (by_reports(reported.done), by_reports(reported.failed));
         let holders = match sample.has_earlier_leases() {
             true => last.holders.clone(),
             false => {
@@ -152,12 +161,17 @@ impl Estimator {
             false => {
                 let mut counts = JobCounts::new(now, arrived, &sample.counts);
                 counts.lacks_state &= !read.counts_unmarked;
-                self.balance.add(counts, read.arrivals_lag, &reported)
+                self.balance.add(counts, read.arrivals_lag)
             }
         };
-        // The last rates don't stand in for missing ones, because they describe another interval.
-        self.done = DoneSources { on_pages: read.surveyed_done, ..entry.done };
-        sample.flow = Flow { arrived: entry.arrived, done: done_rate(&self.done), failed: entry.failed };
+        self.done = DoneSources { pages: read.surveyed_done, ..entry.done };
+        // Until the second round, it's what has left the table.
+        let done = self.done.rate();
+        self.done.reports = reports;
+        let failed = failed.unwrap_or_else(|| {
+            Reading::unknown(Trouble::NotApplicable("no worker is reporting".to_owned()))
+        });
+        sample.flow = Flow { arrived: entry.arrived, done, failed };
         self.turnover = entry.turnover;
         let is_any_done = sample.flow.done.current().is_some_and(|rate| *rate > 0.0);
         self.have_rows_begun_to_leave = take(&mut self.was_none_done) && is_any_done;
@@ -185,7 +199,7 @@ impl Estimator {
                 self.releases.take_out(ends);
                 self.past.add_ends(ends, sample.counts.failed.exact_value().copied());
             }
-            self.ends.add(ends, sample, self.counters.last_id);
+            self.ends.add(ends, sample, self.counters.last_id, read.may_date_successes);
         }
         sample.activity = Activity { attempts: self.ends.attempts.clone(), ..take(&mut read.activity) };
         sample.activity.resumed = self.resumes.update(sample);
@@ -208,8 +222,9 @@ impl Estimator {
         self.runs.update(sample);
         sample.activity.seen_ends = self.vanished.update(turnover, sample);
         let gone = self.vanished.just_succeeded().or(gone);
+        self.past.note_release(self.runs.last_release());
         self.past.complete(sample, self.ends.oldest_success_s(), gone);
-        sample.flow = best_rates(sample, take(&mut self.done), &self.vanished);
+        set_rates(sample, take(&mut self.done), self.ends.recorded_rate.as_ref(), &self.vanished);
         sample.activity.last_jobs = self.ends.last_jobs(sample, &self.vanished);
         if let Some(reads) = read.claims.take() {
             claims::add_success(sample, &pace, reads);
@@ -233,10 +248,10 @@ impl Estimator {
         if self.unknown_rows.may_grow() {
             self.counters.may_unknown_rows_grow = true;
             self.turnover = None;
-            self.done.balance =
-                Reading::unknown(Trouble::NotApplicable("some rows are in an unknown state".to_owned()));
-            self.done.on_pages = None;
-            sample.flow.done = done_rate(&self.done);
+            let why = Trouble::NotApplicable("some rows are in an unknown state".to_owned());
+            sample.flow.done = Reading::unknown(why.clone());
+            self.done.drop_ids(why);
+            self.done.pages = None;
         }
     }
 

@@ -40,6 +40,8 @@ pub(crate) struct Followed {
     pub claims: Option<Result<Vec<Calls>, Trouble>>,
     /// If they were asked for in this pass. `Ok(None)`: the table says nothing about them.
     pub ends: Option<Result<Option<Ends>, Trouble>>,
+    /// Whether that read may show when jobs succeeded. Only its answer says whether it does.
+    pub may_date_successes: bool,
     /// These two only if they were read in this pass.
     pub past: Option<Result<PastRead, Trouble>>,
     pub schedules: Option<Result<Limited<StoredSchedule>, Trouble>>,

@@ -110,6 +110,7 @@ impl Progress {
             succeeded_after: ends.succeeded_after,
             do_all_fail: self.do_all_fail(sample),
             are_ids_gone: counters.are_ids_gone == Some(true),
+            keeps_all_successes: ends.has_all_successes,
         };
         let has_moved = change.has_any_job_started || proof::is_end_seen(&evidence);
         let worked_before = self.last_work;

@@ -4,7 +4,7 @@
 //! and ages never count on their own, because a rollback or a purge moves them, too.
 //!
 //! 1. Each function in [`PROOFS`] says when its kind of proof last held. Starts prove nothing where the table
-//!    would show a success, or while several jobs are in a crash loop.
+//!    would show a success, while several jobs are in a crash loop, or while the leases can't be read.
 //! 2. The newest time wins. Of two equal times, the one that's higher in the list wins.
 //! 3. Unless that's newer than the last work that was known before, the latter stays.
 //!
@@ -60,6 +60,8 @@ pub(super) struct Evidence<'a> {
     pub do_all_fail: bool,
     /// Whether more ids were used since the last sample than there are new jobs.
     pub are_ids_gone: bool,
+    /// Whether the table keeps every success, even if they couldn't be read just now.
+    pub keeps_all_successes: bool,
 }
 
 pub(super) fn last_work(evidence: &Evidence<'_>, known: Option<LastWork>) -> Option<LastWork> {
@@ -157,12 +159,10 @@ impl Evidence<'_> {
 
     fn may_starts_prove_work(&self) -> bool {
         // Missing ids may mean that the library has begun to delete its successes.
-        let record = whole_record(self.sample).filter(|record| record.is_whole);
-        let would_show_success =
-            record.is_some_and(|record| record.has_all_successes) && !self.are_ids_gone;
+        let would_show_success = self.keeps_all_successes && !self.are_ids_gone;
         let leases = self.sample.leases.current().into_iter().flatten();
         let restarted = leases.filter(|lease| lease.attempts.is_some_and(|runs| runs > FRESH_ATTEMPTS));
-        !would_show_success && (restarted.count() as u64) < FEW_FAILED
+        !would_show_success && !self.change.have_leases_failed && (restarted.count() as u64) < FEW_FAILED
     }
 
     fn success_on_whole_record(&self) -> Time {
@@ -213,6 +213,7 @@ mod tests {
     impl Scene {
         fn last_work(self) -> Option<LastWork> {
             let mut sample = Sample::empty("jobs", NOW);
+            let keeps_all_successes = self.attempts.has_all_successes;
             sample.activity.attempts = Reading::exact(self.attempts, NOW);
             sample.leases = Reading::exact(self.leases, NOW);
             let evidence = Evidence {
@@ -223,6 +224,7 @@ mod tests {
                 succeeded_after: self.succeeded_after,
                 do_all_fail: false,
                 are_ids_gone: false,
+                keeps_all_successes,
             };
             last_work(&evidence, None)
         }

@@ -34,6 +34,10 @@ pub(super) struct WorkerHistory {
 }
 
 impl WorkerHistory {
+    pub(super) fn has_any(&self) -> bool {
+        !self.seen.is_empty()
+    }
+
     /// Seconds since a worker has last tried to claim, as far as its reports show.
     pub(super) fn idle_s(&self, worker: &str) -> Option<f64> {
         let (last, _) = self.seen.get(worker)?.back()?;

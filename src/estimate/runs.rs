@@ -150,6 +150,8 @@ pub(super) struct RunWatch {
     starts: HolderStarts,
     /// When a person last released leases.
     released_at: Option<DateTime<Utc>>,
+    /// When runs last ended together with one that seemed stuck.
+    stuck_ended_at: Option<DateTime<Utc>>,
 }
 
 impl RunWatch {
@@ -221,6 +223,11 @@ impl RunWatch {
         }
     }
 
+    /// The last time at which runs may have ended because somebody released them.
+    pub(super) fn last_release(&self) -> Option<DateTime<Utc>> {
+        self.released_at.max(self.stuck_ended_at)
+    }
+
     /// Whether a person has released leases since this one was last seen.
     fn is_released(&self, run: &Run) -> bool {
         self.released_at.is_some_and(|at| at + MOMENT >= run.seen_at)
@@ -259,6 +266,9 @@ impl RunWatch {
             before.extend(self.glimpsed.drain());
             // Younger runs that end together with a stuck one were probably released with it.
             let is_release = before.values().any(|run| self.seems_stuck(run, sample));
+            if is_release {
+                self.stuck_ended_at = Some(sample.taken_at);
+            }
             // The order says which runs of a type were its last, so it mustn't be that of a hash.
             let mut ended: Vec<Run> = before.into_values().collect();
             ended.sort_by(|a, b| {

@@ -41,6 +41,7 @@ pub(crate) use jobs::job_match::ColumnValue;
 pub use jobs::job_match::JobMatch;
 #[doc(hidden)]
 pub use messages::{event::*, intent::*};
+pub(crate) use progress::done_source::DoneSource;
 pub(crate) use progress::failure_times::{FailureTimes, TimeSpan};
 pub(crate) use progress::past::{Deaths, EndedJobs, Reach, Recurring, RunResult, TypeRecord};
 pub(crate) use progress::proof::Proof;

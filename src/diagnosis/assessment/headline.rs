@@ -227,7 +227,7 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     }
     let done = facts.trend.now.done;
     let show = |r: Option<f64>| r.map_or_else(|| "—".to_owned(), rate);
-    let rates = format!("{} in · {} done", show(facts.trend.now.arrived), facts.done_text(done));
+    let rates = format!("{} in · {}", show(facts.trend.now.arrived), facts.done_text(done));
     let has_backlog = *waiting >= LARGE_BACKLOG || facts.oldest() >= WAITS_S;
     let end = if has_backlog { facts.forecast() } else { None };
     let mut parts = Vec::new();
@@ -237,7 +237,7 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     } else if let Some(jobs) = RareJobs::of(s) {
         parts.push(format!("{} done", jobs.rate()));
     } else if done.is_some() {
-        parts.push(format!("{} done", facts.done_text(done)));
+        parts.push(facts.done_text(done));
     }
     if health.starts == Answer::Idle {
         parts
@@ -292,7 +292,7 @@ pub(in crate::diagnosis) fn rate_facts(facts: Facts<'_>) -> Vec<String> {
         parts.push(format!("{mark}{} in", rate(arrived)));
     }
     if facts.trend.now.done.is_some() {
-        parts.push(format!("{} done", facts.done_text(facts.trend.now.done)));
+        parts.push(facts.done_text(facts.trend.now.done));
     }
     parts
 }

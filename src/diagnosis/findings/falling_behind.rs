@@ -41,7 +41,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         .blaming(facts.worst_type(|of| of.jobs as f64))
         .about_backlog(facts, facts.largest_backlog())
         .because(format!(
-            "{} · {arrived} in · {} done",
+            "{} · {arrived} in · {}",
             facts.about_backlog(None),
             facts.done_text(facts.trend.now.done)
         ))

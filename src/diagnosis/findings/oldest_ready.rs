@@ -47,7 +47,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         .blaming(facts.latest_type())
         .about_backlog(facts, facts.late_jobs())
         .because(format!(
-            "{backlog} · {} in, {} done",
+            "{backlog} · {} in, {}",
             known(facts.trend.now.arrived, &s.flow.arrived),
             facts.done_text(facts.trend.now.done.or(s.flow.done.current().copied()))
         ))

@@ -7,7 +7,7 @@ use crate::model::{
     Backlog, Lease, NotifyLock, Pause, Reading, RowLocker, Sample, Session, SessionMark, TableLock,
     Trouble, WorkerRow,
 };
-use crate::text::{age, rate};
+use crate::text::{age, ago, rate};
 
 /// Snapshot of one queue. It's plain data, so replaying a recording produces the same findings.
 #[derive(Clone, Copy, Debug)]
@@ -134,10 +134,13 @@ impl<'a> Facts<'a> {
         (self.oldest() > 0.0).then(|| format!("the oldest for {mark}{}", age(self.oldest())))
     }
 
-    /// `12/s`, `≥12/s` or `—`, for a rate of finished jobs.
+    /// `12/s done`, `≥12/s done`, `12/s done 40s ago` or `— done`.
     pub(in crate::diagnosis) fn done_text(&self, done: Option<f64>) -> String {
+        let Some(done) = done else { return "— done".to_owned() };
         let mark = if self.sample.flow.done.is_bound() { "≥" } else { "" };
-        done.map_or_else(|| "—".to_owned(), |done| format!("{mark}{}", rate(done)))
+        let date =
+            self.sample.old_done_s().map_or_else(String::new, |seconds| format!(" {}", ago(seconds)));
+        format!("{mark}{} done{date}", rate(done))
     }
 
     /// What the live workers report about themselves, or why that isn't known.

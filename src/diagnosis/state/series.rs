@@ -309,8 +309,6 @@ impl Series {
         Some(match (self.of_table, curve) {
             (Some(table), Curve::Done) if table.is_whole => table.done,
             (_, Curve::Failed) => self.failure_rate.unwrap_or(counted),
-            // A few samples miss jobs that end rarely.
-            (Some(table), Curve::Done) if self.length(now) < RATE_SPAN => counted.max(table.done),
             _ => counted,
         })
     }

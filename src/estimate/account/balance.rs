@@ -13,7 +13,6 @@
 use super::done_rate::DoneSources;
 use super::job_counts::{DONE_WINDOW, JobCounts, needs_second_sample};
 use super::lagging_counter::LaggingCounter;
-use crate::estimate::rates::WorkerRates;
 use crate::model::{Reading, Trouble, Turnover};
 
 #[derive(Default)]
@@ -29,7 +28,6 @@ pub(in crate::estimate) struct Balance {
 pub(in crate::estimate) struct Entry {
     pub arrived: Reading<f64>,
     pub done: DoneSources,
-    pub failed: Reading<f64>,
     pub turnover: Option<Turnover>,
 }
 
@@ -39,12 +37,7 @@ impl Balance {
         self.earlier.clear();
     }
 
-    pub(in crate::estimate) fn add(
-        &mut self,
-        mut now: JobCounts,
-        arrivals_lag: bool,
-        reported: &WorkerRates,
-    ) -> Entry {
+    pub(in crate::estimate) fn add(&mut self, mut now: JobCounts, arrivals_lag: bool) -> Entry {
         if arrivals_lag {
             self.inserts.correct(&mut now);
         }
@@ -56,15 +49,13 @@ impl Balance {
                 Err(why) => Reading::unknown(why),
             },
             done: DoneSources {
-                at: now.at,
-                balance: self.missing_rate(&now),
-                may_lack_jobs,
-                reported: reported.done,
+                lack_of_ids: now.lack_of_ids(),
+                ids: match self.missing_rate(&now) {
+                    Ok(rate) if may_lack_jobs => Reading::at_least(rate, now.at),
+                    Ok(rate) => Reading::estimate(rate, now.at),
+                    Err(why) => Reading::unknown(why),
+                },
                 ..DoneSources::default()
-            },
-            failed: match reported.failed {
-                Some(rate) => Reading::estimate(rate, now.at),
-                None => Reading::unknown(Trouble::NotApplicable("no worker is reporting".to_owned())),
             },
             turnover: self.earlier.last().and_then(|last| now.turnover_since(last)),
         };
@@ -85,17 +76,12 @@ impl Balance {
         Ok(now.inserted_since(last)? as f64 / now.seconds_since(last))
     }
 
-    fn missing_rate(&self, now: &JobCounts) -> Reading<f64> {
-        if let Some(rate) = self.counted_done_rate(now) {
-            return Reading::estimate(rate, now.at);
+    fn missing_rate(&self, now: &JobCounts) -> Result<f64, Trouble> {
+        if let Some(why) = &now.failure {
+            return Err(why.clone());
         }
-        Reading::unknown(match self.arrival_rate(now) {
-            _ if self.earlier.is_empty() => needs_second_sample(),
-            Err(why) => why,
-            Ok(_) => {
-                Trouble::NotApplicable("not all counts are exact, and no worker is reporting".to_owned())
-            }
-        })
+        self.arrival_rate(now)?;
+        self.counted_done_rate(now).ok_or_else(needs_second_sample)
     }
 
     fn counted_done_rate(&self, now: &JobCounts) -> Option<f64> {
@@ -113,52 +99,34 @@ impl Balance {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::estimate::account::done_rate;
     use crate::estimate::account::job_counts::counts;
     use crate::model::Flow;
 
-    fn flow(passes: &[JobCounts], reported: &WorkerRates) -> Flow {
+    fn flow(passes: &[JobCounts]) -> Flow {
         let mut balance = Balance::default();
-        let mut entries: Vec<_> =
-            passes.iter().map(|pass| balance.add(pass.clone(), false, reported)).collect();
+        let mut entries: Vec<_> = passes.iter().map(|pass| balance.add(pass.clone(), false)).collect();
         let last = entries.pop().unwrap();
-        Flow { arrived: last.arrived, done: done_rate(&last.done), failed: last.failed }
+        Flow { arrived: last.arrived, done: last.done.rate(), ..Flow::default() }
     }
 
     #[test]
     fn the_example() {
-        let f = flow(&[counts(0, 100, Some(50)), counts(2, 140, Some(30))], &WorkerRates::default());
+        let f = flow(&[counts(0, 100, Some(50)), counts(2, 140, Some(30))]);
         assert_eq!(f.arrived.current(), Some(&20.0));
         assert_eq!(f.done.current(), Some(&30.0));
     }
 
     #[test]
-    fn rolled_back_inserts_are_not_done_if_workers_report() {
-        let idle = WorkerRates { done: Some(0.0), ..WorkerRates::default() };
-        let f = flow(&[counts(0, 100, Some(0)), counts(2, 300, Some(0))], &idle);
-        assert_eq!(f.done.current(), Some(&0.0));
-    }
-
-    #[test]
     fn the_first_pass_has_no_rate_and_does_not_say_zero() {
-        let f = flow(&[counts(0, 100, Some(50))], &WorkerRates::default());
+        let f = flow(&[counts(0, 100, Some(50))]);
         assert_eq!((f.arrived.value(), f.done.value()), (None, None));
         assert!(f.arrived.trouble().unwrap().to_string().contains("second sample"));
     }
 
     #[test]
     fn a_sequence_that_went_backwards_gives_no_rate() {
-        let f = flow(&[counts(0, 100, Some(5)), counts(1, 3, Some(5))], &WorkerRates::default());
+        let f = flow(&[counts(0, 100, Some(5)), counts(1, 3, Some(5))]);
         assert_eq!(f.arrived.value(), None);
-        assert_eq!(f.done.value(), None);
-    }
-
-    #[test]
-    fn without_exact_counts_the_workers_counters_are_used() {
-        let reported = WorkerRates { done: Some(7.0), ..WorkerRates::default() };
-        let f = flow(&[counts(0, 1, None), counts(1, 1, None)], &reported);
-        assert_eq!(f.done.current(), Some(&7.0));
-        let f = flow(&[counts(0, 1, None), counts(1, 1, None)], &WorkerRates::default());
         assert_eq!(f.done.value(), None);
     }
 
@@ -166,9 +134,8 @@ mod tests {
     fn a_counter_that_catches_up_is_no_rate() {
         let mut balance = Balance::default();
         for (second, inserts) in (0..).zip([0, 4, 7, 12, 15, 18, 21]) {
-            let entry =
-                balance.add(counts(second, inserts, Some(60 + 3 * second)), true, &WorkerRates::default());
-            assert_eq!(done_rate(&entry.done).current().unwrap_or(&0.0), &0.0, "second {second}");
+            let entry = balance.add(counts(second, inserts, Some(60 + 3 * second)), true);
+            assert_eq!(entry.done.rate().current().unwrap_or(&0.0), &0.0, "second {second}");
         }
     }
 }

@@ -1,104 +1,135 @@
 //! How many jobs get done in a second?
 //!
-//! Four sources may say, and each has a flaw. The first of these rules that applies chooses.
+//! What the table records, and its size, choose one source: see [`DoneSources::choose`]. If its read fails or rests, the rate is
+//! old or unknown, and no other source stands in.
 //!
-//! 1. The table's record of ends, if it has them all.
-//! 2. The newest rows of the table, if they show more than the guess. They miss old jobs that ended just now.
-//! 3. The guess. It's the lower of what the balance and pgwake's workers say: a rolled-back insert looks like a finished job,
-//!    and reports lag by a few seconds. Without either, it's what the pages of a large table show.
+//! The newest rows and the reports of a drain each show a part of the jobs. The rate is never below a part.
 //!
-//! An [`Objection`] withdraws the guess.
-//!
-//! Example: the ids say 100 jobs a second, and the workers report 20. The guess is 20. If the newest rows show 15 it stays,
-//! and if they show 25 they win. A whole record wins with 15, too.
+//! Example: the ids say 12 jobs a second, and a drain reports 2. That's 12. If the table has an index on the ends of jobs, their
+//! 10 win. If their next read times out, it's still 10, with its date and the error.
 
-use chrono::{DateTime, Utc};
+use crate::model::{DoneSource, Quality, Reading, Trouble};
 
-use crate::model::{Reading, Trouble};
-
+/// What each source says. `None` if this table doesn't have it.
 #[derive(Clone, Default)]
 pub(in crate::estimate) struct DoneSources {
-    /// When the balance was made.
-    pub at: DateTime<Utc>,
-    /// Arrivals less the growth of the counts.
-    pub balance: Reading<f64>,
-    /// Whether the balance may lack jobs, because the server counts inserts late.
-    pub may_lack_jobs: bool,
-    pub reported: Option<f64>,
-    pub on_pages: Option<Reading<f64>>,
-    /// The last two come from the second round of a pass.
-    pub recorded: Option<Recorded>,
-    pub objection: Option<Objection>,
+    /// Whether all workers report to pgwake.
+    pub is_own_queue: bool,
+    pub reports: Option<Reading<f64>>,
+    pub end_times: Option<Reading<f64>>,
+    /// If this table's ids give no rate, that's the reason.
+    pub lack_of_ids: Option<Trouble>,
+    pub ids: Reading<f64>,
+    pub pages: Option<Reading<f64>>,
+    pub newest_rows: Option<Reading<f64>>,
+    /// Whether those were read within the span of a rate.
+    pub are_rows_fresh: bool,
 }
 
-#[derive(Clone, Copy)]
-pub(in crate::estimate) struct Recorded {
-    pub rate: f64,
-    pub at: DateTime<Utc>,
-    pub is_whole: bool,
-    /// Whether the table is so large that its newest rows may be far from those that finish.
-    pub is_of_large_table: bool,
-}
-
-/// Why missing ids aren't finished jobs.
-#[derive(Clone, Copy)]
-pub(in crate::estimate) enum Objection {
-    /// Each retry uses an id.
-    RetriesAddRows,
-    /// Jobs waited at this time, and none was seen to move.
-    NothingMoves(DateTime<Utc>),
-}
-
-pub(in crate::estimate) fn done_rate(sources: &DoneSources) -> Reading<f64> {
-    let guess = guess(sources);
-    let Some(recorded) = sources.recorded else { return guess };
-    let by_record = Reading::estimate(recorded.rate, recorded.at);
-    if recorded.is_whole {
-        return by_record;
+impl DoneSources {
+    pub(in crate::estimate) fn choose(&self) -> Option<DoneSource> {
+        let in_order = [
+            (DoneSource::Reports, self.is_own_queue && self.reports.is_some()),
+            (DoneSource::EndTimes, self.end_times.is_some()),
+            (DoneSource::Ids, self.lack_of_ids.is_none()),
+            (DoneSource::Pages, self.pages.is_some()),
+            (DoneSource::NewestRows, self.newest_rows.is_some()),
+            (DoneSource::Reports, self.reports.is_some()),
+        ];
+        in_order.into_iter().find_map(|(source, is_there)| is_there.then_some(source))
     }
-    match guess.current() {
-        Some(guessed) if *guessed >= recorded.rate => guess,
-        Some(_) => by_record,
-        None if !recorded.is_of_large_table => by_record,
-        None if recorded.rate > 0.0 => Reading::at_least(recorded.rate, recorded.at),
-        None => guess,
+
+    pub(in crate::estimate) fn drop_ids(&mut self, why: Trouble) {
+        self.lack_of_ids = Some(why);
+        self.ids = Reading::default();
+    }
+
+    pub(in crate::estimate) fn rate(&self) -> Reading<f64> {
+        let chosen = match self.choose() {
+            Some(DoneSource::EndTimes) => return self.end_times.clone().unwrap_or_default(),
+            Some(DoneSource::Reports) => self.reported(),
+            Some(DoneSource::Ids) => Some(self.ids.clone()),
+            Some(DoneSource::Pages) => self.pages.clone(),
+            Some(DoneSource::NewestRows) => self.newest_rows.clone(),
+            None => self.lack_of_ids.clone().map(Reading::unknown),
+        };
+        let mut rate = chosen.unwrap_or_default();
+        let rows = self.newest_rows.as_ref().filter(|_| self.are_rows_fresh);
+        let drain = self.reported().filter(|_| !self.is_own_queue);
+        for part in rows.into_iter().chain(&drain) {
+            rate = not_below(rate, part);
+        }
+        rate
+    }
+
+    fn reported(&self) -> Option<Reading<f64>> {
+        let reports = self.reports.clone()?;
+        if !self.is_own_queue {
+            return Some(reports.bound_if(true));
+        }
+        // A report holds until the next one, also if its worker has stopped since.
+        let left = self.ids.current().copied().unwrap_or(f64::INFINITY);
+        Some(reports.map(|rate| rate.min(left)))
     }
 }
 
-fn guess(sources: &DoneSources) -> Reading<f64> {
-    match sources.objection {
-        Some(Objection::RetriesAddRows) => return Reading::unknown(retries_look_like_jobs()),
-        Some(Objection::NothingMoves(at)) => return Reading::at_least(0.0, at),
-        None => {}
+fn not_below(whole: Reading<f64>, part: &Reading<f64>) -> Reading<f64> {
+    let Some((least, at)) = part.current().copied().zip(part.at()) else { return whole };
+    match whole.current() {
+        Some(rate) if *rate >= least => whole,
+        Some(_) if whole.quality() == Quality::Estimate => Reading::estimate(least, at),
+        // Without a rate of its own, a source that works is only waiting for its second sample.
+        _ if whole.failure().is_some() || part.is_bound() && least == 0.0 => whole,
+        _ => part.clone(),
     }
-    let rates = [sources.balance.current().copied(), sources.reported];
-    match rates.into_iter().flatten().min_by(f64::total_cmp) {
-        Some(rate) if sources.may_lack_jobs => Reading::at_least(rate, sources.at),
-        Some(rate) => Reading::estimate(rate, sources.at),
-        None => sources.on_pages.clone().unwrap_or_else(|| sources.balance.clone()),
-    }
-}
-
-pub(super) fn retries_look_like_jobs() -> Trouble {
-    Trouble::NotApplicable("retries look like new jobs".to_owned())
 }
 
 #[cfg(test)]
 mod tests {
+    use chrono::DateTime;
+
     use super::*;
+
+    fn about(rate: f64) -> Reading<f64> {
+        Reading::estimate(rate, DateTime::UNIX_EPOCH)
+    }
 
     #[test]
     fn the_example() {
-        let at = DateTime::UNIX_EPOCH;
+        let mut sources =
+            DoneSources { ids: about(12.0), reports: Some(about(2.0)), ..DoneSources::default() };
+        assert_eq!((sources.choose(), sources.rate()), (Some(DoneSource::Ids), about(12.0)));
+        let old = Reading::unknown(Trouble::TimedOut).or_last(&about(10.0));
+        for read in [about(10.0), old] {
+            sources.end_times = Some(read.clone());
+            assert_eq!((sources.choose(), sources.rate()), (Some(DoneSource::EndTimes), read));
+        }
+    }
+
+    #[test]
+    fn a_part_raises_the_rate_and_never_stands_in_for_a_failed_read() {
         let mut sources = DoneSources {
-            balance: Reading::estimate(100.0, at),
-            reported: Some(20.0),
+            ids: about(1.0),
+            newest_rows: Some(about(3.0)),
+            are_rows_fresh: true,
             ..DoneSources::default()
         };
-        assert_eq!(done_rate(&sources).current(), Some(&20.0));
-        for (rate, is_whole, expected) in [(15.0, false, 20.0), (25.0, false, 25.0), (15.0, true, 15.0)] {
-            sources.recorded = Some(Recorded { rate, at, is_whole, is_of_large_table: false });
-            assert_eq!(done_rate(&sources).current(), Some(&expected));
-        }
+        assert_eq!(sources.rate(), about(3.0));
+        sources.ids = Reading::unknown(Trouble::TimedOut);
+        assert_eq!(sources.rate(), sources.ids);
+    }
+
+    #[test]
+    fn reports_are_the_rate_of_an_own_queue_and_a_lower_bound_elsewhere() {
+        let mut sources = DoneSources {
+            ids: about(100.0),
+            reports: Some(about(7.0)),
+            is_own_queue: true,
+            ..DoneSources::default()
+        };
+        assert_eq!(sources.rate(), about(7.0), "the other inserts were rolled back");
+        sources.is_own_queue = false;
+        sources.drop_ids(Trouble::NoPrivilege);
+        assert_eq!(sources.rate(), about(7.0).bound_if(true));
     }
 }

@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use crate::model::{Counts, JobState, Reading, Trouble, Turnover};
+use crate::model::{Counts, JobState, Quality, Reading, Trouble, Turnover};
 
 /// The rate of finished jobs is averaged over this period, because the counts aren't all read at the same instant.
 pub(super) const DONE_WINDOW: TimeDelta = TimeDelta::seconds(5);
@@ -17,6 +17,8 @@ pub(in crate::estimate) struct JobCounts {
     failed: Option<i64>,
     /// Whether the table can't tell some state, whose jobs are then in neither sum.
     pub lacks_state: bool,
+    /// Why a count that's exact at this size couldn't be read.
+    pub failure: Option<Trouble>,
 }
 
 impl JobCounts {
@@ -26,10 +28,13 @@ impl JobCounts {
         counts: &Counts,
     ) -> Self {
         let mut states = JobState::ALL.into_iter().filter_map(|state| counts.of(state));
+        let is_counted = states.clone().all(|count| count.quality() == Quality::Exact);
+        let failure = states.clone().find_map(Reading::failure).filter(|_| is_counted).cloned();
         Self {
             at,
             arrived,
             lacks_state: states.any(is_lacking),
+            failure,
             rest: counts.open(),
             failed: exact(&counts.failed),
         }
@@ -41,6 +46,19 @@ impl JobCounts {
             return None;
         }
         Some(self.rest? + self.failed?)
+    }
+
+    /// Why this table's ids give no rate of done jobs, however well its reads work.
+    pub(super) fn lack_of_ids(&self) -> Option<Trouble> {
+        if let Err(why) = &self.arrived
+            && !why.is_failure()
+        {
+            return Some(why.clone());
+        }
+        let is_uncounted = self.lacks_state || self.left().is_none() && self.failure.is_none();
+        is_uncounted.then(|| {
+            Trouble::NotApplicable("not all counts are exact, and no worker is reporting".to_owned())
+        })
     }
 
     pub(super) fn seconds_since(&self, then: &Self) -> f64 {
@@ -60,6 +78,10 @@ impl JobCounts {
     }
 
     pub(super) fn turnover_since(&self, then: &Self) -> Option<Turnover> {
+        // Jobs that have joined an unread state would seem to be gone.
+        if self.failure.is_some() || then.failure.is_some() {
+            return None;
+        }
         let inserted = self.inserted_since(then).ok()?;
         let failed = self.failed.zip(then.failed).map(|(is, was)| is - was);
         let growth = self.rest? - then.rest? + failed.unwrap_or(0);
@@ -96,5 +118,6 @@ pub(super) fn counts(second: i64, arrived: i64, ready: Option<i64>) -> JobCounts
         rest: ready,
         failed: Some(0),
         lacks_state: false,
+        failure: None,
     }
 }

@@ -84,7 +84,8 @@ impl LaggingCounter {
             self.varied += explained;
         }
         self.inherited -= explained;
-        if explained > 0 {
+        // If the rest may be theirs, too, the rates are no lower bounds.
+        if explained > 0 && (explained == unseen || self.inherited == 0) {
             self.explained_at = Some(now);
         }
         explained

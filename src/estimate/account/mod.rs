@@ -12,8 +12,8 @@ mod traffic;
 mod vanished;
 
 pub(super) use balance::Balance;
-pub(super) use best_rates::best_rates;
-pub(super) use done_rate::{DoneSources, done_rate};
+pub(super) use best_rates::{RecordedRate, set_rates};
+pub(super) use done_rate::DoneSources;
 pub(super) use job_counts::JobCounts;
 pub(super) use rollbacks::Rollbacks;
 pub(super) use traffic::traffic;

@@ -54,6 +54,8 @@ const SAME_TIME_S: f64 = 1e-4;
 const CLOCKS_DIFFER_S: f64 = 60.0;
 /// With this many such ends, the table's times prove no work.
 const FUTURE_ENDS: usize = 5;
+/// Fewer rows than this don't show whether ids go unused.
+const FEW_IDS: i64 = 20;
 /// A failure without a time is dated by the read that finds it, if the read before is at most this old.
 const WATCHED_WITHIN_S: f64 = 90.0;
 
@@ -204,6 +206,15 @@ impl History {
             return None;
         }
         dues.get(OVERTAKING_IDS as usize - 1).map(|at| self.ago_s(*at))
+    }
+
+    /// An application deletes all its successes or none. So while it keeps them, a gap in its newest rows was never a job.
+    fn has_unused_ids(&self, attempts: &Attempts) -> bool {
+        let ends = &self.ends;
+        // Behind a long backlog, a second range of rows is read.
+        let has_gaps = ends.is_dense == Some(false) && (FEW_IDS..=ends.span.rows).contains(&ends.rows);
+        let keeps_them = attempts.all.last_success_s.is_some_and(|seconds| seconds <= Attempts::LATELY_S);
+        ends.record.is_hand_written && !ends.record.is_whole && has_gaps && keeps_them
     }
 
     /// The age of the oldest success. Those before it may have been deleted.

@@ -4,7 +4,7 @@ use chrono::{DateTime, Utc};
 
 use super::surge::weigh_surges;
 use super::{History, NEWEST, time};
-use crate::estimate::account::Vanished;
+use crate::estimate::account::{RecordedRate, Vanished};
 use crate::estimate::times::seconds_before;
 use crate::model::{Attempts, ByType, LastJobs, Reading, Sample, Trouble};
 use crate::queue::{End, Ends, timings};
@@ -13,6 +13,10 @@ use crate::queue::{End, Ends, timings};
 pub(in crate::estimate) struct Sums {
     history: Option<History>,
     pub attempts: Reading<Attempts>,
+    /// `None` if the table dates no success. A failed read doesn't change that.
+    pub recorded_rate: Option<RecordedRate>,
+    /// Whether the last read that worked had every success.
+    pub has_all_successes: bool,
     /// The newest done jobs, with their times.
     pub done: Reading<ByType>,
     /// A job has succeeded after this time, although the table doesn't say when.
@@ -29,6 +33,7 @@ impl Sums {
         read: Result<Option<Ends>, Trouble>,
         sample: &Sample,
         last_id: Option<i64>,
+        may_date_successes: bool,
     ) {
         let at = sample.taken_at;
         match read {
@@ -39,7 +44,14 @@ impl Sums {
                 };
                 history.unbroken_from = history.find_unbroken_ids(last_id);
                 let jobs: Vec<_> = history.ends.types.iter().map(|of| history.jobs_of(of)).collect();
-                self.attempts = Reading::exact(history.attempts(&jobs), at);
+                let attempts = history.attempts(&jobs);
+                self.recorded_rate = attempts.rates().map(|rates| RecordedRate {
+                    rate: Reading::estimate(rates.done, at),
+                    is_partial: !rates.is_whole,
+                    has_unused_ids: history.has_unused_ids(&attempts),
+                });
+                self.has_all_successes = attempts.is_whole && attempts.has_all_successes;
+                self.attempts = Reading::exact(attempts, at);
                 self.last_jobs = history
                     .last_jobs(&jobs, sample)
                     .map(|last| Reading::exact(last, at))
@@ -55,6 +67,15 @@ impl Sums {
             Err(why) => {
                 if !self.last_jobs.is_unread() {
                     self.last_jobs = Reading::unknown(why.clone());
+                }
+                if !may_date_successes {
+                    self.recorded_rate = None;
+                    self.has_all_successes = false;
+                } else if self.history.is_none() {
+                    self.recorded_rate = Some(RecordedRate::default());
+                }
+                if let Some(recorded) = &mut self.recorded_rate {
+                    recorded.rate = Reading::unknown(why.clone()).or_last(&recorded.rate);
                 }
                 self.done = Reading::unknown(why.clone()).or_last(&self.done);
                 self.attempts = Reading::unknown(why);

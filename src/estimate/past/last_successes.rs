@@ -1,7 +1,8 @@
 //! When did each type last succeed, and since when can no success have been missed?
 //!
 //! 1. The records of the types and the history of ends have the successes that the table keeps.
-//! 2. Where it keeps none, a run that was seen to end counts if a job has left the table, and none of its type has failed.
+//! 2. Where it keeps none, a run that was seen to end counts if a job has left the table, and the next read of the ends shows that
+//!    none of its type has failed. While that read fails, nothing counts.
 //!
 //! This is the one home of that time. The records and the attempts get it from here.
 
@@ -10,14 +11,23 @@ use std::collections::BTreeMap;
 use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::model::constants::JUST_NOW_S;
-use crate::model::{Attempts, Past, Reading, Sample, Successes};
+use crate::model::{Attempts, Past, Reading, Sample, SeenRuns, Successes};
 
 #[derive(Default)]
 pub(super) struct LastSuccesses {
     known: Successes,
     /// The end of the time that begins at `known_since`.
     known_until: Option<DateTime<Utc>>,
+    /// The runs that wait for that read, by type.
+    unconfirmed: BTreeMap<String, SeenRuns>,
+    /// When leases may last have been released. Those runs ended without a success.
+    pub released_at: Option<DateTime<Utc>>,
 }
+
+/// A run may have failed if one of its type did up to this long before it began.
+const FAILED_WITHIN_S: f64 = 60.0;
+/// A sample may see a release this much later.
+const RELEASE_SHOWS: TimeDelta = TimeDelta::seconds(3);
 
 fn before(at: DateTime<Utc>, seconds: f64) -> DateTime<Utc> {
     at - TimeDelta::milliseconds((seconds.clamp(0.0, 1e9) * 1e3) as i64)
@@ -67,6 +77,8 @@ impl LastSuccesses {
             // Even a library that prunes its successes keeps them for a minute.
             let kept_s = oldest_success_s.unwrap_or(0.0).max(60.0 + JUST_NOW_S);
             self.cover(before(at, attempts.reach_s.unwrap_or(f64::INFINITY).min(kept_s)), at);
+        } else if activity.attempts.missed().is_some() {
+            self.unconfirmed.clear();
         } else {
             self.watch_deletions(sample, vanished);
         }
@@ -105,15 +117,13 @@ impl LastSuccesses {
     /// A run that was seen has a type. Any other job that is gone may have been of any type.
     fn watch_deletions(&mut self, sample: &Sample, vanished: Option<f64>) {
         let now = sample.taken_at;
-        let attempts = sample.activity.attempts.current();
         for seen in sample.activity.pace.iter().flat_map(|pace| &pace.runs) {
-            let failed = attempts
-                .and_then(|all| all.of_type(&seen.job_type))
-                .map_or(0, |of| of.outcomes.last_minute.failed);
-            if failed == 0 && vanished >= Some(1.0) && (now - seen.last).as_seconds_f64() < JUST_NOW_S {
-                self.note(sample, &seen.job_type, Some(seen.last));
+            let is_released = self.released_at.is_some_and(|at| seen.last <= at + RELEASE_SHOWS);
+            if vanished >= Some(1.0) && (now - seen.last).as_seconds_f64() < JUST_NOW_S && !is_released {
+                self.unconfirmed.insert(seen.job_type.clone(), seen.clone());
             }
         }
+        self.confirm_runs(sample);
         if vanished >= Some(1.0) {
             self.known.untyped = Some(now);
         }
@@ -123,6 +133,22 @@ impl LastSuccesses {
                     .max(self.known_until.unwrap_or(now)),
                 now,
             );
+        }
+    }
+
+    fn confirm_runs(&mut self, sample: &Sample) {
+        let attempts = &sample.activity.attempts;
+        // A table that says nothing about failures has no such read.
+        let read_at = attempts.at().unwrap_or(sample.taken_at);
+        let due: Vec<_> = self.unconfirmed.extract_if(.., |_, seen| seen.last <= read_at).collect();
+        for (job_type, seen) in due {
+            let of_type = attempts.current().and_then(|all| all.of_type(&job_type));
+            // Some tables date a failure by the start of its run.
+            let within_s = (read_at - seen.last).as_seconds_f64() + seen.longest_s + FAILED_WITHIN_S;
+            let last_failure_s = of_type.and_then(|of| of.outcomes.last_failure_s);
+            if last_failure_s.is_none_or(|seconds| seconds > within_s) {
+                self.note(sample, &job_type, Some(seen.last));
+            }
         }
     }
 

@@ -96,6 +96,10 @@ impl Remembered {
         }
     }
 
+    pub(super) fn note_release(&mut self, at: Option<DateTime<Utc>>) {
+        self.successes.released_at = at;
+    }
+
     pub(super) fn add_schedules(
         &mut self,
         read: Result<Limited<StoredSchedule>, Trouble>,

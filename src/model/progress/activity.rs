@@ -66,6 +66,9 @@ pub struct Activity {
     /// Only in somebody else's table, and only while its counts are exact.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub seen_ends: Option<SeenEnds>,
+    /// `None` if the queue has no source for that rate, and in older recordings.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub done_source: Option<crate::model::DoneSource>,
     /// No sample has one. The field stays for programs that name it.
     #[doc(hidden)]
     #[serde(skip)]

@@ -1,6 +1,7 @@
 //! How jobs have ended, lately and in the past.
 
 pub(super) mod activity;
+pub(super) mod done_source;
 pub(super) mod failure_times;
 pub(super) mod last_hour;
 pub(super) mod last_jobs;

@@ -244,25 +244,36 @@ impl Sample {
         Self { queue: queue.into(), taken_at, ..Self::default() }
     }
 
-    /// The history's sums, unless they're too old for a rate. While most attempts fail, even old ones beat a hint, which
-    /// takes a failed job that's deleted for a finished one.
-    fn fresh_attempts(&self) -> Option<&Attempts> {
+    /// The rates by the table's own times, unless they're too old to say what happens now. While most attempts fail, even old
+    /// ones beat a hint, which takes a failed job that's deleted for a finished one.
+    pub(crate) fn table_rates(&self) -> Option<TableRates> {
         let attempts = self.activity.attempts.current()?;
         let age_s = (self.taken_at - self.activity.attempts.at()?).as_seconds_f64();
         let ended = attempts.all.just_now;
-        (age_s <= Attempts::RATE_SPAN_S || attempts.is_whole && ended.failed > ended.succeeded)
-            .then_some(attempts)
-    }
-
-    /// The rates by the table's own times.
-    pub(crate) fn table_rates(&self) -> Option<TableRates> {
-        self.fresh_attempts()?.rates()
+        attempts.rates().filter(|_| {
+            age_s <= Attempts::RATE_SPAN_S || attempts.is_whole && ended.failed > ended.succeeded
+        })
     }
 
     /// Failed attempts per second, by the history. Where successes leave no trace, a lack of failures proves nothing.
     pub(crate) fn failure_rate(&self) -> Option<f64> {
-        let attempts = self.fresh_attempts()?;
+        let attempts = self.activity.attempts.current()?;
         attempts.failure_rate().filter(|rate| *rate > 0.0 || attempts.has_successes)
+    }
+
+    /// The age of the rate of done jobs, if its time is over.
+    pub(crate) fn old_done_s(&self) -> Option<f64> {
+        let seconds = (self.taken_at - self.flow.done.at()?).as_seconds_f64();
+        (seconds > Attempts::RATE_SPAN_S).then_some(seconds)
+    }
+
+    /// Whether a type may have succeeded after its last known success. Watching misses the runs between two samples.
+    pub(crate) fn may_miss_successes(&self) -> bool {
+        let attempts = &self.activity.attempts;
+        let is_recorded = attempts.current().is_some_and(|it| it.has_successes || it.only_last_runs);
+        let is_fresh =
+            attempts.at().is_some_and(|at| (self.taken_at - at).as_seconds_f64() <= Attempts::RATE_SPAN_S);
+        !is_recorded || !is_fresh
     }
 
     /// Whether the leases were read for an earlier sample, so that they show nothing new about their runs.

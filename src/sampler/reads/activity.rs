@@ -250,6 +250,7 @@ impl Watch {
             library_workers: optional(workers, sample.taken_at),
             connected: self.connected.take(),
             ends: self.ends.take(),
+            may_date_successes: queue.may_date_successes(self.plan.value()),
             doubtful_states: queue.doubtful_states().to_vec(),
             elsewhere: match elsewhere.map_err(|e| e.trouble()) {
                 Ok(None) | Err(Trouble::Missing) => None,

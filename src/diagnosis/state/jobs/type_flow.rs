@@ -164,7 +164,8 @@ impl<'a> Facts<'a> {
 
     /// Jobs per second that become due.
     pub(in crate::diagnosis) fn inflow(&self) -> Option<f64> {
-        self.sample.activity.became_due.current().copied().or(self.trend.now.arrived)
+        let became_due = &self.sample.activity.became_due;
+        became_due.current().copied().or(self.trend.now.arrived.filter(|_| became_due.failure().is_none()))
     }
 
     /// Jobs per second that leave the backlog, whether they succeed or fail.

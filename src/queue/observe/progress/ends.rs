@@ -1,5 +1,7 @@
 //! Reads how the newest attempts ended. Times are seconds since 1970, by the server's clock.
 
+use std::sync::Arc;
+
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
@@ -9,7 +11,7 @@ use super::id_gaps::IdGaps;
 use crate::model::{Attempts, JobState};
 use crate::postgres::{Error, Session, column, text_column, texts_column};
 use crate::queue::Queue;
-use crate::queue::observe::sql::{HASH, LISTED_JOBS, NUMBER, Record};
+use crate::queue::observe::sql::{HASH, HistorySource, LISTED_JOBS, NUMBER, Record};
 use crate::queue::statement::parameters::{
     LIMIT, MOST_FAILED, MOST_RESULTS, MOST_WAITING, NAMED_TYPES, NEWER_THAN_S,
 };
@@ -141,6 +143,16 @@ impl Queue {
     /// Whether neither a job's row nor a record of ends shows a failed attempt.
     pub(in crate::queue::observe) fn may_take_failures_for_successes(&self) -> bool {
         self.inner.description.habits.has_silent_failures && self.inner.sql.activity.history.is_empty()
+    }
+
+    /// Whether [`Queue::ends`] may show when jobs succeeded. Without a plan, any of its statements may be chosen.
+    pub(crate) fn may_date_successes(&self, plan: Option<&ActivityPlan>) -> bool {
+        let dates =
+            |source: &Arc<HistorySource>| source.record.has_successes && !source.record.lacks_end_times;
+        match plan {
+            Some(plan) => plan.history.iter().flatten().any(dates),
+            None => self.inner.sql.activity.history.iter().any(dates),
+        }
     }
 
     /// `None` if the table says nothing about how attempts end.
