@@ -35,6 +35,17 @@ pub fn ago(seconds: f64) -> String {
     }
 }
 
+/// `≤2m ago`. An upper bound rounds up, unless it's within a twentieth of the time below.
+pub(crate) fn at_most_ago(seconds: f64) -> String {
+    let unit_s = match seconds {
+        ..60.0 => 1.0,
+        ..3_600.0 => 60.0,
+        ..172_800.0 => 3_600.0,
+        _ => 86_400.0,
+    };
+    format!("≤{}", ago((seconds / 1.05 / unit_s).ceil().max((seconds / unit_s).floor()) * unit_s))
+}
+
 /// `2 of 5`, `2`, or `—` if attempts aren't counted. `0 of 5 +3` means that 3 more leases expired without a result.
 pub fn attempts(n: Option<i64>, most: Option<i64>, expiries: Option<i64>) -> String {
     let Some(n) = n else { return "—".to_owned() };

@@ -111,9 +111,9 @@ fn the_details_of_the_claims_have_what_was_counted() {
         s.clients.counted_claims =
             Some(CountedClaims { claims: 200, empty: Some(150), are_more_empty: true, seconds: 20.0 });
     });
-    assert_eq!(figure(&app, "Claims"), "~100% ok ~4.0/s");
+    assert_eq!(figure(&app, "Claims"), "~100% ok ~4.0 jobs/s");
     focus_tiles(&mut app);
-    keys(&mut app, "jjj\n");
+    keys(&mut app, "jjjj\n");
     assert_shows(&app, SMALL, &["200 in 20s", "at least 75.0% of them got no job"]);
 }
 
@@ -121,13 +121,27 @@ fn the_details_of_the_claims_have_what_was_counted() {
 fn claimed_jobs_include_those_that_fail_and_an_unknown_rate_has_its_reason() {
     let mut app = connected(setup());
     see(&mut app, END, |_| {});
-    assert_eq!(figure(&app, "Claims"), "~4.0/s success unknown");
+    assert_eq!(figure(&app, "Claims"), "~4.0 jobs/s success unknown");
     let mut app = connected(setup());
     see(&mut app, END, |s| s.flow = Flow { done: Reading::unknown(Trouble::TimedOut), ..Flow::default() });
     assert_eq!(figure(&app, "Claims"), "— unknown");
     focus_tiles(&mut app);
-    keys(&mut app, "jjj\n");
+    keys(&mut app, "jjjj\n");
     assert_shows(&app, SMALL, &["— timed out"]);
+}
+
+#[test]
+fn done_names_its_source_and_an_old_rate_has_its_date() {
+    let mut app = connected(setup());
+    see(&mut app, END, |s| {
+        s.flow.done = Reading::estimate(12.0, s.taken_at - TimeDelta::seconds(40));
+        s.activity.done_source = Some(DoneSource::EndTimes);
+    });
+    assert_eq!(figure(&app, "Done"), "12/s 40s old");
+    assert_shows(&app, SMALL, &["12/s done 40s ago"]);
+    focus_tiles(&mut app);
+    keys(&mut app, "\n");
+    assert_shows(&app, SMALL, &["Done counts the successes whose times the table records."]);
 }
 
 #[test]
@@ -147,7 +161,7 @@ fn a_restart_counts_once_and_stays() {
     }
     assert_eq!(figure(&app, "Reconnects"), format!("≥3 last {}", &app.clock(event(24).at)[..5]));
     focus_tiles(&mut app);
-    keys(&mut app, "jjjj\n");
+    keys(&mut app, "jjjjj\n");
     assert_shows(&app, SMALL, &["1 restart", "1 other reconnect", "1 reconnect", "the server restarted"]);
 }
 

@@ -34,8 +34,12 @@ pub(super) fn job_type(page: &mut Page<'_>, line: &TypeLine) -> String {
         );
     }
     page.fields([("waited", spread(&line.times.wait)), ("ran", spread(&line.times.run))]);
-    if let Some(at) = ui.app.sample().and_then(|s| s.activity.successes.time_of(name)) {
-        page.fields([("succeeded", ago((ui.app.server_now(ui.now) - at).as_seconds_f64().max(0.0)))]);
+    if let Some(sample) = ui.app.sample()
+        && let Some(at) = sample.activity.successes.time_of(name)
+    {
+        let when = ago((ui.app.server_now(ui.now) - at).as_seconds_f64().max(0.0));
+        let or_later = if sample.may_miss_successes() { ", or later" } else { "" };
+        page.fields([("succeeded", when + or_later)]);
     }
     if let Some(record) = &line.record {
         let now = ui.app.server_now(ui.now);

@@ -5,7 +5,7 @@ use crate::config::keys::Action;
 use crate::diagnosis::{Facts, ReconnectOf, Reconnects};
 use crate::export::reconnect_text;
 use crate::model::{Clients, CountedClaims, Reading, RowLocks, Sample, Screen};
-use crate::text::{age, count, counted, millis, percent, rate};
+use crate::text::{age, ago, count, counted, millis, percent, rate};
 use crate::tui::Role;
 use crate::tui::state::Tile;
 use crate::tui::widgets::figures::{claimed, named_holders, paused_jobs};
@@ -18,6 +18,7 @@ pub(super) fn tile(page: &mut Page<'_>, tile: Tile) -> String {
     let app = page.ui.app;
     if let Some((facts, watched)) = app.finding_facts(page.ui.now).zip(app.queue()) {
         match tile {
+            Tile::Done => done(page, facts),
             Tile::Queue => queue(page, facts),
             Tile::Oldest => oldest(page, facts),
             Tile::Leases => leases(page, facts),
@@ -52,6 +53,25 @@ fn point_to(page: &mut Page<'_>, screen: Screen, what: &str) {
         page.gap();
         page.rows.push(vec![ui.piece(key, Role::Key), ui.piece(format!(" {what}"), Role::Dim)]);
     }
+}
+
+fn done(page: &mut Page<'_>, facts: Facts<'_>) {
+    let Sample { flow, activity, .. } = facts.sample;
+    let shown = facts.trend.now;
+    for (name, reading, mean) in [
+        ("done", &flow.done, shown.done),
+        ("failed", &flow.failed, shown.failed),
+        ("in", &flow.arrived, shown.arrived),
+    ] {
+        figure(page, name, reading, |last| rate(mean.unwrap_or(*last)));
+    }
+    if let Some(seconds) = facts.sample.old_done_s().filter(|_| flow.done.is_current()) {
+        page.fields([("read", format!("{}, to keep within sampling.budget", ago(seconds)))]);
+    }
+    if let Some(source) = activity.done_source {
+        explain(page, source.describe());
+    }
+    point_to(page, Screen::Jobs, "the rates of each type");
 }
 
 fn queue(page: &mut Page<'_>, facts: Facts<'_>) {
@@ -164,7 +184,10 @@ fn claims(page: &mut Page<'_>, facts: Facts<'_>) {
             explain(page, &format!("For an estimate of success, {}.", Clients::HOW_TO_ESTIMATE));
         }
     }
-    explain(page, "A claim is a worker's request for due jobs. A job that fails later was still claimed.");
+    explain(
+        page,
+        "A claim is a worker's request for due jobs. An empty one doesn't count against success while no job is due.",
+    );
     point_to(page, Screen::Workers, "each worker");
 }
 

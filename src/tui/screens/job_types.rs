@@ -5,7 +5,7 @@ use ratatui::layout::{Constraint, Layout, Rect};
 
 use crate::diagnosis::views::remembered::{UNKNOWN, ended_jobs, reach, time_ago};
 use crate::model::{Backlog, JobState, Quality, TableFacts, kind_within};
-use crate::text::{age, ago, bytes_count, count, counted, millis, percent, rate, width};
+use crate::text::{age, ago, at_most_ago, bytes_count, count, counted, millis, percent, rate, width};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::Screen;
 use crate::tui::state::lists::{COUNTED, ColumnName, List, TypeColumn, TypeLine};
@@ -145,6 +145,14 @@ fn ages(ui: Ui<'_>, b: &Backlog) -> Vec<Piece> {
     pieces
 }
 
+fn last_done(ui: Ui<'_>, line: &TypeLine) -> String {
+    let now = ui.app.server_now(ui.now);
+    match ui.app.sample().zip(line.last_success) {
+        Some((sample, at)) if sample.may_miss_successes() => at_most_ago((now - at).as_seconds_f64()),
+        _ => time_ago(line.last_success, now),
+    }
+}
+
 /// Jobs that can't be claimed, unknown states, and triggers that put rows into notifications.
 fn table_problems(b: &Backlog) -> Vec<String> {
     let mut out = Vec::new();
@@ -210,9 +218,7 @@ pub(super) fn type_row(ui: Ui<'_>, line: &TypeLine, w: Widths<'_, TypeColumn>) -
         TypeColumn::WaitP95 => time(line.times.wait.p95, cells),
         TypeColumn::RunP50 => time(line.run_ms(), cells),
         TypeColumn::RunP95 => time(line.times.run.p95, cells),
-        TypeColumn::LastDone => {
-            known_cell(ui, &time_ago(line.last_success, ui.app.server_now(ui.now)), cells, role)
-        }
+        TypeColumn::LastDone => known_cell(ui, &last_done(ui, line), cells, role),
         TypeColumn::DoneInDay => known_cell(ui, &ended_jobs(day.successes, day), cells, role),
         TypeColumn::FailedInDay => known_cell(
             ui,

@@ -1,10 +1,11 @@
-//! The five figures of the Overview. The cursor treats them as a list whose rows never change.
+//! Done and the five figures of the Overview. The cursor treats them as a list whose rows never change.
 
 use super::selection::RowKey;
 use super::table::Table;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Tile {
+    Done,
     Queue,
     Oldest,
     Leases,
@@ -13,11 +14,12 @@ pub(crate) enum Tile {
 }
 
 impl Tile {
-    pub(crate) const ALL: [Self; 5] =
-        [Self::Queue, Self::Oldest, Self::Leases, Self::Claims, Self::Reconnects];
+    pub(crate) const ALL: [Self; 6] =
+        [Self::Done, Self::Queue, Self::Oldest, Self::Leases, Self::Claims, Self::Reconnects];
 
     pub(crate) fn name(self) -> &'static str {
         match self {
+            Self::Done => "Done",
             Self::Queue => "Queue",
             Self::Oldest => "Oldest ready",
             Self::Leases => "Leases",

@@ -45,6 +45,7 @@ pub(super) fn draw(
         sample.vitals.claim_success.value().or(sample.clients.claim_success.value()).is_some()
     });
     let graph = match tile {
+        Tile::Done => return draw_done(ui, buf, area, axis, is_rebuilt),
         Tile::Queue => {
             Graph { curve: Curve::Ready, least_top: FEW_READY, label: jobs, mark: |it| it.oldest }
         }
@@ -90,7 +91,7 @@ pub(super) fn draw(
 }
 
 /// Draws the jobs that succeeded, with the failed attempts on top.
-pub(super) fn draw_done(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis, is_rebuilt: &mut [bool]) {
+fn draw_done(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis, is_rebuilt: &mut [bool]) {
     let (done, failed) = (axis.read(ui, Curve::Done), axis.read(ui, Curve::Failed));
     let mut totals = Vec::new();
     for ((done, failed), is_rebuilt) in done.iter().zip(&failed).zip(is_rebuilt) {

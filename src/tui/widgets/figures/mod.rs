@@ -21,23 +21,10 @@ pub(in crate::tui) use texts::{claimed, named_holders, paused_jobs};
 
 /// The height of the frame, and of one line for the done jobs and each figure.
 pub(in crate::tui) const SMALLEST: u16 = 8;
-/// The graphs that get each further line, in turn. `None` is that of the done jobs.
-const GROWTH: [Option<Tile>; 12] = {
-    use Tile::{Leases, Oldest, Queue};
-    [
-        None,
-        None,
-        Some(Queue),
-        None,
-        None,
-        Some(Queue),
-        Some(Oldest),
-        Some(Leases),
-        None,
-        Some(Queue),
-        None,
-        Some(Oldest),
-    ]
+/// The graphs that get each further line, in turn.
+const GROWTH: [Tile; 12] = {
+    use Tile::{Done, Leases, Oldest, Queue};
+    [Done, Done, Queue, Done, Done, Queue, Oldest, Leases, Done, Queue, Done, Oldest]
 };
 const NAME: u16 = 12;
 const FIGURE: u16 = 13;
@@ -71,11 +58,9 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, lines_below
         |tile| 1 + GROWTH.iter().cycle().take(spare.into()).filter(|it| **it == tile).count() as u16;
     let mut is_rebuilt = vec![false; plot.width.into()];
 
-    let mut y = inner.y + height_of(None);
-    draw_texts(ui, buf, Rect { y: y - 1, height: 1, ..text }, "Done", &texts::done(ui));
-    graphs::draw_done(ui, buf, Rect { height: height_of(None), ..plot }, axis, &mut is_rebuilt);
+    let mut y = inner.y;
     for (row, tile) in Tile::ALL.into_iter().enumerate() {
-        let height = height_of(Some(tile));
+        let height = height_of(tile);
         let line = Rect { y: y + height - 1, height: 1, ..text };
         draw_texts(ui, buf, line, tile.name(), &texts::of(ui, tile));
         graphs::draw(ui, buf, Rect { y, height, ..plot }, tile, axis, &mut is_rebuilt);

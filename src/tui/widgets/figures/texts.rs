@@ -71,6 +71,7 @@ pub(super) fn of(ui: Ui<'_>, tile: Tile) -> Texts {
     };
     let marks = if ui.app.is_stale(ui.now) { FigureMarks::default() } else { FigureMarks::of(&assessment) };
     match tile {
+        Tile::Done => done(ui),
         Tile::Queue => queue(ui, facts.sample, marks.notify_queue),
         Tile::Oldest => oldest(ui, facts, marks.oldest),
         Tile::Leases => leases(ui, facts.sample, marks.leases),
@@ -191,6 +192,10 @@ fn claims(ui: Ui<'_>, facts: Facts<'_>, mark: Option<Level>) -> Texts {
         do_jobs_wait && is_still && (facts.quiet_s().is_some() || claimed.value() == Some(&0.0));
     let speed =
         if has_stopped { rate(0.0) } else { format_reading(ui, &claimed, |jobs| rate(*jobs)).value };
+    let speed = match speed.strip_suffix("/s") {
+        Some(jobs) => vec![format!("{jobs} jobs/s"), speed],
+        None => vec![speed],
+    };
     let no_claims =
         || Texts { figure: Text::new([rate(0.0)], Role::Text), note: Text::new(["no claims"], Role::Dim) };
     let is_rare = !has_stopped && rare_jobs(ui).is_some();
@@ -202,7 +207,7 @@ fn claims(ui: Ui<'_>, facts: Facts<'_>, mark: Option<Level>) -> Texts {
             let share = if is_reported { percent(*share) } else { format!("~{:.0}%", share * 100.0) };
             let figure = Text::new([format!("{share} ok"), share], Role::Text).marked(mark);
             let note = if claimed.value().is_some() && !is_rare || has_stopped {
-                Text::new([speed], Role::Dim)
+                Text::new(speed, Role::Dim)
             } else {
                 Text::none()
             };
@@ -212,7 +217,7 @@ fn claims(ui: Ui<'_>, facts: Facts<'_>, mark: Option<Level>) -> Texts {
         _ if has_stopped => no_claims(),
         _ if claimed.value().is_none() => Texts::unknown(),
         _ => Texts {
-            figure: Text::new([speed], Role::Text),
+            figure: Text::new(speed, Role::Text),
             note: Text::new(["success unknown", ""], Role::Dim),
         },
     }
@@ -246,7 +251,7 @@ pub(super) fn rare_jobs(ui: Ui<'_>) -> Option<RareJobs> {
 }
 
 /// The jobs that succeed, and the attempts that fail.
-pub(super) fn done(ui: Ui<'_>) -> Texts {
+fn done(ui: Ui<'_>) -> Texts {
     let Some((queue, (sample, arrived))) = ui.app.queue().and_then(|it| Some((it, it.sample.as_ref()?)))
     else {
         return Texts { note: Text::none(), ..Texts::unknown() };
@@ -260,7 +265,7 @@ pub(super) fn done(ui: Ui<'_>) -> Texts {
     let shown = |reading: &Reading<f64>, value: f64| {
         with_quality(Quality::of_list(reading.is_bound()), &rate(value))
     };
-    let mut texts = match queue.series.rate(Curve::Done, now) {
+    let mut texts = match queue.series.rate(Curve::Done, now).or(sample.flow.done.value().copied()) {
         Some(done) => {
             Texts { figure: Text::new([shown(&sample.flow.done, done)], Role::Text), note: Text::none() }
         }
@@ -268,6 +273,13 @@ pub(super) fn done(ui: Ui<'_>) -> Texts {
     };
     if let Some(failed) = queue.series.rate(Curve::Failed, now).filter(|failed| *failed > 0.0) {
         texts.note = Text::new([format!("{} fail", shown(&sample.flow.failed, failed))], Role::Failed);
+    }
+    if sample.flow.done.value().is_some() && sample.flow.done.trouble().is_some() {
+        return texts.dated(ui, &sample.flow.done);
+    }
+    if sample.old_done_s().is_some() {
+        texts.figure.role = Role::Dim;
+        texts.note = Text::new([how_old(ui, &sample.flow.done)], Role::Dim);
     }
     texts
 }

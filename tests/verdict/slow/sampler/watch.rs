@@ -109,7 +109,7 @@ impl Watch {
     /// The screen that this key opens.
     /// The Overview with the details of the Reconnects tile.
     pub fn reconnects_in_detail(&mut self) -> String {
-        self.send(Msg::Row { list: pgwake::tui::state::lists::List::Tiles, row: 4, top: 0 });
+        self.send(Msg::Row { list: pgwake::tui::state::lists::List::Tiles, row: 5, top: 0 });
         self.screen('i')
     }
 
