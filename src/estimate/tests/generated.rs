@@ -1,8 +1,13 @@
-//! Generated days. A seed draws the traffic, the kind of table, the deploys and perhaps a fault. What's right comes from the
-//! jobs. `PGWAKE_SEEDS=1000..5000` tries other seeds. `PGWAKE_SAVE_DAYS=FOLDER` saves each day's verdicts, to compare two builds.
+//! Generated days. A seed draws the traffic, the kind of table, the deploys, perhaps a fault, and the reads that fail for two further
+//! watchers. What's right comes from the jobs.
+//!
+//! `PGWAKE_SEEDS=1000..5000` tries other seeds. `PGWAKE_SAVE_DAYS=FOLDER` saves each day's verdicts, to compare two builds.
 
 use super::model::{Model, Watcher};
+use super::outages::Read;
 use super::steadiness::Steadiness;
+use super::struggling::Struggling;
+use super::truth::Audit;
 use super::world::{Setting, Traffic, Workers};
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::Level;
@@ -21,6 +26,10 @@ const LONG_RUN_S: i64 = 7 * MINUTE;
 struct Day {
     model: Model,
     fault: Option<Workers>,
+    audit: Audit,
+    /// One watches all day, and one opens during the fault.
+    struggling: Vec<Struggling>,
+    random: fastrand::Rng,
 }
 
 type Outcome = Result<(), String>;
@@ -62,12 +71,61 @@ impl Day {
         setting.counts_inserts = !setting.reads_sequence && random.bool();
         setting.is_estimated = setting.records_ends() && random.u8(..3) == 0;
         setting.lacks_end_index = setting.is_estimated;
-        Self { model, fault }
+        Self { model, fault, audit: Audit::default(), struggling: Vec::new(), random }
+    }
+
+    /// Adds a watcher whose reads fail in the next minutes.
+    fn open_watcher(&mut self, after_s: i64, minutes: i64) {
+        let from = self.model.now + after_s;
+        self.struggling.push(Struggling::draw(
+            &mut self.random,
+            from..from + minutes * MINUTE,
+            STEP_S as u64,
+        ));
+    }
+
+    /// Every watcher takes a sample. Returns the verdict of the one whose reads all work.
+    fn step(&mut self) -> Result<Diagnosis, String> {
+        let verdict = self.model.step_by(STEP_S);
+        let Model { world, watcher } = &self.model;
+        let dated = |what| format!("at {} s, {what}", world.now);
+        self.audit.check(world, &watcher.sample).map_err(dated)?;
+        let can_tell =
+            world.setting.reads_sequence || world.setting.counts_inserts || world.setting.records_ends();
+        if can_tell && self.audit.samples() > 1 && !watcher.sample.flow.done.is_current() {
+            return Err(dated("Done is unknown, although every read works".to_owned()));
+        }
+        for other in &mut self.struggling {
+            other.look(world).map_err(dated)?;
+        }
+        Ok(verdict)
+    }
+
+    /// A page needs the waiting jobs. One for failures needs the ends, too, and one for stuck jobs the leases.
+    fn struggling_page_in_time(&self, fault: Workers, began: Option<i64>) -> Outcome {
+        let Some(began) = began else { return Ok(()) };
+        let now = self.model.now;
+        let needs: &[Read] = match fault {
+            // Only a watcher that saw the successes before they were pruned knows the share of the failures.
+            Workers::Fail(_) | Workers::FailAll if self.model.setting.prunes_after_s.is_some() => {
+                return Ok(());
+            }
+            Workers::Fail(_) | Workers::FailAll => &[Read::Waiting, Read::Ends],
+            _ if self.model.oldest_s() > BY_HAND_S => &[Read::Waiting],
+            _ => &[Read::Waiting, Read::Ends, Read::Leases],
+        };
+        for other in &self.struggling {
+            if now > began.max(other.reads_since(needs, now)) + PAGES_WITHIN_S && !other.watcher.pages() {
+                return Err(other.describe(&format!("at {now} s, no page")));
+            }
+        }
+        Ok(())
     }
 
     fn play(&mut self) -> Outcome {
         // The table has a past when pgwake starts.
         self.model.pass(20 * MINUTE);
+        self.open_watcher(STEP_S, 22);
         for _ in 0..if self.fault.is_some() { 1 } else { 4 } {
             self.work(2 * MINUTE)?;
             if self.model.random.u8(..3) == 0 {
@@ -103,7 +161,12 @@ impl Day {
 
     fn work(&mut self, seconds: i64) -> Outcome {
         for _ in 0..seconds / STEP_S {
-            let verdict = self.model.step_by(STEP_S);
+            let verdict = self.step()?;
+            if let Some(other) = self.struggling.iter().find(|other| other.watcher.pages())
+                && self.model.oldest_s() <= BY_HAND_S
+            {
+                return Err(other.describe(&format!("at {} s, a working queue pages", self.model.now)));
+            }
             let pages = verdict.level == Level::Critical || self.model.watcher.pages();
             if pages && self.model.oldest_s() <= BY_HAND_S {
                 return self.fail("a working queue pages", &verdict);
@@ -187,8 +250,10 @@ impl Day {
         let mut last: Option<Diagnosis> = None;
         let mut has_paged = false;
         let mut steadiness = Steadiness::default();
+        let late_s = self.random.i64(5 * MINUTE..=15 * MINUTE);
+        self.open_watcher(late_s, 5);
         while self.model.now < since + 16 * MINUTE {
-            let verdict = self.model.step_by(STEP_S);
+            let verdict = self.step()?;
             let pages = self.model.watcher.pages();
             let began = self.harm_began(fault, since);
             let is_overdue = began.is_some_and(|began| self.model.now > began + PAGES_WITHIN_S);
@@ -207,6 +272,7 @@ impl Day {
                 return self.fail(if has_paged { "the page ends early" } else { "no page" }, &verdict);
             }
             has_paged |= pages;
+            self.struggling_page_in_time(fault, began)?;
             // Where successes are deleted, failures only warn.
             if self.many_failed_at(fault, since).is_some_and(|at| self.model.now > at + MINUTE)
                 && self.model.setting.shows_successes()
@@ -242,10 +308,11 @@ impl Day {
         let mut world = self.model.world.clone();
         let mut other = Watcher::new();
         other.interval_s = STEP_S as u64;
-        other.look(&world, 0.0);
+        world.delay_s = 0.0;
+        other.look(&world);
         for seconds in [2, STEP_S, STEP_S] {
             world.pass(seconds);
-            let verdict = other.look(&world, 0.0);
+            let verdict = other.look(&world);
             if (verdict.level == Level::Critical) != is_critical {
                 return self.fail("a newcomer disagrees", &verdict);
             }
@@ -258,7 +325,7 @@ impl Day {
         self.model.fix();
         let mut has_ended = false;
         for _ in 0..20 * MINUTE / STEP_S {
-            let verdict = self.model.step_by(STEP_S);
+            let verdict = self.step()?;
             let pages = self.model.watcher.pages();
             if pages && has_ended {
                 return self.fail("it pages a second time", &verdict);
@@ -294,7 +361,7 @@ fn the_end_of_a_long_run_does_not_hide_that_its_type_is_passed_over() {
 }
 
 #[test]
-fn a_working_queue_does_not_page_and_a_fault_pages_once_in_time() {
+fn figures_are_true_or_unknown_and_only_a_fault_pages_once_and_in_time() {
     let mut wrong = Vec::new();
     for seed in seeds() {
         let mut day = Day::draw(seed);

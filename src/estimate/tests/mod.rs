@@ -3,8 +3,11 @@
 mod days;
 mod generated;
 mod model;
+mod outages;
 mod reads;
 mod steadiness;
+mod struggling;
+mod truth;
 mod weeks;
 mod world;
 

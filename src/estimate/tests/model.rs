@@ -3,13 +3,19 @@
 use std::fmt::Write;
 use std::ops::{Deref, DerefMut};
 
+use super::outages::{Miss, Outages, Read};
 use super::reads::at;
 use super::world::{Setting, World};
 use crate::config::Thresholds;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::{Level, Remedy, Watch};
 use crate::estimate::{Counted, Estimator, Followed};
-use crate::model::{Reading, Sample, Trouble};
+use crate::model::{JobState, Reading, Sample, Trouble};
+use crate::queue::Ends;
+
+/// The pacer lets no such read rest for longer.
+const LONGEST_COUNT_REST_S: i64 = 30;
+const LONGEST_ENDS_REST_S: i64 = 60;
 
 /// One running pgwake.
 pub(super) struct Watcher {
@@ -17,7 +23,11 @@ pub(super) struct Watcher {
     pub(super) interval_s: u64,
     /// A line for each sample, if that's wanted.
     pub(super) transcript: Option<String>,
+    pub(super) outages: Outages,
+    /// Whether its own worker runs beside the others.
+    pub(super) drains: bool,
     ends_read_at: Option<i64>,
+    failed_at_last_read: u64,
     estimator: Estimator,
     watch: Watch,
 }
@@ -28,22 +38,35 @@ impl Watcher {
             sample: Sample::empty("jobs", at(0)),
             interval_s: 5,
             transcript: None,
+            outages: Outages::default(),
+            drains: false,
             ends_read_at: None,
+            failed_at_last_read: 0,
             estimator: Estimator::default(),
             watch: Watch::new(Thresholds::default(), 30.0),
         }
     }
 
-    /// Takes a sample. Its statement for the oldest job may run `delay_s` late.
-    pub(super) fn look(&mut self, world: &World, delay_s: f64) -> Diagnosis {
-        let mut figures = world.figures(delay_s);
+    pub(super) fn look(&mut self, world: &World) -> Diagnosis {
+        let now = world.now;
+        let mut figures = world.figures();
+        if self.drains {
+            figures.workers = Reading::exact(Vec::from_iter(world.report()), at(now));
+        }
+        self.spoil(&mut figures, now);
         figures.cost.interval_ms = self.interval_s * 1_000;
         figures.cost.effective_ms = figures.cost.interval_ms;
         let counted = Counted {
             figures,
             holders: None,
             counts_unmarked: false,
-            arrived: if world.setting.reads_sequence {
+            arrived: if let Some(why) = self
+                .outages
+                .trouble(Read::Arrivals, now)
+                .filter(|_| world.setting.reads_sequence || world.setting.counts_inserts)
+            {
+                Err(why)
+            } else if world.setting.reads_sequence {
                 Ok(Some(world.last_id))
             } else if world.setting.counts_inserts {
                 Ok(Some(world.reported_inserts))
@@ -57,17 +80,17 @@ impl Watcher {
             is_standby: false,
         };
         let mut sample = self.estimator.count(counted, &self.sample);
-        let first_jobs = Some(world.first_jobs(self.estimator.followed_ids()));
+        let is_line_read =
+            [Read::Waiting, Read::FirstJobs].iter().all(|read| self.outages.miss(*read, now).is_none());
+        let first_jobs = is_line_read.then(|| world.first_jobs(self.estimator.followed_ids()));
         let mut followed = Followed { first_jobs, ..Followed::default() };
         let is_new = |job: &&&super::world::Job| job.due > world.now - 10;
         let became_due = world.ready().iter().filter(is_new).count() as f64 / 10.0;
         followed.activity.became_due = Reading::exact(became_due, at(world.now));
         followed.ways.is_foreign = true;
         followed.ways.may_disconnect = true;
-        let is_whole = self.ends_read_at.is_none_or(|then| then / 60 < world.now / 60)
-            || self.sample.counts.failed.value() != Some(&world.failed);
-        let known_until = self.ends_read_at.replace(world.now).filter(|_| !is_whole).map(|then| then - 10);
-        followed.ends = Some(Ok(Some(world.ends(known_until))));
+        followed.ends = self.read_ends(world);
+        followed.may_date_successes = world.setting.keeps_done && !world.setting.lacks_end_times;
         self.estimator.follow(&mut sample, followed, &Thresholds::default());
         self.watch.observe(&sample, None);
         self.sample = sample;
@@ -87,6 +110,54 @@ impl Watcher {
             .unwrap();
         }
         verdict
+    }
+
+    /// A figure whose read has failed keeps its last value, as in the sampler.
+    fn spoil(&self, figures: &mut Sample, now: i64) {
+        fn keep<T: Clone>(reading: &mut Reading<T>, last: &Reading<T>, why: &Trouble) {
+            *reading = Reading::unknown(why.clone()).or_last(last);
+        }
+        let (counts, last) = (&mut figures.counts, &self.sample.counts);
+        if let Some(why) = self.outages.trouble(Read::Waiting, now) {
+            keep(&mut counts.ready, &last.ready, &why);
+            keep(&mut counts.scheduled, &last.scheduled, &why);
+            keep(&mut figures.vitals.oldest_ready, &self.sample.vitals.oldest_ready, &why);
+            figures.groups.by_type.insert(JobState::Ready, Reading::unknown(why));
+        }
+        if let Some(why) = self.outages.trouble(Read::FailedCount, now) {
+            keep(&mut counts.failed, &last.failed, &why);
+        } else if self.outages.miss(Read::FailedCount, now).is_some()
+            && last.failed.at() >= Some(at(now - LONGEST_COUNT_REST_S))
+        {
+            counts.failed = last.failed.clone();
+        }
+        if let Some(why) = self.outages.trouble(Read::Leases, now) {
+            keep(&mut counts.running, &last.running, &why);
+            keep(&mut counts.expired, &last.expired, &why);
+            figures.leases = Reading::unknown(why);
+        }
+        if let Some(why) = self.outages.trouble(Read::Reports, now) {
+            figures.workers = Reading::unknown(why);
+        }
+    }
+
+    fn read_ends(&mut self, world: &World) -> Option<Result<Option<Ends>, Trouble>> {
+        let now = world.now;
+        if let Some(why) =
+            self.outages.trouble(Read::Waiting, now).or(self.outages.trouble(Read::Ends, now))
+        {
+            self.ends_read_at = None;
+            return Some(Err(why));
+        }
+        let may_rest = self.ends_read_at.is_some_and(|then| now - then < LONGEST_ENDS_REST_S);
+        if may_rest && self.outages.miss(Read::Ends, now) == Some(Miss::IsLate) {
+            return None;
+        }
+        let is_whole = self.ends_read_at.is_none_or(|then| then / 60 < now / 60)
+            || self.failed_at_last_read != world.failed;
+        self.failed_at_last_read = world.failed;
+        let known_until = self.ends_read_at.replace(now).filter(|_| !is_whole).map(|then| then - 10);
+        Some(Ok(Some(world.ends(known_until))))
     }
 
     /// Whether the key of the first problem is a release.
@@ -136,7 +207,7 @@ impl Model {
 
     pub(super) fn step_by(&mut self, seconds: i64) -> Diagnosis {
         self.world.pass(seconds);
-        let delay_s = if self.random.u8(..10) == 0 { 2.5 } else { 0.0 };
-        self.watcher.look(&self.world, delay_s)
+        self.world.delay_s = if self.random.u8(..10) == 0 { 2.5 } else { 0.0 };
+        self.watcher.look(&self.world)
     }
 }

@@ -4,15 +4,18 @@ use std::collections::HashMap;
 
 use chrono::{DateTime, TimeDelta, Utc};
 
-use super::world::{End, Job, World};
+use super::world::{End, Job, Workers, World};
 use crate::estimate::FirstJobs;
-use crate::model::{ByType, JobState, Lease, Reading, RunClues, Sample, Surveyed, TypeCount};
+use crate::model::{
+    ByType, Counters, JobState, Lease, Reading, RunClues, Sample, Surveyed, TypeCount, WorkerRow,
+};
 use crate::queue::{self, Ends, EndsOfType, FirstJob, FoundJob, IdGap, IdGaps, Outcome, Record, Span};
 
 const TYPES: [&str; 2] = ["common", "rare"];
 /// The newest rows that are read. It's fewer than pgwake reads, to keep the tests quick.
 const ROWS: usize = 400;
 const SWEEP_S: i64 = 15;
+pub(super) const PAGES_WINDOW_S: i64 = 60;
 
 pub(super) fn at(second: i64) -> DateTime<Utc> {
     DateTime::UNIX_EPOCH + TimeDelta::days(20_000) + TimeDelta::seconds(second)
@@ -31,8 +34,7 @@ impl World {
         (self.now - then) as f64
     }
 
-    /// The age of the oldest job is measured `delay_s` late.
-    pub(super) fn figures(&self, delay_s: f64) -> Sample {
+    pub(super) fn figures(&self) -> Sample {
         let now = at(self.now);
         let mut leases = Vec::new();
         for job in self.jobs.iter().filter(|job| job.started.is_some()) {
@@ -61,6 +63,7 @@ impl World {
             });
         }
         let mut figures = Sample::empty("jobs", now);
+        figures.cost.pass_ms = self.delay_s * 1e3;
         let by_type = ByType { types, seen: ready.len() as u64, ..ByType::default() };
         figures.groups.by_type.insert(JobState::Ready, Reading::exact(by_type, now));
         let counts = &mut figures.counts;
@@ -70,7 +73,7 @@ impl World {
         counts.failed = Reading::exact(self.failed, now);
         counts.expired = Reading::exact(leases.iter().filter(|it| it.is_expired(now)).count() as u64, now);
         figures.vitals.oldest_ready =
-            Reading::exact(ready.first().map(|job| self.ago_s(job.due) + delay_s), now);
+            Reading::exact(ready.first().map(|job| self.ago_s(job.due) + self.delay_s), now);
         figures.leases = Reading::exact(leases, now);
         figures.workers = Reading::exact(Vec::new(), now);
         if self.setting.is_estimated {
@@ -97,9 +100,21 @@ impl World {
 
     /// Finished jobs per second, as the pages show them.
     pub(super) fn surveyed_done(&self) -> Option<Reading<f64>> {
-        let done =
-            self.ends.iter().rev().take_while(|end| self.now - end.at < 60).filter(|end| end.has_succeeded);
-        self.setting.is_estimated.then(|| Reading::estimate(done.count() as f64 / 60.0, at(self.now)))
+        let done = self.log.successes.iter().rev().take_while(|at| self.now - **at < PAGES_WINDOW_S);
+        let rate = done.count() as f64 / PAGES_WINDOW_S as f64;
+        self.setting.is_estimated.then(|| Reading::estimate(rate, at(self.now)))
+    }
+
+    /// The report of pgwake's worker, which does one job in six beside the others.
+    pub(super) fn report(&self) -> Option<WorkerRow> {
+        let jobs = self.log.successes.len() as i64 / 6;
+        (self.workers == Workers::Work).then(|| WorkerRow {
+            name: "drain".to_owned(),
+            started_at: at(0),
+            seen_at: at(self.now),
+            counters: Counters { jobs_done: jobs, claims_got: jobs, ..Counters::default() },
+            ..WorkerRow::default()
+        })
     }
 
     pub(super) fn first_jobs(&self, followed: Vec<String>) -> FirstJobs {

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 /// In a crash loop, a new worker starts this often.
 const RESTART_S: i64 = 10;
 /// A session reports its statistics this often.
-const REPORTS_EVERY_S: i64 = 10;
+pub(super) const REPORTS_EVERY_S: i64 = 10;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Workers {
@@ -93,6 +93,20 @@ pub(super) struct End {
     pub(super) has_succeeded: bool,
 }
 
+/// When things happened, whatever the table keeps of them. Each list has the oldest first.
+#[derive(Clone, Default)]
+pub(super) struct Log {
+    pub(super) arrivals: Vec<i64>,
+    pub(super) successes: Vec<i64>,
+    pub(super) last_successes: HashMap<&'static str, i64>,
+    /// Of attempts.
+    pub(super) failures: Vec<i64>,
+    /// The workers began to do something else.
+    pub(super) changes: Vec<i64>,
+    /// The last release of lost jobs.
+    pub(super) release: Option<i64>,
+}
+
 #[derive(Clone)]
 pub(super) struct World {
     pub(super) now: i64,
@@ -117,6 +131,10 @@ pub(super) struct World {
     pub(super) done: HashMap<i64, i64>,
     pub(super) failed: u64,
     pub(super) random: fastrand::Rng,
+    pub(super) log: Log,
+    /// The statement for the oldest job runs this late.
+    pub(super) delay_s: f64,
+    workers_before: Workers,
     forgotten: usize,
 }
 
@@ -138,12 +156,21 @@ impl World {
             done: HashMap::new(),
             failed: 0,
             random: fastrand::Rng::with_seed(seed),
+            log: Log::default(),
+            delay_s: 0.0,
+            workers_before: Workers::Work,
             forgotten: 0,
         }
     }
 
+    /// The job arrives after the sample of this second.
     pub(super) fn add(&mut self, waited_s: i64) {
+        self.insert(waited_s, self.now + 1);
+    }
+
+    fn insert(&mut self, waited_s: i64, arrives_at: i64) {
         self.last_id += 1;
+        self.log.arrivals.push(arrives_at);
         self.jobs.push(Job {
             id: self.last_id,
             job_type: if self.last_id % self.traffic.rare_one_in == 0 { "rare" } else { "common" },
@@ -169,6 +196,7 @@ impl World {
     pub(super) fn fix(&mut self) {
         self.workers = Workers::Work;
         for job in self.jobs.iter_mut().filter(|job| job.is_lost) {
+            self.log.release = Some(self.now);
             job.is_lost = false;
             job.started = None;
             job.due = self.now;
@@ -176,6 +204,9 @@ impl World {
     }
 
     pub(super) fn pass(&mut self, seconds: i64) {
+        if std::mem::replace(&mut self.workers_before, self.workers) != self.workers {
+            self.log.changes.push(self.now);
+        }
         for _ in 0..seconds {
             self.now += 1;
             self.end_runs();
@@ -214,7 +245,7 @@ impl World {
             let place = self.random.usize(self.forgotten..self.jobs.len());
             self.jobs[place].due = self.now;
         } else {
-            self.add(0);
+            self.insert(0, self.now);
         }
     }
 
@@ -289,6 +320,12 @@ impl World {
         }
         let fails = [Workers::FailAll, Workers::Fail(job.job_type)].contains(&self.workers)
             || self.fails_one_in.is_some_and(|jobs| self.random.u32(..jobs) == 0);
+        if fails {
+            self.log.failures.push(self.now);
+        } else {
+            self.log.successes.push(self.now);
+            self.log.last_successes.insert(job.job_type, self.now);
+        }
         if fails && job.attempts < self.traffic.tries {
             job.started = None;
             job.failed_at = Some(self.now);
