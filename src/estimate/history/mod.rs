@@ -56,6 +56,7 @@ const CLOCKS_DIFFER_S: f64 = 60.0;
 const FUTURE_ENDS: usize = 5;
 /// Fewer rows than this don't show whether ids go unused.
 const FEW_IDS: i64 = 20;
+const KEPT_FOR_S: f64 = 60.0;
 /// A failure without a time is dated by the read that finds it, if the read before is at most this old.
 const WATCHED_WITHIN_S: f64 = 90.0;
 
@@ -67,6 +68,8 @@ pub(crate) struct History {
     /// When the first read was.
     began: f64,
     has_future_ends: bool,
+    /// Whether the last whole read had a success of over a minute ago, so that none is deleted before it's read.
+    keeps_successes: bool,
     /// From this id on, every job is still in the table.
     unbroken_from: Option<i64>,
 }
@@ -80,7 +83,9 @@ impl History {
         let has_future_ends = future >= FUTURE_ENDS;
         ends.record.lacks_end_times |= has_future_ends;
         let whole_since = if ends.is_cut { ends.oldest_at } else { None };
-        Self { whole_since, began: ends.now, has_future_ends, unbroken_from: None, ends }
+        let keeps_successes =
+            ends.types.iter().filter_map(oldest_success).any(|at| ends.now - at > KEPT_FOR_S);
+        Self { whole_since, began: ends.now, has_future_ends, keeps_successes, unbroken_from: None, ends }
     }
 
     /// Adds a later read.
@@ -90,6 +95,9 @@ impl History {
             return next;
         }
         next.began = self.began;
+        if next.ends.span.newer_than_s.is_some() {
+            next.keeps_successes = self.keeps_successes;
+        }
         if next.whole_since <= Some(self.ends.now) {
             next.whole_since = next.whole_since.zip(self.whole_since).map(|(new, known)| new.min(known));
             next.ends.first_id = next.ends.first_id.into_iter().chain(self.ends.first_id).min();
@@ -214,7 +222,11 @@ impl History {
         // Behind a long backlog, a second range of rows is read.
         let has_gaps = ends.is_dense == Some(false) && (FEW_IDS..=ends.span.rows).contains(&ends.rows);
         let keeps_them = attempts.all.last_success_s.is_some_and(|seconds| seconds <= Attempts::LATELY_S);
-        ends.record.is_hand_written && !ends.record.is_whole && has_gaps && keeps_them
+        ends.record.is_hand_written
+            && !ends.record.is_whole
+            && has_gaps
+            && keeps_them
+            && self.keeps_successes
     }
 
     /// The age of the oldest success. Those before it may have been deleted.

@@ -138,6 +138,17 @@ fn a_failure_without_a_time_gets_that_of_the_read_which_finds_it() {
 }
 
 #[test]
+fn gaps_in_the_ids_are_unused_ones_only_while_successes_stay() {
+    for (apart_s, are_unused) in [(5.0, true), (0.1, false)] {
+        let mut read = read(&ends(30, Outcome::Succeeded, 0.0, apart_s), NOW, ROWS, None);
+        read.record = Record { is_hand_written: true, is_whole: false, ..read.record };
+        read.is_dense = Some(false);
+        let history = History::new(read);
+        assert_eq!(history.has_unused_ids(&attempts(&history)), are_unused, "{apart_s}");
+    }
+}
+
+#[test]
 fn a_held_row_fails_once_when_it_gains_an_error() {
     let with_errors = |now: f64, waiting: &[i64], held: &[i64]| {
         let mut read = read(&[], now, ROWS, None);
