@@ -54,6 +54,8 @@ pub(super) struct FromCounters {
 pub(super) struct Progress {
     before: Option<Moment>,
     line: LineWatch,
+    /// Whether the sample before had the first jobs.
+    was_line_read: bool,
     runs: RunMemory,
     pauses: Pauses,
     shrinking: Shrinking,
@@ -181,8 +183,10 @@ impl Progress {
         let new_runs: Vec<&Lease> = before.map_or_else(Vec::new, |before| before.new_runs_in(sample));
         let may_be_unknown = counters.may_unknown_rows_grow && !self.is_followed_job_deleted(read);
         let by_id = read.first_jobs.as_ref().map(|first_jobs| self.line.update(first_jobs, &new_runs));
+        let was_line_read = std::mem::replace(&mut self.was_line_read, by_id.is_some());
         let (Some(before), Some(now)) = (before, &self.before) else { return Change::default() };
-        let left = by_id.unwrap_or_else(|| before.departures_by_age(now, sample));
+        // After a gap in those reads, the jobs may have left at any time in it.
+        let left = by_id.filter(|_| was_line_read).unwrap_or_else(|| before.departures_by_age(now, sample));
         let mut change =
             self.runs.compare(before, now, sample, left, &new_runs, is_give_up || may_be_unknown);
         if may_be_unknown {

@@ -360,6 +360,14 @@ fn the_end_of_a_long_run_does_not_hide_that_its_type_is_passed_over() {
     assert!(day.fault == Some(Workers::Skip("rare")));
 }
 
+/// On this day, the first jobs can't be read for ten minutes, in which the workers begin to hang.
+#[test]
+fn jobs_that_left_unseen_are_no_work_when_the_read_returns() {
+    let mut day = Day::draw(1802);
+    assert_eq!(day.play(), Ok(()));
+    assert!(day.fault == Some(Workers::Hang));
+}
+
 #[test]
 fn figures_are_true_or_unknown_and_only_a_fault_pages_once_and_in_time() {
     let mut wrong = Vec::new();
