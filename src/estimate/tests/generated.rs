@@ -115,7 +115,11 @@ impl Day {
             _ => &[Read::Waiting, Read::Ends, Read::Leases],
         };
         for other in &self.struggling {
-            if now > began.max(other.reads_since(needs, now)) + PAGES_WITHIN_S && !other.watcher.pages() {
+            // Without the first waiting jobs and the leases, a job that's taken and lost looks like one that's done.
+            let sees_starts_since =
+                other.reads_since(&[Read::FirstJobs], now).min(other.reads_since(&[Read::Leases], now));
+            let knows_since = began.max(other.reads_since(needs, now)).max(sees_starts_since);
+            if now > knows_since + PAGES_WITHIN_S && !other.watcher.pages() {
                 return Err(other.describe(&format!("at {now} s, no page")));
             }
         }
