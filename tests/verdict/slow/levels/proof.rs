@@ -1,6 +1,7 @@
 //! Ids, counters and sessions that only look like work.
 
 use pgwake::model::Sample;
+use pgwake::queue::profile::Profile;
 use pgwake::sampler::{Sampler, Setup};
 
 use crate::support::library::database_of;
@@ -18,11 +19,19 @@ insert into jobs (attempts) select 0 from generate_series(1, 20);"#;
 
 /// A failure keeps `claimed_at`, so the lease is its delay.
 const OUTBOX: &str = "
-create table outbox (id bigserial primary key, item bigint not null default 1, attempts int not null default 0, claimed_at timestamptz,
+create table tasks (id bigserial primary key, item bigint not null default 1, attempts int not null default 0, claimed_at timestamptz,
   failed_at timestamptz, last_error text not null default '', created_at timestamptz not null default now());";
 
 async fn watch(own: &Own) -> Sampler {
-    let mut setup = Setup::new(conninfo(own.db.conninfo()));
+    watch_with(own, Vec::new()).await
+}
+
+async fn watch_tasks(own: &Own) -> Sampler {
+    watch_with(own, vec![Profile::find(&own.suggested()).unwrap()]).await
+}
+
+async fn watch_with(own: &Own, profiles: Vec<Profile>) -> Sampler {
+    let mut setup = Setup { profiles, ..Setup::new(conninfo(own.db.conninfo())) };
     setup.sampling.probe_timeout = std::time::Duration::from_secs(8);
     let mut sampler = Sampler::connect(setup).await.unwrap();
     sampler.sample().await.unwrap();
@@ -88,20 +97,20 @@ async fn a_session_that_only_reads_the_table_is_no_worker() {
 #[tokio::test]
 async fn a_session_that_only_adds_jobs_and_notifies_is_no_worker() {
     let own =
-        Own::new(&format!("{OUTBOX} insert into outbox (created_at) values (now() - interval '1 min')"))
+        Own::new(&format!("{OUTBOX} insert into tasks (created_at) values (now() - interval '1 min')"))
             .await;
     let client = own.db.connect().await;
     for (statement, workers) in [
-        ("select pg_notify('outbox', '')", 0),
-        ("notify outbox", 0),
+        ("select pg_notify('tasks', '')", 0),
+        ("notify tasks", 0),
         (
-            "/* app */ insert into outbox (id) values (1) on conflict (id) do update set item = 2; notify outbox",
+            "/* app */ insert into tasks (id) values (1) on conflict (id) do update set item = 2; notify tasks",
             0,
         ),
-        ("update outbox set claimed_at = null; notify outbox", 1),
+        ("update tasks set claimed_at = null; notify tasks", 1),
     ] {
         sql(&client, statement).await;
-        let sample = watch(&own).await.sample().await.unwrap().remove(0);
+        let sample = watch_tasks(&own).await.sample().await.unwrap().remove(0);
         assert_eq!(sample.activity.sessions.value().unwrap().workers, workers, "{statement}");
     }
 }
@@ -109,12 +118,12 @@ async fn a_session_that_only_adds_jobs_and_notifies_is_no_worker() {
 #[tokio::test]
 async fn a_held_row_that_gains_an_error_has_failed_and_one_with_an_old_error_has_not() {
     let own = Own::new(&format!(
-        "{OUTBOX} insert into outbox (attempts, claimed_at, failed_at, last_error) values (3, now(), now(), 'too large');
-         insert into outbox (last_error) values ('before a retry by hand'), ('')"
+        "{OUTBOX} insert into tasks (attempts, claimed_at, failed_at, last_error) values (3, now(), now(), 'too large');
+         insert into tasks (last_error) values ('before a retry by hand'), ('')"
     ))
     .await;
-    let mut sampler = watch(&own).await;
-    own.execute("update outbox set claimed_at = now() where id > 1; update outbox set attempts = 1, last_error = '502' where id = 3").await;
+    let mut sampler = watch_tasks(&own).await;
+    own.execute("update tasks set claimed_at = now() where id > 1; update tasks set attempts = 1, last_error = '502' where id = 3").await;
     let began = std::time::Instant::now();
     let sample = loop {
         let sample = sampler.sample().await.unwrap().remove(0);
