@@ -185,8 +185,11 @@ impl Progress {
         let by_id = read.first_jobs.as_ref().map(|first_jobs| self.line.update(first_jobs, &new_runs));
         let was_line_read = std::mem::replace(&mut self.was_line_read, by_id.is_some());
         let (Some(before), Some(now)) = (before, &self.before) else { return Change::default() };
-        // After a gap in those reads, the jobs may have left at any time in it.
-        let left = by_id.filter(|_| was_line_read).unwrap_or_else(|| before.departures_by_age(now, sample));
+        let left = match by_id {
+            // After a gap in those reads, the jobs may have left at any time in it.
+            Some(left) if was_line_read => left,
+            _ => before.departures_by_age(now, sample),
+        };
         let mut change =
             self.runs.compare(before, now, sample, left, &new_runs, is_give_up || may_be_unknown);
         if may_be_unknown {

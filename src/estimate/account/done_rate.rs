@@ -54,10 +54,15 @@ impl DoneSources {
             None => self.lack_of_ids.clone().map(Reading::unknown),
         };
         let mut rate = chosen.unwrap_or_default();
-        let rows = self.newest_rows.as_ref().filter(|_| self.are_rows_fresh);
-        let drain = self.reported().filter(|_| !self.is_own_queue);
-        for part in rows.into_iter().chain(&drain) {
-            rate = not_below(rate, part);
+        if self.are_rows_fresh
+            && let Some(rows) = &self.newest_rows
+        {
+            rate = not_below(rate, rows);
+        }
+        if !self.is_own_queue
+            && let Some(drain) = self.reported()
+        {
+            rate = not_below(rate, &drain);
         }
         rate
     }

@@ -29,7 +29,7 @@ impl JobCounts {
     ) -> Self {
         let mut states = JobState::ALL.into_iter().filter_map(|state| counts.of(state));
         let is_counted = states.clone().all(|count| count.quality() == Quality::Exact);
-        let failure = states.clone().find_map(Reading::failure).filter(|_| is_counted).cloned();
+        let failure = if is_counted { states.clone().find_map(Reading::failure).cloned() } else { None };
         Self {
             at,
             arrived,

@@ -60,19 +60,7 @@ impl Watcher {
             figures,
             holders: None,
             counts_unmarked: false,
-            arrived: if let Some(why) = self
-                .outages
-                .trouble(Read::Arrivals, now)
-                .filter(|_| world.setting.reads_sequence || world.setting.counts_inserts)
-            {
-                Err(why)
-            } else if world.setting.reads_sequence {
-                Ok(Some(world.last_id))
-            } else if world.setting.counts_inserts {
-                Ok(Some(world.reported_inserts))
-            } else {
-                Err(Trouble::NoPrivilege)
-            },
+            arrived: self.read_arrivals(world),
             arrivals_lag: world.setting.counts_inserts,
             surveyed_done: world.surveyed_done(),
             backends: &[],
@@ -138,6 +126,18 @@ impl Watcher {
         }
         if let Some(why) = self.outages.trouble(Read::Reports, now) {
             figures.workers = Reading::unknown(why);
+        }
+    }
+
+    fn read_arrivals(&self, world: &World) -> Result<Option<i64>, Trouble> {
+        let setting = world.setting;
+        if !setting.reads_sequence && !setting.counts_inserts {
+            return Err(Trouble::NoPrivilege);
+        }
+        match self.outages.trouble(Read::Arrivals, world.now) {
+            Some(why) => Err(why),
+            None if setting.reads_sequence => Ok(Some(world.last_id)),
+            None => Ok(Some(world.reported_inserts)),
         }
     }
 

@@ -134,7 +134,7 @@ impl Audit {
         // The manual names both limits: a success that was pruned unread, and a release by somebody else.
         let may_be_pruned =
             world.setting.prunes_after_s.is_some() && self.moments.iter().any(|then| then.are_ends_missed);
-        let release = world.log.release.filter(|_| sample.may_miss_successes());
+        let release = if sample.may_miss_successes() { world.log.release } else { None };
         for (name, shown) in sample.activity.successes.dated() {
             let truth = world.log.last_successes.get(name.as_str()).copied();
             let second = second_of(*shown);

@@ -165,7 +165,10 @@ impl<'a> Facts<'a> {
     /// Jobs per second that become due.
     pub(in crate::diagnosis) fn inflow(&self) -> Option<f64> {
         let became_due = &self.sample.activity.became_due;
-        became_due.current().copied().or(self.trend.now.arrived.filter(|_| became_due.failure().is_none()))
+        if became_due.failure().is_some() {
+            return None;
+        }
+        became_due.current().copied().or(self.trend.now.arrived)
     }
 
     /// Jobs per second that leave the backlog, whether they succeed or fail.
