@@ -36,7 +36,8 @@ pub(in crate::estimate) fn set_rates(
         }
         all => done.end_times = all.map(|it| it.rate.clone()),
     }
-    if let Some(why) = why_ids_are_no_jobs(sample, recorded, vanished) {
+    let unused = why_ids_are_unused(sample, recorded);
+    if let Some(why) = unused.clone().or_else(|| why_retries_hide_jobs(sample, vanished)) {
         let span = vanished.sum(Attempts::RATE_SPAN_S);
         let growth = (span.seconds > 0.0).then(|| (span.inserted - span.gone) / span.seconds);
         let is_complete =
@@ -47,8 +48,12 @@ pub(in crate::estimate) fn set_rates(
             (None, Some(growth)) if growth > 0.0 => Reading::at_least(growth, now),
             _ => Reading::unknown(why.clone()),
         };
-        done.pages = None;
-        done.drop_ids(why);
+        if unused.is_some() {
+            done.pages = None;
+            done.drop_ids(why);
+        } else {
+            done.withhold_counts(&why);
+        }
     } else if done.choose() == Some(DoneSource::Ids) && do_only_ids_move(sample) {
         done.ids = Reading::at_least(0.0, now);
     }
@@ -77,17 +82,15 @@ fn do_only_ids_move(sample: &Sample) -> bool {
     do_ids_move && do_jobs_wait && is_quiet && !pace.may_move
 }
 
-/// An id without a job, or a retry in a new row, looks like one job that arrived and another that's done. If there are many, only
-/// the growth of the queue is known.
-fn why_ids_are_no_jobs(
-    sample: &Sample,
-    recorded: Option<&RecordedRate>,
-    vanished: &Vanished,
-) -> Option<Trouble> {
-    if recorded.is_some_and(|it| it.has_unused_ids) && !sample.ways.arrivals_lag && sample.survey.is_none()
-    {
-        return Some(Trouble::NotApplicable("many ids never became a job".to_owned()));
-    }
+/// An id without a job looks like one job that arrived and another that's done. If there are many, only the growth of the queue is
+/// known.
+fn why_ids_are_unused(sample: &Sample, recorded: Option<&RecordedRate>) -> Option<Trouble> {
+    let are_many = recorded?.has_unused_ids && !sample.ways.arrivals_lag && sample.survey.is_none();
+    are_many.then(|| Trouble::NotApplicable("many ids never became a job".to_owned()))
+}
+
+/// So does a retry in a new row, for as long as many jobs fail.
+fn why_retries_hide_jobs(sample: &Sample, vanished: &Vanished) -> Option<Trouble> {
     let span = vanished.sum(Attempts::RATE_SPAN_S);
     if !sample.ways.retry_adds_row || span.inserted <= 0.0 {
         return None;
@@ -107,6 +110,11 @@ mod tests {
 
     /// The rates in, done and failed, if six rows are added in each second, and the queue grows by two.
     fn rates(change: impl Fn(&mut Sample), recorded: Option<RecordedRate>) -> [Option<f64>; 3] {
+        let flow = estimated(change, recorded).flow;
+        [flow.arrived, flow.done, flow.failed].map(|rate| rate.current().copied())
+    }
+
+    fn estimated(change: impl Fn(&mut Sample), recorded: Option<RecordedRate>) -> Sample {
         let turnover = Turnover { seconds: 1.0, inserted: 6, gone: 4, failed: Some(2) };
         let mut vanished = Vanished::default();
         let mut sample = Sample::default();
@@ -118,7 +126,7 @@ mod tests {
         }
         let done = DoneSources { ids: Reading::estimate(4.0, sample.taken_at), ..DoneSources::default() };
         set_rates(&mut sample, done, recorded.as_ref(), &vanished);
-        [&sample.flow.arrived, &sample.flow.done, &sample.flow.failed].map(|rate| rate.current().copied())
+        sample
     }
 
     #[test]
@@ -132,6 +140,7 @@ mod tests {
                 sample.activity.attempts = attempts.clone();
             };
             assert_eq!(rates(with_retries, None), [Some(2.0), None, failed]);
+            assert_eq!(estimated(with_retries, None).activity.done_source, Some(DoneSource::Ids));
         }
     }
 

@@ -44,6 +44,13 @@ impl DoneSources {
         self.ids = Reading::default();
     }
 
+    /// The ids and the pages stay sources, but have no rate just now.
+    pub(in crate::estimate) fn withhold_counts(&mut self, why: &Trouble) {
+        for rate in [&mut self.ids].into_iter().chain(&mut self.pages) {
+            *rate = Reading::unknown(why.clone());
+        }
+    }
+
     pub(in crate::estimate) fn rate(&self) -> Reading<f64> {
         let chosen = match self.choose() {
             Some(DoneSource::EndTimes) => return self.end_times.clone().unwrap_or_default(),
