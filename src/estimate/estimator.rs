@@ -213,6 +213,7 @@ impl Estimator {
         self.counters.are_ids_gone = gone.map(|jobs| jobs > 0.0);
         if let Some(first_jobs) = &mut read.first_jobs {
             self.counters.do_retried_jobs_wait = self.retries.redate(first_jobs, sample);
+            self.runs.add_waiting(&first_jobs.jobs, sample.taken_at);
         }
         let pace = self.pace.update(sample, &read, self.counters, &self.ends, limits);
         if let Some(connected) = &read.connected {

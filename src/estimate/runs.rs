@@ -16,6 +16,7 @@ use super::holder_starts::HolderStarts;
 use super::slowdown::Slowdown;
 use crate::model::constants::{BESIDE_OTHERS_S, FAR_LONGER, MISSING_IDS, SEEN_RUNS, WAITS_S};
 use crate::model::{Lease, OnFailure, Rescuer, Roster, Sample, SeenRuns};
+use crate::queue::FirstJob;
 
 /// A type's runs are forgotten once none has ended for this time.
 const MEMORY: TimeDelta = TimeDelta::minutes(30);
@@ -150,8 +151,8 @@ pub(super) struct RunWatch {
     starts: HolderStarts,
     /// When a person last released leases.
     released_at: Option<DateTime<Utc>>,
-    /// When runs last ended together with one that seemed stuck.
-    stuck_ended_at: Option<DateTime<Utc>>,
+    /// When runs last ended together with one that seemed stuck, or whose job waits again.
+    put_back_at: Option<DateTime<Utc>>,
 }
 
 impl RunWatch {
@@ -223,9 +224,16 @@ impl RunWatch {
         }
     }
 
-    /// The last time at which runs may have ended because somebody released them.
+    /// Takes the first waiting jobs of a sample, before [`RunWatch::update`] does the rest.
+    pub(super) fn add_waiting(&mut self, jobs: &[FirstJob], at: DateTime<Utc>) {
+        if jobs.iter().any(|job| self.running.contains_key(&job.id)) {
+            self.put_back_at = Some(at);
+        }
+    }
+
+    /// The last time at which runs may have ended because somebody released them, or their worker crashed.
     pub(super) fn last_release(&self) -> Option<DateTime<Utc>> {
-        self.released_at.max(self.stuck_ended_at)
+        self.released_at.max(self.put_back_at)
     }
 
     /// Whether a person has released leases since this one was last seen.
@@ -267,7 +275,7 @@ impl RunWatch {
             // Younger runs that end together with a stuck one were probably released with it.
             let is_release = before.values().any(|run| self.seems_stuck(run, sample));
             if is_release {
-                self.stuck_ended_at = Some(sample.taken_at);
+                self.put_back_at = Some(sample.taken_at);
             }
             // The order says which runs of a type were its last, so it mustn't be that of a hash.
             let mut ended: Vec<Run> = before.into_values().collect();

@@ -115,10 +115,12 @@ impl Day {
             _ => &[Read::Waiting, Read::Ends, Read::Leases],
         };
         for other in &self.struggling {
-            // Without the first waiting jobs and the leases, a job that's taken and lost looks like one that's done.
-            let sees_starts_since =
-                other.reads_since(&[Read::FirstJobs], now).min(other.reads_since(&[Read::Leases], now));
-            let knows_since = began.max(other.reads_since(needs, now)).max(sees_starts_since);
+            let mut knows_since = began.max(other.reads_since(needs, now));
+            if !self.model.setting.records_ends() {
+                // Without the first waiting jobs and the leases, a job that's taken and lost looks like one that's done.
+                let first_jobs = other.reads_since(&[Read::FirstJobs], now);
+                knows_since = knows_since.max(first_jobs.min(other.reads_since(&[Read::Leases], now)));
+            }
             if now > knows_since + PAGES_WITHIN_S && !other.watcher.pages() {
                 return Err(other.describe(&format!("at {now} s, no page")));
             }
@@ -370,6 +372,14 @@ fn jobs_that_left_unseen_are_no_work_when_the_read_returns() {
     let mut day = Day::draw(1802);
     assert_eq!(day.play(), Ok(()));
     assert!(day.fault == Some(Workers::Hang));
+}
+
+/// On this day, a run crashes while the server's late count of inserts makes a job seem to be gone.
+#[test]
+fn a_run_whose_job_waits_again_is_no_success() {
+    let mut day = Day::draw(1988);
+    assert_eq!(day.play(), Ok(()));
+    assert!(day.fault == Some(Workers::Crash));
 }
 
 #[test]
