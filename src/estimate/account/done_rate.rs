@@ -89,7 +89,10 @@ fn not_below(whole: Reading<f64>, part: &Reading<f64>) -> Reading<f64> {
     let Some((least, at)) = part.current().copied().zip(part.at()) else { return whole };
     match whole.current() {
         Some(rate) if *rate >= least => whole,
-        Some(_) if whole.quality() == Quality::Estimate => Reading::estimate(least, at),
+        // An older rate says nothing about the rest of a newer part.
+        Some(_) if whole.quality() == Quality::Estimate && whole.at() >= Some(at) => {
+            Reading::estimate(least, at)
+        }
         // Without a rate of its own, a source that works is only waiting for its second sample.
         _ if whole.failure().is_some() || part.is_bound() && least == 0.0 => whole,
         _ => part.clone(),

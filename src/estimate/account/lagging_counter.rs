@@ -68,11 +68,20 @@ impl LaggingCounter {
             let variation =
                 if has_shrunk { 0.0 } else { (growth as f64 / seconds).max(1.0) * LAG_VARIES_S };
             self.total += arrived - self.explain(arrived - growth, variation.ceil() as i64, counts.at);
+            if before.left.is_none() && counts.left().is_some() {
+                self.inherit(counts);
+            }
         } else {
-            self.inherited = counts.left().unwrap_or(0);
-            self.first_report_due = Some(counts.at + USUAL_LAG);
+            self.inherit(counts);
         }
         counts.arrived = Ok(Some(self.total));
+    }
+
+    /// Nobody has seen these jobs arrive: it's the first sample, or the first since the counts have failed.
+    fn inherit(&mut self, counts: &JobCounts) {
+        self.inherited = counts.left().unwrap_or(0);
+        self.first_report_due = Some(counts.at + USUAL_LAG);
+        self.varied = 0;
     }
 
     /// How many of these inserts, whose jobs never showed up, may be from before the first sample.

@@ -382,6 +382,14 @@ fn a_run_whose_job_waits_again_is_no_success() {
     assert!(day.fault == Some(Workers::Crash));
 }
 
+/// On the first day, the counts return after a failure. On the second, a drain reports while they rest.
+#[test]
+fn done_is_true_after_counts_that_failed_or_rested() {
+    for seed in [1053, 1165] {
+        assert_eq!(Day::draw(seed).play(), Ok(()), "seed {seed}");
+    }
+}
+
 #[test]
 fn figures_are_true_or_unknown_and_only_a_fault_pages_once_and_in_time() {
     let mut wrong = Vec::new();
