@@ -181,7 +181,7 @@ impl RunMemory {
     }
 
     /// Whether this is one of the first runs of its job, and seen for the first time.
-    pub(super) fn is_fresh(&self, lease: &Lease) -> bool {
+    fn is_fresh(&self, lease: &Lease) -> bool {
         lease.attempts.is_none_or(|attempts| attempts <= FRESH_ATTEMPTS)
             && !self.started.contains(&lease.id)
     }

@@ -29,6 +29,7 @@ use crate::model::{Lease, Line, Pace, Proof, Reading, Sample, Trouble};
 const COMMIT_S: f64 = 5.0;
 /// A crash loop shows a restart at least this often.
 const RESTARTS_WITHIN_S: f64 = 60.0;
+const FAR_AHEAD_S: f64 = 1800.0;
 /// A recorded time is worked out anew from each read, so it may seem to move by this much.
 const SAME_TIME: TimeDelta = TimeDelta::milliseconds(500);
 
@@ -107,7 +108,6 @@ impl Progress {
         let evidence = Evidence {
             sample,
             change: &change,
-            runs: &self.runs,
             reported_after: counters.reported_after,
             succeeded_after: ends.succeeded_after,
             do_all_fail: self.do_all_fail(sample),
@@ -367,7 +367,9 @@ fn last_recorded_move(sample: &Sample) -> Option<DateTime<Utc>> {
     let attempts = &sample.activity.attempts;
     let last_end_s = attempts.current().and_then(|attempts| attempts.all.last_end_s());
     let last_end = attempts.at().zip(last_end_s).and_then(|(at, seconds)| seconds_before(at, seconds));
-    latest([last_end, proof::starts(sample).map(|(_, since)| since).max()])
+    // A start that's further ahead has the wrong zone.
+    let starts = sample.leases.current().into_iter().flatten().filter_map(|lease| lease.since);
+    latest([last_end, starts.filter(|since| seconds_between(sample.taken_at, *since) <= FAR_AHEAD_S).max()])
 }
 
 /// Jobs that arrive during a pass are missing from its counts, so it takes twice as many.

@@ -8,17 +8,15 @@
 //! 2. The newest time wins. Of two equal times, the one that's higher in the list wins.
 //! 3. Unless that's newer than the last work that was known before, the latter stays.
 //!
-//! Example: the table has kept a success of 40 s ago, and may have deleted others. A new job has held a lease for 5 s.
-//! The last work was 5 s ago, by
-//! `RecordedStart`. If that's the job's third attempt, it may be a crash loop. Then the last work was 40 s ago, by
-//! `RecordedSuccess`.
+//! Example: the table has kept a success of 40 s ago, and may have deleted others. A new job is seen to start. That's the last
+//! work, by `StartSeen`. If each worker has just taken a job and none has ended, the last work was 40 s ago, by `RecordedSuccess`.
 
 use chrono::{DateTime, Utc};
 
-use super::change::{Change, RunMemory};
-use super::times::{latest, seconds_before, seconds_between};
-use crate::model::constants::{FEW_FAILED, FRESH_ATTEMPTS, STOPPED_AFTER_S};
-use crate::model::{Attempts, Lease, Proof, Sample};
+use super::change::Change;
+use super::times::seconds_before;
+use crate::model::constants::{FEW_FAILED, FRESH_ATTEMPTS};
+use crate::model::{Attempts, Proof, Sample};
 
 type Time = Option<DateTime<Utc>>;
 
@@ -28,17 +26,15 @@ struct Test {
 }
 
 /// The strongest comes first.
-const PROOFS: [Test; 10] = [
+const PROOFS: [Test; 8] = [
     Test { proof: Proof::RecordedSuccess, last_held: recorded_success },
     Test { proof: Proof::UndatedSuccess, last_held: undated_success },
     Test { proof: Proof::WorkerReport, last_held: worker_report },
     Test { proof: Proof::FollowedJobDone, last_held: followed_job_done },
-    Test { proof: Proof::SuccessOnPages, last_held: success_on_pages },
     Test { proof: Proof::RunEnded, last_held: run_ended },
     Test { proof: Proof::JobsKeepVanishing, last_held: jobs_keep_vanishing },
     Test { proof: Proof::NewJobFailed, last_held: new_job_failed },
     Test { proof: Proof::StartSeen, last_held: start_seen },
-    Test { proof: Proof::RecordedStart, last_held: recorded_start },
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -51,7 +47,6 @@ pub(super) struct LastWork {
 pub(super) struct Evidence<'a> {
     pub sample: &'a Sample,
     pub change: &'a Change,
-    pub runs: &'a RunMemory,
     /// One of pgwake's workers has finished a job after this time.
     pub reported_after: Time,
     /// A job has succeeded after this time, although the table doesn't say when.
@@ -79,7 +74,7 @@ pub(super) fn last_work(evidence: &Evidence<'_>, known: Option<LastWork>) -> Opt
 
 /// Whether a job was seen to end between the last two samples.
 pub(super) fn is_end_seen(evidence: &Evidence<'_>) -> bool {
-    let tests = [followed_job_done, success_on_pages, run_ended, jobs_keep_vanishing];
+    let tests = [followed_job_done, run_ended, jobs_keep_vanishing];
     tests.iter().any(|last_held| last_held(evidence).is_some())
 }
 
@@ -98,13 +93,6 @@ fn worker_report(evidence: &Evidence<'_>) -> Time {
 
 fn followed_job_done(evidence: &Evidence<'_>) -> Time {
     evidence.now_if(evidence.change.left.succeeded)
-}
-
-/// The jobs that the pages have lost may have been purged, unless the table is known to keep successes.
-fn success_on_pages(evidence: &Evidence<'_>) -> Time {
-    let attempts = evidence.sample.activity.attempts.value();
-    let keeps_successes = attempts.is_some_and(|attempts| attempts.all.last_success_s.is_some());
-    evidence.now_if(evidence.change.have_pages_lost_jobs && keeps_successes)
 }
 
 /// A job that failed would still be among those that aren't done.
@@ -135,23 +123,6 @@ fn start_seen(evidence: &Evidence<'_>) -> Time {
     evidence.now_if(change.has_new_job_started && is_telling)
 }
 
-/// For the runs that began while pgwake wasn't looking. A run that has outlasted the last success by minutes shows that
-/// starts prove nothing here.
-fn recorded_start(evidence: &Evidence<'_>) -> Time {
-    if evidence.change.are_runs_compared || !evidence.may_starts_prove_work() {
-        return None;
-    }
-    let sample = evidence.sample;
-    if let Some(success) = evidence.success_on_whole_record() {
-        let mut starts = starts(sample).map(|(_, since)| since);
-        if starts.any(|since| since > success && seconds_between(since, sample.taken_at) > STOPPED_AFTER_S)
-        {
-            return None;
-        }
-    }
-    latest(starts(sample).map(|(lease, since)| evidence.runs.is_fresh(lease).then_some(since)))
-}
-
 impl Evidence<'_> {
     fn now_if(&self, holds: bool) -> Time {
         holds.then_some(self.sample.taken_at)
@@ -178,22 +149,13 @@ pub(super) fn whole_record(sample: &Sample) -> Option<&Attempts> {
     (attempts.has_successes && are_newest_read).then_some(attempts)
 }
 
-/// Each lease with its start, unless that's so far ahead that its zone must be wrong.
-pub(super) fn starts(sample: &Sample) -> impl Iterator<Item = (&Lease, DateTime<Utc>)> {
-    const FAR_AHEAD_S: f64 = 1800.0;
-    let leases = sample.leases.current().into_iter().flatten();
-    leases
-        .filter_map(|lease| Some((lease, lease.since?)))
-        .filter(|(_, since)| seconds_between(sample.taken_at, *since) <= FAR_AHEAD_S)
-}
-
 #[cfg(test)]
 mod tests {
     use chrono::TimeDelta;
 
     use super::*;
     use crate::estimate::line::Departures;
-    use crate::model::Reading;
+    use crate::model::{Lease, Reading};
 
     const NOW: DateTime<Utc> = DateTime::UNIX_EPOCH;
 
@@ -219,7 +181,6 @@ mod tests {
             let evidence = Evidence {
                 sample: &sample,
                 change: &self.change,
-                runs: &RunMemory::default(),
                 reported_after: self.reported_after,
                 succeeded_after: self.succeeded_after,
                 do_all_fail: false,
@@ -236,8 +197,11 @@ mod tests {
 
     #[test]
     fn the_example() {
-        for (attempts, seconds, proof) in [(1, 5, Proof::RecordedStart), (3, 40, Proof::RecordedSuccess)] {
-            let mut scene = Scene { leases: vec![lease(attempts, 5)], ..Scene::default() };
+        for (do_runs_pile_up, seconds, proof) in
+            [(false, 0, Proof::StartSeen), (true, 40, Proof::RecordedSuccess)]
+        {
+            let change = Change { has_new_job_started: true, do_runs_pile_up, ..Change::default() };
+            let mut scene = Scene { change, ..Scene::default() };
             scene.attempts.all.last_success_s = Some(40.0);
             assert_eq!(scene.last_work(), Some(LastWork { at: ago(seconds), proof }));
         }
@@ -269,15 +233,11 @@ mod tests {
                 Proof::UndatedSuccess => scene.succeeded_after = Some(ago(9)),
                 Proof::WorkerReport => scene.reported_after = Some(ago(9)),
                 Proof::FollowedJobDone => change.left = Departures { succeeded: true, ..change.left },
-                Proof::SuccessOnPages => {
-                    change.have_pages_lost_jobs = true;
-                    scene.attempts.all.last_success_s = Some(9e4);
-                }
                 Proof::RunEnded => (change.has_run_ended, change.are_fewer_undone) = (true, true),
                 Proof::JobsKeepVanishing => change.do_jobs_keep_vanishing = true,
                 Proof::NewJobFailed => scene.attempts.all.last_failure_s = Some(9.0),
                 Proof::StartSeen => change.has_new_job_started = true,
-                Proof::RecordedStart => scene.leases.push(lease(1, 9)),
+                Proof::SuccessOnPages | Proof::RecordedStart => continue,
                 // It stands in for all others. The example of `pace` has it.
                 Proof::NotRuledOut => continue,
             }
