@@ -112,14 +112,8 @@ impl Audit {
         let mut truths = Vec::new();
         for seconds in self.windows(end, world) {
             let jobs = rate * seconds as f64;
-            let start = end - seconds;
-            let (least, mut most) = (between(start + 1, end - lag_s), between(start - lag_s, end));
-            if lag_s > 0 && least > 0.0 {
-                // Beside real successes, the inserts that the server hadn't counted at the start look like more of them.
-                let uncounted =
-                    world.log.arrivals.iter().filter(|at| (start - start % lag_s + 1..=start).contains(at));
-                most = most.max(between(start, end) + uncounted.count() as f64);
-            }
+            let (least, most) =
+                (between(end - seconds + 1, end - lag_s), between(end - seconds - lag_s, end));
             let slack = |jobs: f64| (jobs / 4.0).max(2.0) + 1e-6;
             let is_true = match shown.quality() {
                 Quality::Exact => (least..=most).contains(&jobs),
