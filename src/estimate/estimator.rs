@@ -21,7 +21,8 @@ use super::runs::{RunWatch, mark_overtaken};
 use super::session_watch::SessionWatch;
 use crate::config::Thresholds;
 use crate::model::{
-    Activity, Counters, Flow, JobState, Lease, Reading, Sample, Trouble, Turnover, Vitals, WorkerRow,
+    Activity, Counters, Counts, Flow, JobState, Lease, Reading, Sample, Trouble, Turnover, Vitals,
+    WorkerRow,
 };
 use crate::queue::RowChanges;
 
@@ -156,13 +157,16 @@ impl Estimator {
             Ok(counter) => Ok(Some(self.rollbacks.correct(counter.unwrap_or(0), now))),
             Err(why) => Err(why),
         };
-        let entry = match sample.counts.has_earlier(now) {
-            true => self.balance.repeat(),
-            false => {
-                let mut counts = JobCounts::new(now, arrived, &sample.counts);
-                counts.lacks_state &= !read.counts_unmarked;
-                self.balance.add(counts, read.arrivals_lag)
+        let mut counts = JobCounts::new(now, arrived, &sample.counts);
+        counts.lacks_state &= !read.counts_unmarked;
+        let entry = if sample.counts.has_earlier(now) {
+            let open = Counts { failed: Reading::default(), ..sample.counts.clone() };
+            if read.arrivals_lag && !open.has_earlier(now) {
+                self.balance.follow_inserts(counts);
             }
+            self.balance.repeat()
+        } else {
+            self.balance.add(counts, read.arrivals_lag)
         };
         self.done = DoneSources { pages: read.surveyed_done, ..entry.done };
         // Until the second round, it's what has left the table.

@@ -70,6 +70,11 @@ impl Balance {
         Entry { turnover: (!self.earlier.is_empty()).then_some(turnover), ..self.last.clone() }
     }
 
+    /// The open jobs of such a pass still show the inserts that the server hasn't counted yet.
+    pub(in crate::estimate) fn follow_inserts(&mut self, mut now: JobCounts) {
+        self.inserts.correct(&mut now);
+    }
+
     fn arrival_rate(&self, now: &JobCounts) -> Result<f64, Trouble> {
         now.arrived.clone()?;
         let last = self.earlier.last().ok_or_else(needs_second_sample)?;

@@ -15,6 +15,8 @@ pub(in crate::estimate) struct JobCounts {
     /// Jobs that are neither done nor failed.
     rest: Option<i64>,
     failed: Option<i64>,
+    /// Whether the failed jobs were counted in an earlier pass.
+    is_failed_old: bool,
     /// Whether the table can't tell some state, whose jobs are then in neither sum.
     pub lacks_state: bool,
     /// Why a count that's exact at this size couldn't be read.
@@ -37,6 +39,7 @@ impl JobCounts {
             failure,
             rest: counts.open(),
             failed: exact(&counts.failed),
+            is_failed_old: counts.failed.exact_value().is_some() && counts.failed.at() < Some(at),
         }
     }
 
@@ -46,6 +49,12 @@ impl JobCounts {
             return None;
         }
         Some(self.rest? + self.failed?)
+    }
+
+    /// Of the states that were counted in both passes.
+    pub(super) fn growth_since(&self, then: &Self) -> Option<i64> {
+        let of_all = self.left()? - then.left()?;
+        Some(if self.is_failed_old || then.is_failed_old { self.rest? - then.rest? } else { of_all })
     }
 
     /// Why this table's ids give no rate of done jobs, however well its reads work.
@@ -117,6 +126,7 @@ pub(super) fn counts(second: i64, arrived: i64, ready: Option<i64>) -> JobCounts
         arrived: Ok(Some(arrived)),
         rest: ready,
         failed: Some(0),
+        is_failed_old: false,
         lacks_state: false,
         failure: None,
     }

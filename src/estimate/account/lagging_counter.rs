@@ -43,32 +43,31 @@ pub(super) struct LaggingCounter {
 }
 
 struct Before {
-    at: DateTime<Utc>,
     inserts: i64,
-    left: Option<i64>,
+    counts: JobCounts,
 }
 
 impl LaggingCounter {
     pub(super) fn correct(&mut self, counts: &mut JobCounts) {
         let Ok(Some(inserts)) = counts.arrived else { return };
-        if let Some(before) = self.before.replace(Before { at: counts.at, inserts, left: counts.left() }) {
+        if let Some(before) = self.before.replace(Before { inserts, counts: counts.clone() }) {
             if counts.at - self.last_ahead > LONGEST_LAG {
                 self.unreported = 0;
             }
             // After a reset of the statistics, only the growth is known.
             let reported = (inserts - before.inserts).max(0);
-            let growth = counts.left().zip(before.left).map_or(0, |(is, was)| (is - was).max(0));
+            let growth = counts.growth_since(&before.counts).unwrap_or(0).max(0);
             let arrived = growth.max(reported - self.unreported);
             if arrived > reported {
                 self.last_ahead = counts.at;
             }
             self.unreported += arrived - reported;
-            let seconds = (counts.at - before.at).as_seconds_f64();
-            let has_shrunk = counts.left() < before.left;
+            let seconds = counts.seconds_since(&before.counts);
+            let has_shrunk = counts.left() < before.counts.left();
             let variation =
                 if has_shrunk { 0.0 } else { (growth as f64 / seconds).max(1.0) * LAG_VARIES_S };
             self.total += arrived - self.explain(arrived - growth, variation.ceil() as i64, counts.at);
-            if before.left.is_none() && counts.left().is_some() {
+            if before.counts.left().is_none() && counts.left().is_some() {
                 self.inherit(counts);
             }
         } else {

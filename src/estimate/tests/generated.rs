@@ -382,10 +382,11 @@ fn a_run_whose_job_waits_again_is_no_success() {
     assert!(day.fault == Some(Workers::Crash));
 }
 
-/// On the first day, the counts return after a failure. On the second, a drain reports while they rest.
+/// On the first day, the counts return after a failure. On the second, a drain reports while they rest. On the third, the server
+/// counts inserts late while they rest.
 #[test]
 fn done_is_true_after_counts_that_failed_or_rested() {
-    for seed in [1053, 1165] {
+    for seed in [1053, 1165, 1381] {
         assert_eq!(Day::draw(seed).play(), Ok(()), "seed {seed}");
     }
 }
