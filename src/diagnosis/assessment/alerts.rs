@@ -10,6 +10,7 @@ use super::verdicts::Verdicts;
 use crate::diagnosis::findings::{FINDINGS, find, numbers_stale, unknown_state};
 use crate::diagnosis::rule::finding::{Finding, Gap, Judged, Needs, Scope, Verdict};
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::lingering::Lingering;
 use crate::model::constants::{FACT_IS_OVER_S, JUST_NOW_S};
 use crate::model::{Sample, Trouble};
 
@@ -95,6 +96,7 @@ pub struct QueueAlerts {
     /// Indexed like [`FINDINGS`]. An alert without an entry is ok.
     states: Vec<State>,
     last: Option<DateTime<Utc>>,
+    pub(in crate::diagnosis) lingering: Lingering,
     #[serde(skip)]
     pub(super) onsets: Onsets,
     #[serde(skip)]
@@ -145,6 +147,7 @@ impl QueueAlerts {
         let since = self.last.map_or(0.0, |last| (at - last).as_seconds_f64());
         let dt = if (0.0..=facts.longest_pause_s()).contains(&since) { since } else { 0.0 };
         self.last = Some(at);
+        self.lingering.dominant_type = facts.dominant_type();
         self.states.resize(FINDINGS.len(), State::default());
         let mut changes = Vec::new();
         for ((alert, judged), state) in verdicts.all().zip(&mut self.states) {

@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use super::problem::Problem;
+use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures::{CLAIM_SUCCESS, OLDEST, QUEUE_USAGE};
 use crate::diagnosis::rule::finding::{Finding, Judged, Level, Rows, Verdict};
@@ -59,8 +60,14 @@ impl Blamed {
             ..Self::default()
         };
         for (finding, judged) in ranked {
-            blamed.add(facts, finding, judged);
+            // Behind a cause, such as a locked table, the types that wait are victims.
+            let is_consequence =
+                rows.iter().flat_map(|row| &row.consequences).any(|it| it.finding == *finding);
+            if !is_consequence || !finding.kind.is_about_backlog() {
+                blamed.add(facts, finding, judged);
+            }
         }
+        blamed.add_types_of_stuck_jobs(facts);
         for of in facts.ready_types() {
             if of.edge > Some(facts.wait_limit(Some(&of.job_type))) {
                 blamed.late_types.insert(of.job_type.clone());
@@ -77,6 +84,24 @@ impl Blamed {
             }
         }
         blamed
+    }
+
+    /// While jobs wait, a mark reads as their cause. A job whose worker is gone says nothing against its type.
+    fn add_types_of_stuck_jobs(&mut self, facts: Facts<'_>) {
+        let level = self.stuck.unwrap_or(Level::Ok);
+        let (roster, dominant) = (facts.roster(), facts.dominant_type());
+        let do_jobs_wait = facts.is_any_late() || facts.standstill().is_some();
+        let mut judge = LeaseJudge::new(facts);
+        for lease in facts.leases() {
+            let is_marked = match judge.standing(lease) {
+                Standing::Long(_) => !do_jobs_wait || !roster.of_lease(lease).is_missing(),
+                Standing::Orphaned(_) | Standing::Expired => !do_jobs_wait,
+                Standing::Undated | Standing::Normal => false,
+            };
+            if is_marked && dominant.as_ref().is_none_or(|found| found.job_type == lease.job_type) {
+                raise(&mut self.types, lease.job_type.clone(), level);
+            }
+        }
     }
 
     fn add(&mut self, facts: Facts<'_>, finding: &Finding, judged: &Judged) {

@@ -38,7 +38,7 @@ fn judge(facts: Facts<'_>) -> Judged {
 
     Judged { title: Some("a long backlog"), ..Judged::bad(facts.waiting()) }
         .pending_until(false)
-        .blaming(facts.worst_type(|of| of.jobs as f64))
+        .blaming(facts.culprit_of_backlog())
         .about_backlog(facts, facts.largest_backlog())
         .because(format!(
             "{} · {arrived} in · {}",
@@ -81,7 +81,7 @@ fn judge_growth(facts: Facts<'_>) -> Judged {
     }
     Judged::bad(rate(growth))
         .pending_until_late(facts)
-        .blaming(facts.worst_type(|of| of.jobs as f64))
+        .blaming(facts.culprit_of_backlog())
         .about_backlog(facts, facts.largest_backlog())
         .because(format!(
             "{} · {} in · {} done",

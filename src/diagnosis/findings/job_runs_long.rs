@@ -74,10 +74,12 @@ fn judge(facts: Facts<'_>) -> Judged {
     let evidence = describe(facts, lease, run).join(" · ");
     let detail = format!("{evidence} · job {}{kind}{by}{others}", lease.id);
     let stuck = Vec::from_iter(long.iter().map(|(lease, _)| *lease));
-    super::as_cause_if(
-        facts.is_held_up_by(&stuck),
-        judged.blaming(Culprit::of_lease(lease)).because(detail),
-    )
+    judged = judged.blaming(Culprit::of_lease(lease)).because(detail);
+    let dominant = facts.dominant_type();
+    if dominant.is_some_and(|found| stuck.iter().any(|lease| lease.job_type == found.job_type)) {
+        return super::as_cause_if(true, super::naming_dominant_type(facts, judged));
+    }
+    super::as_cause_if(facts.is_held_up_by(&stuck), judged)
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

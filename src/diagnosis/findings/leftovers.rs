@@ -51,7 +51,9 @@ fn judge(facts: Facts<'_>) -> Judged {
         } else {
             parts.extend(why_probably_unserved(facts));
         }
-        let culprit = facts.worst_type(|of| of.edge.unwrap_or(0.0));
+        let oldest =
+            facts.ready_types().max_by(|a, b| a.edge.unwrap_or(0.0).total_cmp(&b.edge.unwrap_or(0.0)));
+        let culprit = oldest.map(|of| Culprit::Type(of.job_type.clone()));
         let kind = match &culprit {
             Some(Culprit::Type(name)) if !name.is_empty() => format!(" ({name})"),
             _ => String::new(),

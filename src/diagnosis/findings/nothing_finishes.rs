@@ -53,14 +53,15 @@ fn judge(facts: Facts<'_>) -> Judged {
     let departure = facts.about_missing_workers();
     let title = departure.is_some().then_some("the workers have probably gone");
     let departure = departure.map_or_else(String::new, |text| format!("{text} · {START_WORKERS} · "));
-    Judged { title, ..Judged::bad(figure.clone()) }
+    let judged = Judged { title, ..Judged::bad(figure.clone()) }
         .pending_until(facts.is_any_late() || still.seconds > STOPPED_AFTER_S)
         .blaming(longest.into_iter().flat_map(Culprit::of_lease))
         .because(format!(
             "{departure}{figure} running, none finished for {} · {}",
             age(still.seconds),
             facts.waiting()
-        ))
+        ));
+    super::naming_dominant_type(facts, judged)
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

@@ -44,7 +44,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let backlog = facts.about_backlog(of_type);
     judged
         .advising(facts.on_demand_advice())
-        .blaming(facts.latest_type())
+        .blaming(facts.culprit_of_backlog())
         .about_backlog(facts, facts.late_jobs())
         .because(format!(
             "{backlog} · {} in, {}",

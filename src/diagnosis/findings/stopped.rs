@@ -66,8 +66,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     // A hint doesn't end the harm, but the words mustn't contradict it.
     let title = facts.probably_moves().then_some("no job is seen to succeed");
-    Judged { title, ..Judged::bad(time.clone()) }
+    let judged = Judged { title, ..Judged::bad(time.clone()) }
         .about(JobMatch::in_state(JobState::Ready))
         .because(format!("no sign of work for {time} · {owed} · {}", facts.about_workers(),))
-        .advising(facts.on_demand_advice().filter(|_| facts.at_work() <= Some(0)))
+        .advising(facts.on_demand_advice().filter(|_| facts.at_work() <= Some(0)));
+    super::naming_dominant_type(facts, judged)
 }

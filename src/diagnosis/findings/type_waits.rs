@@ -43,6 +43,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     // Workers do take these jobs.
     types.retain(|of| !facts.keeps_failing_in_line(of));
+    // These wait for a free slot.
+    if let Some(found) = facts.dominant_type() {
+        types
+            .retain(|of| of.named_queue != found.named_queue || facts.why_unserved(&of.job_type).is_some());
+    }
     let Some((first, reason)) = types.iter().find_map(|of| Some((of, why_it_waits(facts, of)?))) else {
         return judge_standstill(facts, &types).pending_until_late(facts);
     };

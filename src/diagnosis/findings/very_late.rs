@@ -46,7 +46,7 @@ fn judge(facts: Facts<'_>) -> Judged {
             .because(format!("scheduled jobs are up to {} overdue", age(seconds)));
     }
     Judged::bad(age(facts.lateness().seconds))
-        .blaming(facts.latest_type())
+        .blaming(facts.culprit_of_backlog())
         .about_backlog(facts, facts.late_jobs())
         .because(format!("{} · limit {}", facts.about_backlog(None), age(work.queue.wait_limit_s)))
 }

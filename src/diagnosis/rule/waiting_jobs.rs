@@ -1,15 +1,37 @@
 //! The sets of ready jobs that problems are about. A job that's scheduled for later is never among them.
 
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::lingering::DominantType;
+use crate::model::constants::{SLOWER, WAITS_S};
 use crate::model::{JobMatch, JobState, TypeCount};
 
 /// From this many ready jobs, one type floods the queue if they're most of them.
 const FLOOD: u64 = 1_000;
 
 impl<'a> Facts<'a> {
-    fn flood(&self) -> Option<&'a TypeCount> {
+    /// The type with most jobs of a very large backlog.
+    pub(in crate::diagnosis) fn largest_line(&self) -> Option<&'a TypeCount> {
         let all: u64 = self.ready_types().map(|of| of.jobs).sum();
         self.ready_types().find(|of| of.jobs >= FLOOD && of.jobs * 2 > all)
+    }
+
+    /// The type that holds most leases, unless a flood explains the backlog.
+    pub(in crate::diagnosis) fn type_in_the_way(&self) -> Option<DominantType> {
+        let found = self.dominant_type()?;
+        let Some(line) = self.largest_line() else { return Some(found) };
+        let is_flood = match self.typical_run_s(&found.job_type) {
+            Some(usual_s) => found.longest_s < usual_s * SLOWER,
+            None => line.job_type == found.job_type && self.standstill().is_none(),
+        };
+        (!is_flood).then_some(found)
+    }
+
+    /// A long line behind a slow type is no flood, and giving it up wouldn't help.
+    pub(super) fn flood(&self) -> Option<&'a TypeCount> {
+        let line = self.largest_line()?;
+        let is_behind_slow_type =
+            self.slower_type().is_some_and(|it| it.job_type != line.job_type && it.slowed.run_s >= WAITS_S);
+        (!is_behind_slow_type && self.type_in_the_way().is_none()).then_some(line)
     }
 
     pub(in crate::diagnosis) fn is_flood(&self, set: &JobMatch) -> bool {
@@ -25,10 +47,12 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// A flood as a whole. Otherwise the jobs of the latest type that have waited for longer than its limit.
+    /// A flood as a whole. Otherwise the jobs of the culprit, or of the latest type, that have waited for longer than its limit.
     pub(in crate::diagnosis) fn late_jobs(&self) -> JobMatch {
         let ready = JobMatch::in_state(JobState::Ready);
-        let latest = self.latest_ready_type();
+        let culprit = self.type_in_the_way().map(|found| found.job_type);
+        let of_culprit = self.ready_types().find(|of| Some(&of.job_type) == culprit.as_ref());
+        let latest = of_culprit.or(self.latest_ready_type());
         // A flood that has only just come is no reason why a job is hours late.
         let is_behind_flood = |flood: &&TypeCount| {
             latest.is_none_or(|latest| flood.edge.unwrap_or(0.0) * 2.0 >= latest.edge.unwrap_or(0.0))

@@ -4,6 +4,7 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 
+use super::lingering::Lingering;
 use super::series::{Heard, Trend};
 use crate::diagnosis::harm::Work;
 use crate::model::{Backlog, Roster, Sample};
@@ -39,6 +40,8 @@ pub(in crate::diagnosis) struct Recent {
 pub struct Memo {
     /// It also has what earlier samples showed, so it can't be worked out again.
     pub(in crate::diagnosis) roster: Arc<Roster>,
+    /// As of the sample before.
+    pub(in crate::diagnosis) lingering: Lingering,
     known: Mutex<Known>,
 }
 
@@ -49,16 +52,16 @@ struct Known {
     work: Option<Arc<Work>>,
 }
 
-/// A copy has only the roster, because the many copies for going back in time are rarely shown.
+/// A copy has only what earlier samples showed, because the many copies for going back in time are rarely shown.
 impl Clone for Memo {
     fn clone(&self) -> Self {
-        Self::with(self.roster.clone())
+        Self { lingering: self.lingering.clone(), ..Self::with(self.roster.clone()) }
     }
 }
 
 impl Memo {
     pub(in crate::diagnosis) fn with(roster: Arc<Roster>) -> Self {
-        Self { roster, known: Mutex::default() }
+        Self { roster, lingering: Lingering::default(), known: Mutex::default() }
     }
 
     /// Starts anew, unless it's about this data.

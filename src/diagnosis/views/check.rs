@@ -73,6 +73,7 @@ impl Problems {
         *text += finding.title_for(judged);
         if let Some(Culprit::Type(name)) = judged.culprits.first()
             && !name.is_empty()
+            && !row.summary.culprits.contains(&Culprit::Type(name.clone()))
         {
             *text += &format!(" ({name})");
         }

@@ -135,6 +135,7 @@ impl<V: Default> QueueWatch<V> {
     /// Makes the roster of the sample that becomes the newest. That may be an earlier one.
     pub(crate) fn follow_workers(&mut self, sample: &Sample) {
         self.memo = Memo::with(Arc::new(self.memo.roster.next(sample)));
+        self.memo.lingering = self.alerts.lingering.clone();
     }
 
     /// Judges the newest sample, lets the alerts and the log of problems follow it, and keeps its assessment.
@@ -186,7 +187,7 @@ impl<V: Default> QueueWatch<V> {
     /// The rebuilt past arrives between two samples, and moves the starts of problems.
     pub(super) fn set_past(&mut self, past: Reading<Rebuilt>, mono: Duration) {
         self.series.set_past(past, mono);
-        self.memo = Memo::with(self.memo.roster.clone());
+        self.memo = self.memo.clone();
         self.assessment = KeptAssessment::default();
     }
 

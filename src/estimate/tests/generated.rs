@@ -14,7 +14,7 @@ use crate::diagnosis::Level;
 use crate::screens::effort::effort;
 
 const MINUTE: i64 = 60;
-const STEP_S: i64 = 15;
+pub(super) const STEP_S: i64 = 15;
 /// The alert that people write by hand pages for a job that has waited this long.
 const BY_HAND_S: i64 = 5 * MINUTE;
 const PAGES_WITHIN_S: i64 = 6 * MINUTE;
@@ -23,8 +23,8 @@ const MANY: usize = 20;
 /// A usual run of this length excuses the jobs behind it.
 const LONG_RUN_S: i64 = 7 * MINUTE;
 
-struct Day {
-    model: Model,
+pub(super) struct Day {
+    pub(super) model: Model,
     fault: Option<Workers>,
     audit: Audit,
     /// One watches all day, and one opens during the fault.
@@ -35,7 +35,7 @@ struct Day {
 type Outcome = Result<(), String>;
 
 impl Day {
-    fn draw(seed: u64) -> Self {
+    pub(super) fn draw(seed: u64) -> Self {
         let mut random = fastrand::Rng::with_seed(seed);
         let mut setting = Setting {
             keeps_done: random.bool(),
@@ -85,7 +85,7 @@ impl Day {
     }
 
     /// Every watcher takes a sample. Returns the verdict of the one whose reads all work.
-    fn step(&mut self) -> Result<Diagnosis, String> {
+    pub(super) fn step(&mut self) -> Result<Diagnosis, String> {
         let verdict = self.model.step_by(STEP_S);
         let Model { world, watcher } = &self.model;
         let dated = |what| format!("at {} s, {what}", world.now);
@@ -350,7 +350,7 @@ impl Day {
     }
 }
 
-fn seeds() -> std::ops::Range<u64> {
+pub(super) fn seeds() -> std::ops::Range<u64> {
     let Ok(text) = std::env::var("PGWAKE_SEEDS") else {
         return 0..effort(40, 2_000);
     };

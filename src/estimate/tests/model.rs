@@ -8,6 +8,7 @@ use super::reads::at;
 use super::world::{Setting, World};
 use crate::config::Thresholds;
 use crate::diagnosis::Diagnosis;
+use crate::diagnosis::views::check::{Ranges, check};
 use crate::diagnosis::{Level, Remedy, Watch};
 use crate::estimate::{Counted, Estimator, Followed};
 use crate::model::{JobState, Reading, Sample, Trouble};
@@ -165,6 +166,14 @@ impl Watcher {
         self.watch.problem_rows(&self.sample).first().is_some_and(|row| {
             row.summary.remedies.first() == Some(&Remedy::Release) && row.summary.is_safe(Remedy::Release)
         })
+    }
+
+    pub(super) fn marked_types(&self) -> Vec<String> {
+        self.watch.assessment(&self.sample).blamed.types.keys().cloned().collect()
+    }
+
+    pub(super) fn check_line(&self) -> String {
+        check(std::slice::from_ref(&self.sample), &self.watch, &Ranges::default()).1
     }
 
     pub(super) fn pages(&self) -> bool {

@@ -22,6 +22,8 @@ pub(super) enum Workers {
     CrashLoopWithReaper,
     /// They hold their jobs for ever.
     Hang,
+    /// Each new run of a rare job takes this many seconds.
+    Slow(i64),
     /// Every job of this type fails.
     Fail(&'static str),
     FailAll,
@@ -83,6 +85,7 @@ pub(super) struct Job {
     pub(super) failed_at: Option<i64>,
     /// Whether its run will never end.
     pub(super) is_lost: bool,
+    slow_run_s: Option<i64>,
 }
 
 /// An attempt that has ended.
@@ -179,6 +182,7 @@ impl World {
             started: None,
             failed_at: None,
             is_lost: false,
+            slow_run_s: None,
         });
     }
 
@@ -250,7 +254,8 @@ impl World {
     }
 
     pub(super) fn run_s(&self, job: &Job) -> i64 {
-        self.setting.run_s + if job.job_type == "rare" { self.traffic.rare_extra_s } else { 0 }
+        let extra_s = if job.job_type == "rare" { self.traffic.rare_extra_s } else { 0 };
+        job.slow_run_s.unwrap_or(self.setting.run_s + extra_s)
     }
 
     fn end_runs(&mut self) {
@@ -288,6 +293,10 @@ impl World {
             job.started = Some(self.now);
             job.attempts += 1;
             job.is_lost = matches!(self.workers, Workers::CrashLoop | Workers::Hang);
+            job.slow_run_s = match self.workers {
+                Workers::Slow(seconds) if job.job_type == "rare" => Some(seconds),
+                _ => None,
+            };
             if job.attempts == 1 {
                 self.last_first_start = Some(self.now);
             }

@@ -1,18 +1,12 @@
-//! What the record of each type adds to the last minutes: jobs that keep dying, and runs that have got slower.
+//! What the record of each type adds to the last minutes: jobs that keep dying.
 
 use chrono::{DateTime, Utc};
 
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{
-    DEATHS_IN_A_ROW, FAILURES_ARE_OLD_S, LAST_JOBS, LOSS_SHARE, SLOWER, STOPPED_AFTER_S,
+    DEATHS_IN_A_ROW, FAILURES_ARE_OLD_S, LAST_JOBS, LOSS_SHARE, STOPPED_AFTER_S,
 };
-use crate::model::{Deaths, Quality, Slowed, TypeRecord};
-use crate::text::age;
-
-fn describe_slowdown(job_type: &str, slowed: Slowed) -> String {
-    let name = if job_type.is_empty() { String::new() } else { format!("{job_type} ") };
-    format!("{name}runs take {}, usually {}", age(slowed.run_s), age(slowed.usual_s.max(0.1)))
-}
+use crate::model::{Deaths, Quality, TypeRecord};
 
 impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn type_records(&self) -> &'a [TypeRecord] {
@@ -92,42 +86,7 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// `runs take 17.0s, usually 0.3s`, for the type that has slowed down most.
-    pub(in crate::diagnosis) fn about_slower_runs(&self) -> Option<String> {
-        let mut slowest: Option<(f64, &TypeRecord)> = None;
-        for record in self.type_records() {
-            let (Some(run_s), Some(usual_s)) = (record.run_s, record.usual_run_s) else { continue };
-            let runs_now =
-                record.last_success.is_some_and(|at| self.ago_s(at) <= STOPPED_AFTER_S.max(run_s * 2.0));
-            let added_s = (run_s - usual_s) * record.last_hour.successes.unwrap_or(0) as f64;
-            if runs_now
-                && run_s >= usual_s.max(0.05) * SLOWER
-                && slowest.is_none_or(|(most_s, _)| added_s > most_s)
-            {
-                slowest = Some((added_s, record));
-            }
-        }
-        if let Some((_, record)) = slowest {
-            let slowed = Slowed { run_s: record.run_s?, usual_s: record.usual_run_s? };
-            let is_only_type = self.type_records().len() == 1;
-            return Some(describe_slowdown(if is_only_type { "" } else { &record.job_type }, slowed));
-        }
-        let seen =
-            self.seen_types().iter().filter_map(|seen| Some((seen, self.seen_slowdown(&seen.job_type)?)));
-        let (seen, slowed) = seen.max_by(|a, b| a.1.run_s.total_cmp(&b.1.run_s))?;
-        Some(describe_slowdown(&seen.job_type, slowed))
-    }
-
-    /// By the leases that pgwake has watched, for a type whose runs the table doesn't record.
-    pub(super) fn seen_slowdown(&self, job_type: &str) -> Option<Slowed> {
-        let seen = self.seen_types().iter().find(|seen| seen.job_type == job_type)?;
-        let is_recorded = self.record_of(job_type).is_some_and(|record| record.usual_run_s.is_some());
-        seen.slowed.filter(|slowed| {
-            !is_recorded && self.ago_s(seen.last) <= STOPPED_AFTER_S.max(slowed.run_s * 2.0)
-        })
-    }
-
-    pub(in crate::diagnosis::state) fn ago_s(&self, at: DateTime<Utc>) -> f64 {
+    pub(in crate::diagnosis) fn ago_s(&self, at: DateTime<Utc>) -> f64 {
         (self.sample.taken_at - at).as_seconds_f64()
     }
 }

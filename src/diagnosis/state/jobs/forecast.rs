@@ -101,11 +101,12 @@ impl Facts<'_> {
         late: Option<String>,
         direction: Option<String>,
     ) -> String {
-        let mut facts = Vec::from_iter(
-            self.about_slower_runs().filter(|_| self.oldest() > self.shortest_patience(None)),
-        );
+        let culprit = self.type_in_the_way();
+        let mut facts = Vec::from_iter(culprit.as_ref().map(|found| self.describe_dominant(found)));
+        facts.extend(self.about_slower_runs());
+        let has_cause = !facts.is_empty();
         facts.extend(late);
-        match self.main_type() {
+        match self.main_type().filter(|_| culprit.is_none() || self.largest_line().is_some()) {
             Some(of) => {
                 facts.push(format!("{}, mostly {}", self.about_ready(), of.job_type));
                 facts.extend(self.about_oldest());
@@ -117,9 +118,9 @@ impl Facts<'_> {
             None => facts.push(self.waiting()),
         }
         if let Some(direction) = direction {
-            // A long name mustn't push the direction out.
+            // Only a cause may push the direction out.
             let is_too_long = width(&facts[0]) + width(&direction) + " · ".chars().count() > SENTENCE_CELLS;
-            facts.insert(usize::from(!is_too_long), direction);
+            facts.insert(usize::from(has_cause || !is_too_long), direction);
         }
         facts.join(" · ")
     }

@@ -1,5 +1,7 @@
 //! One account of each type's recent runs, from the table's record and from the leases that pgwake saw.
 
+use std::collections::BTreeSet;
+
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{RECORDED_RUNS, SAME_AGE_S, SEEN_RUNS, WAITS_S};
 use crate::model::{Lease, SeenRuns, TypeCount, TypeOutcomes};
@@ -113,6 +115,21 @@ impl<'a> Facts<'a> {
         recorded.chain(self.seen_types().iter().map(|seen| seen.job_type.as_str()))
     }
 
+    /// The types of one of the library's queues that wait, run or have run lately.
+    pub(crate) fn types_of_queue(&self, queue: &str) -> BTreeSet<&str> {
+        let mut names: BTreeSet<&str> = self.types_that_ran().collect();
+        names.extend(self.ready_types().map(|of| of.job_type.as_str()));
+        names.extend(self.leases().iter().map(|lease| lease.job_type.as_str()));
+        let scheduled = self.backlog.and_then(|backlog| backlog.scheduled.value());
+        names.extend(scheduled.into_iter().flat_map(|all| &all.types).map(|of| of.job_type.as_str()));
+        let recorded = self.type_records().iter().filter(|of| of.last_day.successes > Some(0));
+        names.extend(recorded.map(|of| of.job_type.as_str()));
+        names.retain(|name| {
+            name.strip_prefix(queue).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        });
+        names
+    }
+
     /// Whether only this type waits, and only others have started since its first job became due. Then it's no sign of a
     /// standstill that nothing starts.
     pub(in crate::diagnosis) fn is_passed_over_alone(&self, of: &TypeCount) -> bool {
@@ -130,7 +147,7 @@ impl<'a> Facts<'a> {
     }
 
     /// A job that has ended in that time may have started before it.
-    fn has_started_within(&self, job_type: &str, seconds: f64) -> bool {
+    pub(in crate::diagnosis) fn has_started_within(&self, job_type: &str, seconds: f64) -> bool {
         let flow = self.flow_of(job_type);
         let is_new =
             |lease: &Lease| lease.known_run_s(self.sample.taken_at).is_some_and(|run_s| run_s < seconds);

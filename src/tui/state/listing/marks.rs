@@ -97,14 +97,8 @@ impl App {
     }
 
     pub(crate) fn type_mark(&self, name: &str) -> Option<Level> {
-        let Marks { stuck, blamed, .. } = &self.marks;
-        let marks = [
-            stuck.types.contains(name).then(|| self.stuck_mark()),
-            blamed.types.get(name).copied(),
-            blamed.late_types.contains(name).then(|| blamed.oldest.unwrap_or(Level::Ok)),
-            blamed.failing.filter(|_| blamed.failing_types.contains(name)),
-        ];
-        marks.into_iter().max()?
+        let blamed = &self.marks.blamed;
+        blamed.types.get(name).copied().max(blamed.failing.filter(|_| blamed.failing_types.contains(name)))
     }
 
     pub(crate) fn is_type_late(&self, name: &str) -> bool {

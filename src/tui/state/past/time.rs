@@ -100,9 +100,9 @@ impl Past {
             queue.sample = was.as_ref().map(|w| (Arc::new(w.0.sample.clone()), w.1));
             queue.alerts = QueueAlerts::default();
             if let Some((was, arrived, _)) = was {
+                queue.alerts = was.alerts;
                 queue.follow_workers(&was.sample);
                 queue.steps.forget_after(was.sample.taken_at + at.saturating_sub(arrived));
-                queue.alerts = was.alerts;
                 if arrived == at {
                     world.watch.link = was.link;
                     world.watch.listen = was.listen;
