@@ -7,7 +7,7 @@ use super::known_onsets::Onsets;
 use super::leader::Leader;
 use super::open_questions::OpenQuestions;
 use super::verdicts::Verdicts;
-use crate::diagnosis::findings::{FINDINGS, find, numbers_stale, unknown_state};
+use crate::diagnosis::findings::{FINDINGS, falling_behind, find, numbers_stale, unknown_state};
 use crate::diagnosis::rule::finding::{Finding, Gap, Judged, Needs, Scope, Verdict};
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::lingering::Lingering;
@@ -148,6 +148,7 @@ impl QueueAlerts {
         let dt = if (0.0..=facts.longest_pause_s()).contains(&since) { since } else { 0.0 };
         self.last = Some(at);
         self.lingering.dominant_type = facts.dominant_type();
+        self.lingering.growth = falling_behind::last_growth(facts);
         self.states.resize(FINDINGS.len(), State::default());
         let mut changes = Vec::new();
         for ((alert, judged), state) in verdicts.all().zip(&mut self.states) {

@@ -2,8 +2,11 @@
 
 use super::{Facts, Judged, Verdict, finding};
 use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::state::lingering::LastGrowth;
 use crate::model::Attempts;
-use crate::model::constants::{GROWTH_JOBS, GROWTH_SHARE, MOVES_WITHIN_S, SMALLEST_BACKLOG};
+use crate::model::constants::{
+    GROWTH_JOBS, GROWTH_SHARE, LINGERS_S, MOVES_WITHIN_S, SMALLEST_BACKLOG, WAITS_S,
+};
 use crate::text::rate;
 
 finding! {
@@ -30,19 +33,54 @@ finding! {
 
 fn judge(facts: Facts<'_>) -> Judged {
     let judged = judge_growth(facts);
-    // Once a job is late, that's the finding.
-    if judged.verdict == Verdict::Bad || facts.is_any_late() || !facts.has_long_backlog() {
+    if judged.verdict == Verdict::Bad {
         return judged;
     }
-    let arrived = facts.trend.now.arrived.map_or_else(|| "—".to_owned(), rate);
+    if facts.sample.vitals.oldest_ready.is_current() && earlier_growth(facts).is_some() {
+        return describe(facts, None).pending_until_late(facts);
+    }
+    // Once a job is late, that's the finding.
+    if facts.is_any_late() || !facts.has_long_backlog() {
+        return judged;
+    }
+    Judged { title: Some("a long backlog"), ..describe(facts, facts.direction()) }.pending_until(false)
+}
 
-    Judged { title: Some("a long backlog"), ..Judged::bad(facts.waiting()) }
-        .pending_until(false)
+/// What the next sample has to remember.
+pub(in crate::diagnosis) fn last_growth(facts: Facts<'_>) -> Option<LastGrowth> {
+    if judge_growth(facts).verdict != Verdict::Bad {
+        return earlier_growth(facts);
+    }
+    Some(LastGrowth { at: facts.sample.taken_at, jobs: facts.awaited_ready()? })
+}
+
+/// An overload grows in fits and starts. It's over once the backlog has shrunk for a while, or is gone.
+fn earlier_growth(facts: Facts<'_>) -> Option<LastGrowth> {
+    let last = facts.lingering().growth?;
+    let Some(jobs) = facts.awaited_ready().filter(|_| facts.sample.vitals.oldest_ready.is_current()) else {
+        return Some(last);
+    };
+    if jobs < SMALLEST_BACKLOG || facts.oldest_free() <= WAITS_S {
+        return None;
+    }
+    let shrinks = match facts.sample.counts.ready.exact_value() {
+        Some(_) => jobs < last.jobs && facts.trend.ready_growth < Some(GROWTH_JOBS),
+        None => facts.is_backlog_shrinking(),
+    };
+    if !shrinks {
+        return Some(LastGrowth { at: facts.sample.taken_at, jobs });
+    }
+    (facts.ago_s(last.at) < LINGERS_S).then_some(last)
+}
+
+fn describe(facts: Facts<'_>, direction: Option<String>) -> Judged {
+    let arrived = facts.trend.now.arrived.map_or_else(|| "—".to_owned(), rate);
+    Judged::bad(facts.waiting())
         .blaming(facts.culprit_of_backlog())
         .about_backlog(facts, facts.largest_backlog())
         .because(format!(
             "{} · {arrived} in · {}",
-            facts.about_backlog(None),
+            facts.describe_backlog(None, direction),
             facts.done_text(facts.trend.now.done)
         ))
 }

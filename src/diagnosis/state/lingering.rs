@@ -7,6 +7,15 @@ use serde::{Deserialize, Serialize};
 #[serde(default)]
 pub(in crate::diagnosis) struct Lingering {
     pub dominant_type: Option<DominantType>,
+    /// While the queue counts as falling behind.
+    pub growth: Option<LastGrowth>,
+}
+
+/// The backlog when it last wasn't shrinking.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub(in crate::diagnosis) struct LastGrowth {
+    pub at: DateTime<Utc>,
+    pub jobs: u64,
 }
 
 /// The type that holds most leases of a queue in which jobs are late.

@@ -250,3 +250,23 @@ fn unbroken_ids_prove_that_every_job_fails_where_successes_are_deleted() {
         assert!(!model.watcher.pages(), "{reads_sequence}");
     }
 }
+
+#[test]
+fn an_overload_falls_behind_until_its_backlog_has_shrunk_for_a_while() {
+    let mut model =
+        Model::new(Setting { keeps_done: true, reads_sequence: true, run_s: 1, ..Setting::default() }, 1);
+    model.watcher.interval_s = 1;
+    run(&mut model, 60, &[Level::Ok]);
+    let mut names = Vec::new();
+    // Two more jobs come in each second, with breaks in which the backlog shrinks.
+    for second in 0..100 {
+        for _ in 0..if second % 40 < 20 { 2 } else { 0 } {
+            model.add(0);
+        }
+        names.push(model.step_by(1).name);
+    }
+    names.dedup();
+    assert_eq!(names, ["healthy", "falling-behind"]);
+    let after: Vec<&str> = (0..45).map(|_| model.step_by(1).name).collect();
+    assert_eq!([after[25], after[44]], ["falling-behind", "catching-up"]);
+}
