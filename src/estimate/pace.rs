@@ -355,7 +355,7 @@ fn oldest_ready_s(sample: &Sample) -> Option<f64> {
 }
 
 /// The wait of the oldest job that others haven't overtaken.
-fn oldest_in_turn_s(sample: &Sample) -> Option<f64> {
+pub(super) fn oldest_in_turn_s(sample: &Sample) -> Option<f64> {
     match &sample.activity.line {
         Some(line) => line.others_s,
         None => oldest_ready_s(sample),

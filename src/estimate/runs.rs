@@ -13,8 +13,9 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::holder_starts::HolderStarts;
+use super::pace::oldest_in_turn_s;
 use super::slowdown::Slowdown;
-use crate::model::constants::{BESIDE_OTHERS_S, FAR_LONGER, MISSING_IDS, SEEN_RUNS, WAITS_S};
+use crate::model::constants::{BESIDE_OTHERS_S, FAR_LONGER, JUST_NOW_S, MISSING_IDS, SEEN_RUNS, WAITS_S};
 use crate::model::{Lease, OnFailure, Rescuer, Roster, Sample, SeenRuns};
 use crate::queue::FirstJob;
 
@@ -99,7 +100,6 @@ struct TypeRuns {
 
 impl TypeRuns {
     fn add(&mut self, run: &Run, is_doubtful: bool) {
-        self.slowdown.add(run.seconds(), run.seen_at);
         let seconds = run.seconds().ceil().max(1.0);
         if seconds <= SHORT_S && !is_doubtful {
             self.short_runs += 1;
@@ -330,6 +330,7 @@ impl RunWatch {
         }
         let was_old =
             run.lease.since.zip(self.arrived_at).is_some_and(|(since, at)| at - since > OLD_AT_ARRIVAL);
+        runs.slowdown.add(run.seconds(), run.seen_at, oldest_in_turn_s(sample) > Some(JUST_NOW_S));
         runs.add(&run, was_old || is_release);
     }
 

@@ -1,7 +1,7 @@
 //! What do the sums of one type say?
 //!
 //! 1. Deaths count only from when a success would show, because libraries prune successes first.
-//! 2. The usual run time is the median over all sums, and the present one the mean of the last five runs or more.
+//! 2. The usual run time is the median over the sums before the present backlog, and the present one the mean of the last five runs or more.
 //! 3. The usual gap is the median time between the jobs of two sums. A type comes like clockwork if three in four gaps are that long.
 //!
 //! Example: a job ran each hour. Ten succeeded, and the last three have died. So it comes like clockwork, with a gap of
@@ -9,7 +9,7 @@
 
 use super::timeline::Buckets;
 use crate::estimate::times::from_epoch_s;
-use crate::model::constants::{FEW_FAILED, LOSS_SHARE, RECORDED_RUNS};
+use crate::model::constants::{FEW_FAILED, JUST_NOW_S, LOSS_SHARE, RECORDED_RUNS};
 use crate::model::{Deaths, EndedJobs, TypeRecord};
 use crate::queue::{EndSums, Times};
 
@@ -102,7 +102,7 @@ impl TypeEnds {
             last_day: self.ended(DAY_S, oldest_success, known),
             undated_deaths: self.undated_deaths,
             run_s: self.present_run_s(),
-            usual_run_s: self.usual_run_s(),
+            usual_run_s: self.usual_run_s(known.now),
             gap_s: rhythm.as_ref().map(|rhythm| rhythm.gap_s),
             is_clockwork: rhythm.is_some_and(|rhythm| rhythm.is_clockwork),
         }
@@ -207,11 +207,20 @@ impl TypeEnds {
         (runs > 0).then(|| seconds / runs as f64)
     }
 
-    fn usual_run_s(&self) -> Option<f64> {
+    fn usual_run_s(&self, now: f64) -> Option<f64> {
         let mean_s = |sums: &EndSums| sums.run_s / sums.runs as f64;
         let mut all: Vec<&EndSums> = self.sums.values().filter(|sums| sums.runs > 0).collect();
+        let mut runs: u64 = all.iter().map(|sums| sums.runs).sum();
+        // The newest runs of a backlog may be its cause. After an hour, they count.
+        while let Some(newest) = all.last()
+            && newest.successes.last - mean_s(newest) - newest.added.last > JUST_NOW_S
+            && now - newest.successes.last < HOUR_S
+            && runs - newest.runs >= RECORDED_RUNS
+        {
+            runs -= newest.runs;
+            all.pop();
+        }
         all.sort_by(|a, b| mean_s(a).total_cmp(&mean_s(b)));
-        let runs: u64 = all.iter().map(|sums| sums.runs).sum();
         let mut passed = 0;
         for sums in all {
             passed += sums.runs;

@@ -269,3 +269,18 @@ fn a_schedule_takes_no_result_from_another_job_of_its_type() {
     assert_eq!(result(&["a"], "2026-10-25T00:00:00Z"), None);
     assert_eq!(result(&["a", "b"], "2026-10-25T01:00:00Z"), None);
 }
+
+#[test]
+fn the_slow_runs_of_a_backlog_do_not_become_usual() {
+    let mut remembered = remembering([(30, true)], 30);
+    // A job ends every 5 s. After two minutes, they take 3.6 s and wait ever longer.
+    let mut logged = Vec::new();
+    for job in (1..150).rev() {
+        let at = epoch_s(now()) + job as f64 * 5.0;
+        let (run_s, wait_s) = if job < 24 { (0.5, 0.0) } else { (3.6, (job - 24) as f64) };
+        let (started, due) = (Some(at - run_s), Some(at - run_s - wait_s));
+        logged.push(End { job, outcome: Outcome::Succeeded, at: Some(at), started, due, ..End::default() });
+    }
+    remembered.add_ends(&read_after(750.0, logged, Vec::new()), None);
+    assert_eq!(record(&mut remembered).usual_run_s, Some(0.5));
+}
