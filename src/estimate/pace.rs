@@ -232,6 +232,7 @@ impl Progress {
             let is_start_in_turn = change.has_new_run && !self.line.is_first_overtaken();
             let ends_pause = change.left.first_left || is_start_in_turn;
             let pause_s = if ends_pause { self.pause_s(before).ceil() } else { 0.0 };
+            self.pauses.set_late(self.late_since.is_some());
             self.pauses.add(pause_s, limit_s, now);
             self.last_move = Some(now);
         } else if change.have_jobs_vanished {

@@ -2,7 +2,7 @@
 //!
 //! 1. For each type: the jobs that succeeded and failed in the last 10 s and the last minute, and the last of each.
 //! 2. From the newest 1,000 ends: the longest wait and the longest run, which stand for what's usual.
-//! 3. From their starts: the longest time for which a job was due and none started.
+//! 3. From their starts: the longest time for which a job was due and none started, unless it was a single long gap.
 //!
 //! Example: a job has started every 2 s, each after a wait of 1.5 s. The usual pause is 1.5 s, because no job was due in the rest of
 //! each gap. The last minute has 30 successes.
@@ -12,6 +12,7 @@ use std::cmp::Reverse;
 use super::in_a_row::{Failure, in_a_row};
 use super::jobs::JobEnd;
 use super::{History, NEWEST, OF_EACH_TYPE, time};
+use crate::estimate::pauses::longest_repeated;
 use crate::model::constants::STOPPED_AFTER_S;
 use crate::model::{Attempts, Outcomes, Tally, TypeOutcomes};
 use crate::queue::{End, EndsOfType, Outcome};
@@ -142,7 +143,7 @@ impl History {
             return;
         }
         attempts.longest_pause_s = if start(last) - start(first) >= STARTS_SPAN_S {
-            longest(usual_pauses(&ends).into_iter())
+            longest(longest_repeated(usual_pauses(&ends)).into_iter())
         } else {
             // Jobs that all started at once, after they had waited, were taken by one poll.
             longest(ends.iter().filter_map(|end| wait_s(end))).filter(|seconds| *seconds >= STARTS_SPAN_S)
@@ -151,24 +152,19 @@ impl History {
 }
 
 /// The times for which a job was due and none started, without outages: they don't teach what's usual.
-///
-/// Producers that replace their jobs move the due time, which shortens an outage on record. So the wait after a long
-/// time without starts is usual only if another one was as long.
+/// Those of a backlog count only while it lasts.
 fn usual_pauses(by_start: &[&End]) -> Vec<f64> {
+    let has_caught_up = by_start.last().is_some_and(|end| wait_s(end) <= Some(MINUTE_S));
     let mut pauses = Vec::new();
-    let mut after_long_gaps = Vec::new();
     for pair in by_start.windows(2) {
         let gap_s = start(pair[1]) - start(pair[0]);
-        let pause_s = wait_s(pair[1]).map_or(gap_s, |wait_s| wait_s.min(gap_s));
-        if gap_s <= STOPPED_AFTER_S {
+        let waited_s = wait_s(pair[1]).unwrap_or(gap_s);
+        let pause_s = waited_s.min(gap_s);
+        let is_of_past_backlog = has_caught_up && waited_s - gap_s > MINUTE_S;
+        if pause_s <= STOPPED_AFTER_S && !is_of_past_backlog {
             pauses.push(pause_s);
-        } else if pause_s <= STOPPED_AFTER_S {
-            after_long_gaps.push(pause_s);
         }
     }
-    after_long_gaps.sort_by(f64::total_cmp);
-    after_long_gaps.pop();
-    pauses.extend(after_long_gaps);
     pauses
 }
 

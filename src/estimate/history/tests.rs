@@ -323,3 +323,17 @@ fn the_running_jobs_of_the_hour_are_unknown_while_one_that_still_runs_may_have_b
     let stretches = hour(&table, &OpenJobs { jobs, is_cut: false }).stretches;
     assert_eq!([2, 3, 10].map(|at| stretches[at].running), [None, Some(3), Some(3)]);
 }
+
+#[test]
+fn a_gap_without_workers_is_usual_only_once_it_repeats() {
+    for (gaps, usual_s) in [(1, 0.0), (2, 28.0)] {
+        let mut table = ends(300, Outcome::Succeeded, 0.0, 1.0);
+        for first in [50, 150].into_iter().take(gaps) {
+            let back_at = table[first].at;
+            for end in &mut table[first..=first + 28] {
+                (end.started, end.at) = (back_at, back_at);
+            }
+        }
+        assert_eq!(attempts(&History::new(read(&table, NOW, ROWS, None))).longest_pause_s, Some(usual_s));
+    }
+}
