@@ -113,12 +113,18 @@ impl History {
             sum.retrying_again +=
                 u64::from(end.attempts >= 2 && sum.last_success_s.is_none_or(|s| ago_s < s));
         }
-        let is_since_failure = |job: &&JobEnd| sum.last_failure_s.is_none_or(|seconds| job.ago_s < seconds);
-        sum.successes_in_a_row =
-            jobs.iter().filter(|job| !job.has_failed()).filter(is_since_failure).map(|job| job.jobs).sum();
+        sum.successes_in_a_row = self.successes_since_death(of, jobs);
         sum.error.clone_from(&of.error);
         self.add_streak(&mut sum, jobs.iter());
         sum
+    }
+
+    /// An attempt that will be retried doesn't count, because some fail on any day.
+    fn successes_since_death(&self, of: &EndsOfType, jobs: &[JobEnd]) -> u64 {
+        let is_death = |end: &&End| end.has_failed() && !end.is_retried && self.ends.record.tells_deaths;
+        let deaths = of.logged.iter().filter(is_death).chain(&of.failed);
+        let death_s = deaths.filter_map(|end| Some(self.ago_s(end.at?))).fold(f64::INFINITY, f64::min);
+        jobs.iter().filter(|job| !job.has_failed() && job.ago_s < death_s).map(|job| job.jobs).sum()
     }
 
     /// The failures in a row of the last minutes, by each job's last attempt.

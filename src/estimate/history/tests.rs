@@ -337,3 +337,11 @@ fn a_gap_without_workers_is_usual_only_once_it_repeats() {
         assert_eq!(attempts(&History::new(read(&table, NOW, ROWS, None))).longest_pause_s, Some(usual_s));
     }
 }
+
+#[test]
+fn a_failed_attempt_does_not_end_the_successes_since_the_last_death() {
+    let mut ends = read(&ends(100, Outcome::Succeeded, 0.5, 1.0), NOW, ROWS, None);
+    ends.types[0].failed.push(end(1, Outcome::Failed, NOW - 60.0));
+    ends.types[0].retried.push(end(2, Outcome::WaitsForRetry, NOW - 2.0));
+    assert_eq!(attempts(&History::new(ends)).types[0].outcomes.successes_in_a_row, 60);
+}

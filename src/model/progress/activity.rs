@@ -174,7 +174,7 @@ pub struct Outcomes {
     pub last_minute: Tally,
     pub last_success_s: Option<f64>,
     pub last_failure_s: Option<f64>,
-    /// The jobs that have succeeded since then. Only for a type.
+    /// The jobs that have succeeded since one last failed for good. Only for a type.
     pub successes_in_a_row: u64,
     /// Jobs that failed in the last five minutes, and after the last success.
     pub streak: u64,
