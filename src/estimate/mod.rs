@@ -35,6 +35,7 @@ mod past;
 mod pauses;
 mod proof;
 mod rates;
+mod relapse;
 mod releases;
 mod resumes;
 mod retries;

@@ -14,8 +14,9 @@ use std::collections::{BTreeMap, HashMap};
 use super::jobs::logged_failures;
 use super::recent::start;
 use super::{History, time};
+use crate::estimate::relapse::{Ended, HEALTHY_FOR_S, start_of_relapse};
 use crate::model::constants::{FEW_FAILED, LAST_JOBS};
-use crate::model::{FailingSince, Rebuilt, Stretch, TypeHour, TypeStretch};
+use crate::model::{FailingSince, Rebuilt, Stretch, Tally, TypeHour, TypeStretch};
 use crate::queue::{End, Ends, EndsOfType, LISTED_JOBS, OpenJobs, Outcome};
 
 const HOUR_S: f64 = Stretch::IN_AN_HOUR as f64 * Stretch::SECONDS;
@@ -208,6 +209,13 @@ impl History {
     ) -> Option<FailingSince> {
         let mut ends: Vec<&End> = types.iter().flat_map(|of| self.dated_ends(of)).collect();
         ends.sort_by(|a, b| time(b).total_cmp(&time(a)));
+        let relapse = start_of_relapse(ends.iter().map(|end| {
+            let failed = u64::from(end.has_failed());
+            Ended { at: time(end), jobs: Tally { failed, succeeded: 1 - failed } }
+        }));
+        if let Some(start) = relapse {
+            ends.retain(|end| !end.has_failed() || time(end) > start - HEALTHY_FOR_S);
+        }
         let (mut lead, mut best, mut since_s) = (0, 0, None::<f64>);
         let known_s = match done_reach_s {
             Some(seconds) if seconds >= HOUR_S => self.oldest_success_s().unwrap_or(0.0).max(HOUR_S),

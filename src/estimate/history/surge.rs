@@ -11,6 +11,7 @@
 
 use super::jobs::{JobEnd, JobResult};
 use crate::estimate::account::{Vanished, traffic};
+use crate::estimate::relapse::HEALTHY_FOR_S;
 use crate::model::constants::{
     FAILS_FOR_S, FAILURES_ARE_OLD_S, FAR_QUICKER, FEW_FAILED, LAST_JOBS, MANY_FAILED,
 };
@@ -114,11 +115,23 @@ fn describe(ages: &[f64]) -> Surge {
     Surge {
         jobs: ages.len() as u64,
         since_s: ages[ages.len() - 1],
+        relapse_s: relapse_s(ages),
         paused_s,
         last_jobs: last as u64,
         last_jobs_s: ages[last - 1].max(FAILS_FOR_S),
         ..Surge::default()
     }
+}
+
+/// Where successes leave no row, minutes without a failure have to stand for them.
+fn relapse_s(ages: &[f64]) -> Option<f64> {
+    for (newer, pair) in ages.windows(2).enumerate().skip(FEW_FAILED as usize - 1) {
+        let usual_gap_s = (pair[0] - ages[0]) / newer as f64;
+        if pair[1] - pair[0] > HEALTHY_FOR_S.max(usual_gap_s * FAR_QUICKER) {
+            return Some(pair[0]);
+        }
+    }
+    None
 }
 
 /// Sets each surge against the successes of its time. They're counted in each sample.

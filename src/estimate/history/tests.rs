@@ -345,3 +345,15 @@ fn a_failed_attempt_does_not_end_the_successes_since_the_last_death() {
     ends.types[0].retried.push(end(2, Outcome::WaitsForRetry, NOW - 2.0));
     assert_eq!(attempts(&History::new(ends)).types[0].outcomes.successes_in_a_row, 60);
 }
+
+#[test]
+fn a_second_incident_is_not_dated_from_the_first() {
+    let table = [
+        ends(120, Outcome::Failed, 1.0, 1.0),
+        ends(480, Outcome::Succeeded, 121.0, 1.0),
+        ends(1_200, Outcome::Failed, 601.0, 1.0),
+        ends(600, Outcome::Succeeded, 1_801.0, 1.0),
+    ];
+    let found = &hour(&table.concat(), &OpenJobs::default()).failing[0];
+    assert_eq!((found.since_s, found.or_earlier), (120.0, false));
+}

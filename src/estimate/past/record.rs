@@ -8,9 +8,10 @@
 //! 3,600 s, and has three deaths in a row. If the table's oldest success were 90 minutes old, only two would count.
 
 use super::timeline::Buckets;
+use crate::estimate::relapse::{Ended, start_of_relapse};
 use crate::estimate::times::from_epoch_s;
 use crate::model::constants::{FEW_FAILED, JUST_NOW_S, LOSS_SHARE, RECORDED_RUNS};
-use crate::model::{Deaths, EndedJobs, TypeRecord};
+use crate::model::{Deaths, EndedJobs, Tally, TypeRecord};
 use crate::queue::{EndSums, Times};
 
 const HOUR_S: f64 = 3600.0;
@@ -98,6 +99,7 @@ impl TypeEnds {
             deaths_in_a_row: shown_since
                 .and_then(|since| self.deaths_in_a_row(since.max(known.missed_until))),
             recent_deaths: shown_since.and_then(|since| self.recent_deaths(since, known)),
+            dying_since: self.dying_since().and_then(from_epoch_s),
             last_hour: self.ended(HOUR_S, oldest_success, known),
             last_day: self.ended(DAY_S, oldest_success, known),
             undated_deaths: self.undated_deaths,
@@ -180,6 +182,13 @@ impl TypeEnds {
             return Some(heavy);
         }
         (until.min(known.now) - from >= SHORTEST_SHARE_S).then_some(hour)
+    }
+
+    fn dying_since(&self) -> Option<f64> {
+        start_of_relapse(self.sums.values().rev().map(|sums| Ended {
+            at: if sums.deaths.jobs > 0 { sums.deaths.first } else { sums.successes.first },
+            jobs: Tally { failed: sums.deaths.jobs, succeeded: sums.successes.jobs },
+        }))
     }
 
     /// The ends since `from`, if the loss is too large and too even for chance or for one bad batch.

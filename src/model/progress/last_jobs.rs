@@ -64,6 +64,9 @@ impl JobShare {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Surge {
+    /// When the newest failures began, if minutes without any lie between them and the others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub relapse_s: Option<f64>,
     pub jobs: u64,
     pub since_s: f64,
     /// Whether jobs are known to have failed far more rarely before.

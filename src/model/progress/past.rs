@@ -52,6 +52,9 @@ pub struct TypeRecord {
     pub deaths_in_a_row: Option<Deaths>,
     /// The last hour, or as much of it as a success would show in. `since` is when deaths became that common.
     pub recent_deaths: Option<Deaths>,
+    /// When the newest deaths began, if minutes of success came before them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dying_since: Option<DateTime<Utc>>,
     pub last_hour: EndedJobs,
     pub last_day: EndedJobs,
     /// Deaths for which the table has no time.

@@ -8,6 +8,14 @@ use crate::model::constants::{
 };
 use crate::model::{Deaths, Quality, TypeRecord};
 
+/// The deaths of an earlier incident count for the level, but not for the date.
+fn of_this_incident(deaths: Deaths, dying_since: Option<DateTime<Utc>>) -> Deaths {
+    match dying_since {
+        Some(since) if since > deaths.since => Deaths { since, or_earlier: false, ..deaths },
+        _ => deaths,
+    }
+}
+
 impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn type_records(&self) -> &'a [TypeRecord] {
         self.sample.activity.past.current().map_or(&[], |past| &past.types)
@@ -28,8 +36,10 @@ impl<'a> Facts<'a> {
     /// The deaths of the last hour, if they came over minutes and haven't stopped. One bad batch is no steady loss.
     pub(in crate::diagnosis) fn steady_deaths(&self, record: &TypeRecord) -> Option<Deaths> {
         let deaths = record.recent_deaths?;
-        self.is_steady(deaths, record.last_death.or(record.died_after)?, Some(&record.job_type))
-            .then_some(deaths)
+        if !self.is_steady(deaths, record.last_death.or(record.died_after)?, Some(&record.job_type)) {
+            return None;
+        }
+        Some(of_this_incident(deaths, record.dying_since))
     }
 
     fn is_steady(&self, deaths: Deaths, last_death: DateTime<Utc>, job_type: Option<&str>) -> bool {
@@ -49,6 +59,7 @@ impl<'a> Facts<'a> {
         let past = self.sample.activity.past.current().filter(|past| !past.is_cut)?;
         let mut all = Deaths { since: self.sample.taken_at, or_earlier: true, ..Deaths::default() };
         let mut last_death = DateTime::UNIX_EPOCH;
+        let mut starts = Vec::new();
         for record in &past.types {
             all.successes += record.last_hour.successes.unwrap_or(0);
             let is_own_loss = self.death_share(record).is_some_and(|share| share >= LOSS_SHARE);
@@ -56,10 +67,12 @@ impl<'a> Facts<'a> {
             if let Some(deaths) = record.recent_deaths.filter(|_| !is_own_loss && !do_all_die) {
                 all.jobs += deaths.jobs;
                 all.since = all.since.min(deaths.since);
+                starts.push(of_this_incident(deaths, record.dying_since).since);
                 last_death = last_death.max(record.last_death.or(record.died_after)?);
             }
         }
-        (all.jobs >= LAST_JOBS && self.is_steady(all, last_death, None)).then_some(all)
+        (all.jobs >= LAST_JOBS && self.is_steady(all, last_death, None))
+            .then(|| of_this_incident(all, starts.into_iter().min()))
     }
 
     /// The runs of a recurring task that have failed since its last success, where the table keeps only that number.

@@ -261,8 +261,8 @@ fn describe_surge<'a>(
         job_type,
         weight,
         evidence,
-        since_s: surge.since_s,
-        or_earlier: !surge.is_unusual,
+        since_s: surge.relapse_s.unwrap_or(surge.since_s),
+        or_earlier: !surge.is_unusual && surge.relapse_s.is_none(),
         does_none_succeed: surge.failed_share >= Some(1.0),
         is_by_record: false,
     }
