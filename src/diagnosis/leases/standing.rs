@@ -206,6 +206,14 @@ impl<'a> LeaseJudge<'a> {
         if let Some(longest_s) = facts.flow_of(&lease.job_type).longest_run_s {
             limit.seconds = limit.seconds.max(longest_s * 2.0);
         }
+        // The longer record may name a stuck job sooner, but excuses none.
+        if let Some(usual_s) = facts.usual_run_on_record(&lease.job_type)
+            && let Some(seconds) = facts.too_long_after(&lease.job_type, Some(usual_s))
+            && seconds < limit.seconds
+        {
+            let seconds = seconds.max(facts.wait_limit(Some(&lease.job_type))).min(limit.seconds);
+            limit = RunLimit { seconds, basis: Basis::OwnPast { usual_s } };
+        }
         Some(limit)
     }
 }

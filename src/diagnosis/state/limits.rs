@@ -2,7 +2,9 @@
 
 use super::facts::Facts;
 use crate::config::Thresholds;
-use crate::model::constants::{FAR_LONGER, SHORTEST_RUN, SHORTEST_WAIT, UNKNOWN_WAIT, WAITS_S};
+use crate::model::constants::{
+    FAR_LONGER, RECORDED_RUNS, SHORTEST_RUN, SHORTEST_WAIT, UNKNOWN_WAIT, WAITS_S,
+};
 use crate::model::{ByType, Lease, TypeCount};
 
 /// The wait that's closest to its limit, or furthest beyond it.
@@ -123,6 +125,15 @@ impl<'a> Facts<'a> {
 
     pub(crate) fn usual_run(&self, job_type: &str) -> Option<f64> {
         self.flow_of(job_type).usual_run_s
+    }
+
+    /// For a type whose runs have left the recent history, as those of one that hangs do.
+    pub(in crate::diagnosis) fn usual_run_on_record(&self, job_type: &str) -> Option<f64> {
+        let record = self.record_of(job_type)?;
+        if record.last_day.successes < Some(RECORDED_RUNS) && record.gap_s.is_none() {
+            return None;
+        }
+        Some(record.usual_run_s?.max(self.flow_of(job_type).longest_run_s.unwrap_or(0.0)))
     }
 
     pub(in crate::diagnosis) fn run_limit(&self, job_type: &str) -> Option<f64> {
