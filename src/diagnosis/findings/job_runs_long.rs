@@ -3,6 +3,7 @@
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
+use crate::diagnosis::leases::uncompared::uncompared_runs;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::state::workers::words::{RESTARTED_SINCE, how_likely_gone};
 use crate::model::constants::STOPPED_AFTER_S;
@@ -46,6 +47,11 @@ fn judge(facts: Facts<'_>) -> Judged {
         }
     }
     let Some((lease, run)) = long.iter().max_by(|a, b| a.1.seconds.total_cmp(&b.1.seconds)) else {
+        if !s.activity.are_leases_cut
+            && let Some(pending) = judge_uncompared(facts)
+        {
+            return pending;
+        }
         if has_undated {
             return Judged::not_applicable("the table doesn't say when jobs started");
         }
@@ -69,10 +75,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     if run.dated_by == DatedBy::OtherTimes {
         judged.title = Some("a job is probably stuck");
     }
-    let by = if Holder::is_name(&lease.holder) { format!(" of {}", lease.holder) } else { String::new() };
-    let kind = if lease.job_type.is_empty() { String::new() } else { format!(" ({})", lease.job_type) };
     let evidence = describe(facts, lease, run).join(" · ");
-    let detail = format!("{evidence} · job {}{kind}{by}{others}", lease.id);
+    let detail = format!("{evidence} · {}{others}", name(lease));
     let stuck = Vec::from_iter(long.iter().map(|(lease, _)| *lease));
     judged = judged.blaming(Culprit::of_lease(lease)).because(detail);
     let dominant = facts.dominant_type();
@@ -80,6 +84,30 @@ fn judge(facts: Facts<'_>) -> Judged {
         return super::as_cause_if(true, super::naming_dominant_type(facts, judged));
     }
     super::as_cause_if(facts.is_held_up_by(&stuck), judged)
+}
+
+/// `job 7 (report) of worker-1`.
+fn name(lease: &Lease) -> String {
+    let by = if Holder::is_name(&lease.holder) { format!(" of {}", lease.holder) } else { String::new() };
+    let kind = if lease.job_type.is_empty() { String::new() } else { format!(" ({})", lease.job_type) };
+    format!("job {}{kind}{by}", lease.id)
+}
+
+/// It's pending until the general limit makes a job stuck.
+fn judge_uncompared(facts: Facts<'_>) -> Option<Judged> {
+    let leases = uncompared_runs(facts);
+    let lease = *leases.first()?;
+    let status = facts.roster().of_lease(lease);
+    let mut evidence = Vec::new();
+    if let Some(why) = facts.about_doubt(&lease.holder, status) {
+        evidence.extend([format!("its worker {}", how_likely_gone(status)), why]);
+    }
+    let bound = if lease.is_start_known() { "" } else { "at least " };
+    let time = age(lease.known_run_s(facts.sample.taken_at)?);
+    evidence.extend([format!("held for {bound}{time}, usual time unknown"), name(lease)]);
+    let jobs = facts.sample.quality_of_leases().counted(leases.len() as u64, "job");
+    let judged = Judged { title: Some("a job runs long"), ..Judged::bad(jobs) }.pending_until(false);
+    Some(judged.blaming(Culprit::of_lease(lease)).because(evidence.join(" · ")))
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

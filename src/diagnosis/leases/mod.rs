@@ -8,3 +8,4 @@ pub(super) mod rescue;
 pub(super) mod rows;
 pub(super) mod second_run;
 pub(crate) mod standing;
+pub(super) mod uncompared;

@@ -4,9 +4,10 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use super::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
+use super::uncompared::uncompared_runs;
 use crate::diagnosis::rule::summary::{StuckJobs, Summary};
 use crate::diagnosis::state::facts::Facts;
-use crate::model::{Holder, Lease, Quality};
+use crate::model::{Holder, Lease, Quality, WorkerEvidence};
 use crate::text::{age, counted};
 
 /// A longer id would push the rest out of a title.
@@ -68,7 +69,7 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
             }
         }
     }
-    let Some(longest) = longest else { return vec![row] };
+    let Some(longest) = longest else { return vec![uncompared(facts, row)] };
     let stuck = StuckJobs { are_workers_replaced, ..collect(&leases, false) };
     row.jobs = leases.len() as u64;
     let probably = if longest.dated_by == DatedBy::OtherTimes { " probably" } else { "" };
@@ -89,6 +90,20 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     let held = describe_holders(&stuck).unwrap_or_else(|| format!("held {}", age(longest.seconds)));
     row.damage = format!("{held}; {compared}");
     vec![Summary { stuck: Some(stuck), ..row }]
+}
+
+fn uncompared(facts: Facts<'_>, mut row: Summary) -> Summary {
+    let leases = uncompared_runs(facts);
+    let Some(seconds) = leases.last().and_then(|lease| lease.known_run_s(facts.sample.taken_at)) else {
+        return row;
+    };
+    let roster = facts.roster();
+    let are_workers_replaced =
+        leases.iter().all(|lease| roster.of_lease(lease).evidence == WorkerEvidence::OthersRestarted);
+    let jobs = facts.sample.quality_of_leases().counted(leases.len() as u64, "job");
+    let verb = if leases.len() == 1 { "has" } else { "have" };
+    row.title = format!("{jobs} {verb} run for {}", age(seconds));
+    Summary { stuck: Some(StuckJobs { are_workers_replaced, ..collect(&leases, false) }), ..row }
 }
 
 /// The row of the leftovers. Nobody may want such an old job to run, so it leads to a look.
