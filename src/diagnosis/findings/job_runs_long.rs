@@ -1,6 +1,7 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use crate::diagnosis::leases::uncompared::uncompared_runs;
@@ -75,9 +76,12 @@ fn judge(facts: Facts<'_>) -> Judged {
     if run.dated_by == DatedBy::OtherTimes {
         judged.title = Some("a job is probably stuck");
     }
-    let evidence = describe(facts, lease, run).join(" · ");
-    let detail = format!("{evidence} · {}{others}", name(lease));
     let stuck = Vec::from_iter(long.iter().map(|(lease, _)| *lease));
+    let mut evidence = describe(facts, lease, run);
+    if let Some(advice) = restart_advice(facts, &stuck).filter(|_| is_ripe) {
+        evidence.insert(1, advice);
+    }
+    let detail = format!("{} · {}{others}", evidence.join(" · "), name(lease));
     judged = judged.blaming(Culprit::of_lease(lease)).because(detail);
     let dominant = facts.dominant_type();
     if dominant.is_some_and(|found| stuck.iter().any(|lease| lease.job_type == found.job_type)) {

@@ -5,7 +5,7 @@ use crate::diagnosis::leases::rows::{abandoned_jobs, collect};
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
 use crate::model::constants::{HANDOVER_S, VERY_LATE};
-use crate::model::{Blocked, JobMatch, JobState, Lease, Obstacle, Quality, WorkerState};
+use crate::model::{Blocked, JobMatch, JobState, Obstacle, Quality, WorkerState};
 use crate::text::age;
 
 finding! {
@@ -72,7 +72,7 @@ fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
     let mut failed = Vec::new();
     let groups = stuck_groups(facts, &held.blocked);
     for lease in facts.leases() {
-        let Some(group) = groups.iter().find(|group| holds(lease, &group.by)) else { continue };
+        let Some(group) = groups.iter().find(|group| group.by.is_held_by(lease)) else { continue };
         if is_dead(facts, &group.by) || abandoned.contains(&lease.id) {
             dead.push(lease);
         } else if group.by.job.is_some()
@@ -101,14 +101,6 @@ fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
         row.may_retry = true;
     }
     vec![row.without(Remedy::RunNow)]
-}
-
-/// In a large table, only the holder's worker may be known.
-fn holds(lease: &Lease, by: &Obstacle) -> bool {
-    match &by.job {
-        Some(job) => *job == lease.id,
-        None => by.worker.as_ref() == Some(&lease.holder),
-    }
 }
 
 pub(in crate::diagnosis) fn is_free(by: &Obstacle) -> bool {
@@ -195,7 +187,7 @@ pub(in crate::diagnosis) fn describe(facts: Facts<'_>, by: &Obstacle) -> String 
 
 fn about_holder(facts: Facts<'_>, worker: &str, by: &Obstacle) -> String {
     let roster = facts.roster();
-    let status = match facts.leases().iter().find(|lease| holds(lease, by)) {
+    let status = match facts.leases().iter().find(|lease| by.is_held_by(lease)) {
         Some(lease) => roster.of_lease(lease),
         None => roster.find(worker).map(|entry| entry.status).unwrap_or_default(),
     };

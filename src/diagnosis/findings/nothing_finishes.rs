@@ -1,6 +1,7 @@
 //! Workers hold jobs but finish none, while more jobs wait or they keep taking new ones.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::state::jobs::standstill::Standstill;
@@ -53,11 +54,14 @@ fn judge(facts: Facts<'_>) -> Judged {
     let departure = facts.about_missing_workers();
     let title = departure.is_some().then_some("the workers have probably gone");
     let departure = departure.map_or_else(String::new, |text| format!("{text} · {START_WORKERS} · "));
+    let is_ripe = facts.is_any_late() || still.seconds > STOPPED_AFTER_S;
+    let restart = restart_advice(facts, &Vec::from_iter(leases)).filter(|_| is_ripe);
+    let restart = restart.map_or_else(String::new, |advice| format!("{advice} · "));
     let judged = Judged { title, ..Judged::bad(figure.clone()) }
-        .pending_until(facts.is_any_late() || still.seconds > STOPPED_AFTER_S)
+        .pending_until(is_ripe)
         .blaming(longest.into_iter().flat_map(Culprit::of_lease))
         .because(format!(
-            "{departure}{figure} running, none finished for {} · {}",
+            "{departure}{restart}{figure} running, none finished for {} · {}",
             age(still.seconds),
             facts.waiting()
         ));

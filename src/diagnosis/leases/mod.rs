@@ -5,6 +5,7 @@ pub(super) mod dominant;
 pub(super) mod lost_runs;
 
 pub(super) mod rescue;
+pub(super) mod restart;
 pub(super) mod rows;
 pub(super) mod second_run;
 pub(crate) mod standing;

@@ -3,8 +3,10 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use super::restart::restart_advice;
 use super::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use super::uncompared::uncompared_runs;
+use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::{StuckJobs, Summary};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::{Holder, Lease, Quality, WorkerEvidence};
@@ -89,7 +91,11 @@ pub(in crate::diagnosis) fn long(facts: Facts<'_>, mut row: Summary) -> Vec<Summ
     };
     let held = describe_holders(&stuck).unwrap_or_else(|| format!("held {}", age(longest.seconds)));
     row.damage = format!("{held}; {compared}");
-    vec![Summary { stuck: Some(stuck), ..row }]
+    vec![Summary { stuck: Some(stuck), ..unless_alive(facts, &leases, row) }]
+}
+
+fn unless_alive(facts: Facts<'_>, leases: &[&Lease], row: Summary) -> Summary {
+    if restart_advice(facts, leases).is_some() { row.without(Remedy::Release) } else { row }
 }
 
 fn uncompared(facts: Facts<'_>, mut row: Summary) -> Summary {
@@ -103,7 +109,10 @@ fn uncompared(facts: Facts<'_>, mut row: Summary) -> Summary {
     let jobs = facts.sample.quality_of_leases().counted(leases.len() as u64, "job");
     let verb = if leases.len() == 1 { "has" } else { "have" };
     row.title = format!("{jobs} {verb} run for {}", age(seconds));
-    Summary { stuck: Some(StuckJobs { are_workers_replaced, ..collect(&leases, false) }), ..row }
+    Summary {
+        stuck: Some(StuckJobs { are_workers_replaced, ..collect(&leases, false) }),
+        ..unless_alive(facts, &leases, row)
+    }
 }
 
 /// The row of the leftovers. Nobody may want such an old job to run, so it leads to a look.
@@ -121,7 +130,7 @@ pub(in crate::diagnosis) fn all_running(facts: Facts<'_>, row: Summary) -> Vec<S
     if leases.is_empty() {
         return vec![row];
     }
-    vec![Summary { stuck: Some(collect(&leases, false)), ..row }]
+    vec![Summary { stuck: Some(collect(&leases, false)), ..unless_alive(facts, &leases, row) }]
 }
 
 pub(in crate::diagnosis) fn collect(leases: &[&Lease], are_abandoned: bool) -> StuckJobs {

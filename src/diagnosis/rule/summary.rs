@@ -135,6 +135,11 @@ impl Summary {
         self.remedies.iter().any(|remedy| remedy.key() == key)
     }
 
+    /// A release also works where it isn't offered.
+    pub(crate) fn takes(&self, key: Action) -> bool {
+        self.offers(key) || key == Remedy::Release.key() && self.stuck.is_some()
+    }
+
     pub(crate) fn recommends(&self, key: Action) -> bool {
         self.remedies.iter().any(|remedy| remedy.key() == key && self.is_safe(*remedy))
     }

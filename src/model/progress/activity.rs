@@ -6,7 +6,7 @@ use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
 use crate::model::samples::watched::{Slowed, UnheardJob};
-use crate::model::{LastJobs, OtherStates, Quality, Reading, Successes, Trouble};
+use crate::model::{LastJobs, Lease, OtherStates, Quality, Reading, Successes, Trouble};
 
 /// Evidence that's read every few seconds. A part that a queue doesn't have stays unread.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -306,6 +306,16 @@ pub struct Obstacle {
     /// Whether the library would let one more job have it.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_free: bool,
+}
+
+impl Obstacle {
+    /// In a large table, only the holder's worker may be known.
+    pub(crate) fn is_held_by(&self, lease: &Lease) -> bool {
+        match &self.job {
+            Some(job) => *job == lease.id,
+            None => self.worker.as_ref() == Some(&lease.holder),
+        }
+    }
 }
 
 /// Ready jobs that the library's claim passes over, for the same reason.

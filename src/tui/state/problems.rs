@@ -41,7 +41,7 @@ impl App {
     pub(crate) fn goes_to_top_problem(&self, action: JobAction) -> bool {
         let key = Action::Job(action);
         let offers = |row: &Problem| match action {
-            JobAction::Release => row.summary.offers(key) && !row.is_quiet(),
+            JobAction::Release => row.summary.takes(key) && !row.is_quiet(),
             JobAction::Retry => row.summary.recommends(key),
             JobAction::GiveUp => self.screen == Screen::Overview && row.summary.recommends(key),
             JobAction::RunNow => self.list() != List::Jobs && row.summary.recommends(key),
@@ -67,7 +67,7 @@ impl App {
         }
         let selected = self.selected_problem()?;
         let key = Action::Job(action);
-        if selected.summary.offers(key) {
+        if selected.summary.takes(key) {
             return Some(selected);
         }
         if action == JobAction::GiveUp {
@@ -78,7 +78,7 @@ impl App {
             return safe;
         }
         // The preview says whether these jobs may still run.
-        safe.or_else(|| self.problem_lines.iter().find(|row| row.summary.offers(key) && !row.is_quiet()))
+        safe.or_else(|| self.problem_lines.iter().find(|row| row.summary.takes(key) && !row.is_quiet()))
     }
 
     /// The row that a finding's runbook is about: the selected one, or else its worst.
@@ -90,7 +90,7 @@ impl App {
 
 /// Puts the cursor on the finding's row, if that offers this key.
 pub(super) fn select_for_remedy(app: &mut App, finding: &Finding, key: Action) -> bool {
-    let Some(row) = app.problem_of(finding).filter(|row| row.summary.offers(key)).map(Row::key) else {
+    let Some(row) = app.problem_of(finding).filter(|row| row.summary.takes(key)).map(Row::key) else {
         return false;
     };
     super::navigation::show_screen(app, Screen::Overview);

@@ -206,12 +206,8 @@ async fn job_runs_long_is_helped_by_release() {
 
 #[tokio::test]
 async fn nothing_finishes_is_helped_by_release() {
-    let rows = [
-        running("box", "-4 min", "1 h"),
-        ready("mail", 20, "-3 min"),
-        ended("done", 200, "8 min", "1 s"),
-        worker("box", "1 h", ""),
-    ];
+    let rows =
+        [running("box", "-4 min", "1 h"), ready("mail", 20, "-3 min"), ended("done", 200, "8 min", "1 s")];
     Scene::own(&rows).await.work_goes_on("nothing finishes", "r release 1 job, if", "1").await;
 }
 
