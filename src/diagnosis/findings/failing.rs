@@ -8,6 +8,7 @@ use crate::diagnosis::rule::finding::StartOf;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::jobs::failures::Failures;
+use crate::model::JobState;
 use crate::model::constants::STOPPED_AFTER_S;
 
 use crate::text::counted;
@@ -114,13 +115,24 @@ fn rows(facts: Facts<'_>, start_of: StartOf<'_>, plain: Summary) -> Vec<Summary>
     rows
 }
 
-/// A pause costs nothing only while no job of the type succeeds.
+/// A pause costs nothing only while no job of the type succeeds, and it stops no healthy type.
 fn would_pause_help(facts: Facts<'_>, of: &Failures<'_>) -> bool {
     let Some(job_type) = of.job_type else { return false };
     of.does_none_succeed
         && of.weight >= Weight::Failing
         && facts.can_pause()
         && !facts.pauses().iter().any(|pause| pause.covers(job_type))
+        && !shares_pause_with_healthy_type(facts, job_type)
+}
+
+/// A library that has queues pauses a whole one.
+fn shares_pause_with_healthy_type(facts: Facts<'_>, job_type: &str) -> bool {
+    let Some(backlog) = facts.backlog else { return false };
+    let groups = JobState::ALL.into_iter().filter_map(|state| backlog.jobs_in(state).value());
+    let own = groups.flat_map(|group| &group.types).filter(|of| of.job_type == job_type);
+    let Some(queue) = own.filter_map(|of| of.named_queue.as_ref()).next() else { return false };
+    let is_healthy = |name: &str| facts.failures_of(Some(name)).is_none_or(|of| !of.does_none_succeed);
+    facts.types_of_queue(queue).into_iter().any(is_healthy)
 }
 
 pub(super) fn began(clues: Clues<'_>) -> Option<Since> {

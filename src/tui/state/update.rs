@@ -181,6 +181,7 @@ fn on_event(app: &mut App, event: Event, now: Now) -> Vec<Intent> {
         Event::Action(mut event) => {
             if let ActionEvent::Preview(preview) = &mut event {
                 start_operation::add_known_deaths(app, preview, now);
+                start_operation::add_paused_types(app, preview, now);
             }
             if matches!(&event, ActionEvent::Ended(ended) if ended.queue.is_empty()) {
                 app.faults_on.retain(|fault| !fault.is_held_by_session());

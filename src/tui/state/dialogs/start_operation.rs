@@ -7,12 +7,16 @@ use super::dialog::{Dialog, JobView};
 use super::operation_popup::Popup;
 use super::release_lock;
 use super::table_view::Next;
-use crate::model::{Ending, Intent, JobAction, Now, Operation, Preview, Which, WriteNeed, session_name};
+use crate::model::{
+    Ending, Intent, JobAction, Now, Operation, Preview, Which, WriteNeed, kind_within, session_name,
+};
 use crate::operations::{note_dead_workers, preview_end};
 use crate::tui::state::job_sets::{Chosen, one_job};
 use crate::tui::state::listing::lists::List;
 use crate::tui::state::listing::sessions::Held;
 use crate::tui::state::{App, notice, refuse};
+
+const NAMED_TYPES: usize = 5;
 
 /// Whether this action has jobs to change: those of the selected row, or else those of the top problem.
 pub fn fits_selected(app: &App, action: JobAction) -> bool {
@@ -120,6 +124,24 @@ pub(in crate::tui::state) fn add_known_deaths(app: &App, preview: &mut Preview, 
             held.holder.as_ref() == Some(&lease.holder) && held.expires == lease.expires
         })
     });
+}
+
+/// Tells the preview of a pause which other types share the selected one's queue.
+pub(in crate::tui::state) fn add_paused_types(app: &App, preview: &mut Preview, now: Now) {
+    let Operation::Pause { job_type: paused, on: true, .. } = &preview.operation else { return };
+    let Some(line) = app.selected_type().filter(|line| line.named_queue.as_ref() == Some(paused)) else {
+        return;
+    };
+    let Some(facts) = app.finding_facts(now) else { return };
+    let mut others = facts.types_of_queue(paused);
+    others.remove(line.job_type.as_str());
+    let named = Vec::from_iter(others.iter().take(NAMED_TYPES).map(|name| kind_within(name, Some(paused))));
+    let rest = match others.len() - named.len() {
+        0 if named.is_empty() => return,
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    preview.warnings.insert(0, format!("This also stops {}{rest}.", named.join(", ")));
 }
 
 /// Asks whether to pause the selected type, or to resume it or its queue.
