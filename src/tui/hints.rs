@@ -179,6 +179,7 @@ pub(super) fn is_offered(ui: Ui<'_>, binding: &Binding, columns: u16) -> bool {
             let action = binding.action.on_whole_list();
             app.jobs().iter().any(|job| action.is_some_and(|action| action.applies_to(job.state)))
         }
+        Action::RetryAll => app.sample().is_none_or(|s| s.counts.failed.exact_value() != Some(&0)),
         Action::ReleaseExpired if app.list() == List::Jobs => false,
         Action::NextQueue => app.world().queues.len() > 1,
         Action::Freeze => app.playing().is_none(),
@@ -237,6 +238,12 @@ fn footer_hint<'a>(ui: Ui<'a>, binding: &'a Binding) -> Hint<'a> {
         }
         Action::Job(JobAction::Retry) if ui.app.list() == List::Types => (binding.short, 6),
         Action::Job(JobAction::GiveUp) if ui.app.list() != List::Jobs => (binding.short, 3),
+        // It takes the place of a retry for jobs that wait for their next attempt.
+        Action::Job(JobAction::RunNow)
+            if ui.app.list() == List::Causes && !ui.app.row_has(JobAction::Retry) =>
+        {
+            (binding.short, binding.rank)
+        }
         Action::Job(JobAction::RunNow) if ui.app.list() != List::Jobs => (binding.short, 7),
         Action::Details if ui.app.list() == List::Causes => (binding.short, 1),
         Action::Queues => ("back to the fleet", 1),

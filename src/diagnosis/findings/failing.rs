@@ -32,7 +32,7 @@ finding! {
     folds: Folds::Never,
     rows: Rows::Lasting { open: rows, left: failed_jobs::left_behind },
     leads_to: LeadsTo::Causes,
-    remedies: &[Remedy::Pause, Remedy::Retry],
+    remedies: &[Remedy::Pause, Remedy::Retry, Remedy::RunNow],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {

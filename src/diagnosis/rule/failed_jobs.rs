@@ -119,6 +119,12 @@ pub(in crate::diagnosis) fn with_damage(
         row.evidence +=
             &format!(" · {} had this error before", failed.quality.counted(failed.older, "older job"));
     }
+    let scheduled = facts.backlog.and_then(|backlog| backlog.scheduled.value());
+    let backs_off =
+        |of: &TypeCount| of.retrying > of.at_limit && job_type.is_none_or(|name| of.job_type == name);
+    if failed.jobs > 0 || !scheduled.is_some_and(|all| all.types.iter().any(backs_off)) {
+        row = row.without(Remedy::RunNow);
+    }
     Summary {
         damage: parts.join(", "),
         jobs: failed.jobs + retrying.jobs + at_limit.jobs + left_behind,

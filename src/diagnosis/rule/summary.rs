@@ -125,9 +125,9 @@ impl Summary {
             }
             Remedy::Retry => self.may_retry,
             Remedy::GiveUp => self.is_flood && !self.is_shrinking,
-            Remedy::EndSession | Remedy::StartWorker | Remedy::Wake | Remedy::Pause | Remedy::RunNow => {
-                true
-            }
+            // Before the fix, that would only use up attempts.
+            Remedy::RunNow => !self.set.as_ref().is_some_and(|set| set.has_failed),
+            Remedy::EndSession | Remedy::StartWorker | Remedy::Wake | Remedy::Pause => true,
         }
     }
 

@@ -126,7 +126,8 @@ fn describe(row: &Problem, remedy: Remedy) -> Option<String> {
         }
         Remedy::Retry if summary.is_safe(remedy) => "retry these jobs, a few first".to_owned(),
         Remedy::Retry => "retry the failed jobs, after the fix".to_owned(),
-        Remedy::RunNow => "run these jobs now".to_owned(),
+        Remedy::RunNow if summary.is_safe(remedy) => "run these jobs now".to_owned(),
+        Remedy::RunNow => "run the waiting retries now, after the fix".to_owned(),
         Remedy::GiveUp => match &summary.running_job {
             Some(id) => format!("give up job {id}"),
             None => "give up the waiting jobs of this problem".to_owned(),

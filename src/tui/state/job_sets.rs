@@ -25,7 +25,7 @@ impl App {
                 action == JobAction::Release && holder.is_some_and(|holder| holder.held > 0)
             }
             List::Causes => self.selected_cause().is_some_and(|cause| match action {
-                JobAction::Retry => cause.left_behind < cause.all_jobs(),
+                JobAction::Retry => cause.jobs > 0,
                 JobAction::GiveUp | JobAction::RunNow => cause.retrying + cause.at_limit > 0,
                 JobAction::Release => false,
             }),

@@ -42,7 +42,10 @@ impl App {
         let key = Action::Job(action);
         let offers = |row: &Problem| match action {
             JobAction::Release => row.summary.takes(key) && !row.is_quiet(),
-            JobAction::Retry => row.summary.recommends(key),
+            JobAction::Retry => {
+                let is_on_cause = self.list() == List::Causes && self.selected_cause().is_some();
+                !is_on_cause && row.summary.recommends(key)
+            }
             JobAction::GiveUp => self.screen == Screen::Overview && row.summary.recommends(key),
             JobAction::RunNow => self.list() != List::Jobs && row.summary.recommends(key),
         };
