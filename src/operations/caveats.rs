@@ -4,10 +4,10 @@ use super::ids::exact_ids;
 use crate::model::{JobAction, JobMatch, JobState, Preview, ShownJob, Which};
 use crate::postgres::{Error, Session, Used};
 use crate::queue::profile::{ActionCase, Compared};
-use crate::queue::{Exceptions, Queue, Spared};
+use crate::queue::{Exceptions, Fate, Queue, Spared};
 use crate::text::{clean, counted};
 
-/// Number of jobs that a preview checks against the rules of the profile. The action itself checks every job.
+/// Number of jobs that a preview checks against the rules of the profile, unless all of them are left alone. The action itself checks every job.
 const FORESEEN: usize = 1_000;
 /// Cap for counting the jobs that an action leaves alone.
 const MOST_COUNTED: i64 = 10_000;
@@ -67,21 +67,37 @@ pub(super) async fn add_exceptions(
     if !queue.has_rules(action) {
         return Ok(());
     }
-    let first = &preview.jobs[..preview.jobs.len().min(FORESEEN)];
-    let at_least = if first.len() < preview.jobs.len() { "at least " } else { "" };
     let mut found = Exceptions::default();
-    for foreseen in queue.foresee(session, action, first).await? {
-        found.count(&foreseen.fate);
+    let mut checked = 0;
+    for jobs in preview.jobs.chunks(FORESEEN) {
+        let fates = queue.foresee(session, action, jobs).await?;
+        for foreseen in &fates {
+            found.count(&foreseen.fate);
+        }
+        checked += jobs.len();
+        let skipped = fates.iter().filter(|foreseen| matches!(foreseen.fate, Fate::Skipped(_)));
+        if skipped.count() < jobs.len() {
+            break;
+        }
     }
+    let at_least = if checked < preview.jobs.len() { "at least " } else { "" };
     let is_one = matches!(which, Which::Job(_));
     let jobs =
         |n: u64| if is_one { "this job".to_owned() } else { format!("{at_least}{}", counted(n, "job")) };
+    let mut reasons = Vec::new();
+    let mut skipped = 0;
     for (why, n) in found.skipped {
+        skipped += n;
+        reasons.push(why.clone());
         if is_one {
             preview.refusal = Some(format!("left alone: {why}"));
         } else {
             preview.warnings.push(format!("This leaves {} alone: {why}.", jobs(n)));
         }
+    }
+    if skipped == preview.jobs.len() as u64 {
+        let why = reasons.join("; ");
+        preview.why_no_change = Some(format!("{}: nothing to {}: {why}", preview.target, action.word()));
     }
     for (says, n) in found.outcomes {
         preview.warnings.push(format!("Outcome for {}: {says}.", jobs(n)));

@@ -238,6 +238,9 @@ pub struct Preview {
     pub typed_confirmation: Option<(String, String)>,
     /// Why the operation isn't possible. `None` if it is.
     pub refusal: Option<String>,
+    /// Why a rule of the profile leaves every job alone. The dashboard refuses then, and a command reports it as its result.
+    #[serde(skip)]
+    pub(crate) why_no_change: Option<String>,
     /// The refusal comes from a time limit, so another try may work.
     #[serde(skip)]
     pub may_try_again: bool,
@@ -277,6 +280,7 @@ impl Preview {
             sql: String::new(),
             typed_confirmation: None,
             refusal: None,
+            why_no_change: None,
             may_try_again: false,
             jobs: Vec::new(),
             left_out: None,

@@ -288,11 +288,13 @@ impl Popup {
     pub(in crate::tui::state) fn answer(&mut self, event: &ActionEvent) {
         match (event, &mut self.phase) {
             (ActionEvent::Preview(preview), Phase::Loading) if preview.operation == self.operation => {
+                let mut preview = (**preview).clone();
+                preview.refusal = preview.refusal.or(preview.why_no_change.take());
                 self.phase = match &preview.refusal {
                     Some(why) => Phase::Over { ok: false, text: why.clone() },
                     None => Phase::Asking,
                 };
-                self.preview = Some((**preview).clone());
+                self.preview = Some(preview);
             }
             (ActionEvent::Progress(n), Phase::Running { jobs, .. }) => *jobs = *n,
             (ActionEvent::Step(text), Phase::Running { .. }) => self.step.clone_from(text),
