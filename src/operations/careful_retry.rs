@@ -15,7 +15,7 @@ use crate::text::{age, count};
 const FIRST: usize = 5;
 const GROWTH: usize = 5;
 const LARGEST: usize = 500;
-/// The retry stops if more than one in this many jobs fails again.
+/// The retry stops if more than one in this many jobs fails again. A single failure may be an everyday one.
 const TOLERATED: u64 = 10;
 const POLL: Duration = Duration::from_millis(500);
 /// The retry stops if no job finishes for this long, which suggests that no worker is claiming the jobs.
@@ -124,17 +124,21 @@ impl Progress {
                 self.stopped = Some(format!("stopped, because no job has ended for {patience}"));
                 return Ok(());
             }
-            if self.failed * TOLERATED > self.succeeded + self.failed + self.waiting {
+            if self.do_too_many_fail() {
                 break;
             }
             if self.waiting > 0 {
                 sleep(POLL).await;
             }
         }
-        if self.failed * TOLERATED > self.succeeded + self.failed {
+        if self.do_too_many_fail() {
             self.stopped = Some("stopped, because jobs failed again".to_owned());
         }
         Ok(())
+    }
+
+    fn do_too_many_fail(&self) -> bool {
+        self.failed > 1 && self.failed * TOLERATED > self.succeeded + self.failed + self.waiting
     }
 
     /// Stops the retry if the jobs' ids may belong to other jobs by now. A job that's gone would count as a success.

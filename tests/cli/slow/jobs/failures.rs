@@ -95,6 +95,20 @@ async fn a_careful_retry_stops_when_the_first_jobs_fail_again() {
 }
 
 #[tokio::test]
+async fn one_failure_among_the_first_jobs_does_not_stop_a_careful_retry() {
+    let db = scene().await;
+    let screen = retry(&db);
+    screen.wait_for("5 of 42 jobs retried, 5 not ended yet");
+    sql(
+        &db.connect().await,
+        "update pgwake.jobs set status = 'failed', finished_at = now()
+         where id = (select min(id) from pgwake.jobs where status = 'ready')",
+    )
+    .await;
+    work_until(&db, &screen, "done", "42 of 42 jobs retried, 41 succeeded, 1 failed again").await;
+}
+
+#[tokio::test]
 async fn an_interrupted_careful_retry_says_what_was_done() {
     let db = scene().await;
     let mut screen = retry(&db);
