@@ -234,3 +234,71 @@ fn the_headline_of_a_flood_offers_to_give_up_its_type() {
     let app = backlog_of(&[("letter", 200, Some(90.0)), ("payment", 30, Some(60.0))]);
     assert!(!rows(&app, SMALL)[2].contains("give up"), "{}", text(&app, SMALL));
 }
+
+#[test]
+fn a_live_worker_is_to_be_restarted_and_a_release_is_not_offered_but_works() {
+    let mut app = incident("alive", false);
+    assert_eq!(matched(&keys(&mut app, "r"), JobAction::Release).ids.unwrap(), ["1", "2", "3"]);
+    press(&mut app, Key::Esc);
+    keys(&mut app, "\n");
+    assert_shows(&app, SMALL, &["Stuck jobs", "restart alive"]);
+    assert!(!text(&app, SMALL).contains("r release 3 jobs"));
+}
+
+fn one_job_held_for(seconds: i64, change: impl FnOnce(&mut Sample)) -> App {
+    let mut app = connected(setup());
+    observe(&mut app, END, |s| {
+        hold(s, vec![lease(END, 3, "pool-1", seconds, 900)], &[]);
+        change(s);
+    });
+    app
+}
+
+#[test]
+fn a_run_of_over_five_minutes_without_a_usual_time_is_pending_unless_the_user_allows_it() {
+    assert_line(&one_job_held_for(290, |_| {}), 3, &["✔ healthy"]);
+    assert_line(&one_job_held_for(495, |_| {}), 3, &["○ 1 job has run for 8m15s"]);
+    let limits = Limits { longest_run_s: Some(600.0), ..Limits::default() };
+    assert_line(&one_job_held_for(495, |s| s.ways.limits.push(limits)), 3, &["✔ healthy"]);
+}
+
+#[test]
+fn the_longer_record_names_a_stuck_job_and_excuses_none() {
+    for (usual_s, held_s, verdict) in
+        [(2.0, 720, "▲ job 3 is stuck"), (900.0, 720, "✔ healthy"), (3_000.0, 4_000, "▲ job 3 is stuck")]
+    {
+        let record = TypeRecord {
+            job_type: "mail.send".into(),
+            usual_run_s: Some(usual_s),
+            last_day: EndedJobs { successes: Some(50), ..EndedJobs::default() },
+            ..TypeRecord::default()
+        };
+        let past = Past { types: vec![record], ..Past::default() };
+        let app = one_job_held_for(held_s, |s| s.activity.past = Reading::exact(past.into(), s.taken_at));
+        assert_line(&app, 3, &[verdict]);
+    }
+}
+
+/// Photos fail in this queue of the library, and mails wait in `default`.
+fn failing_photos(queue: &str) -> App {
+    let mut app = connected(setup());
+    let photo = format!("{queue}/photo");
+    let mut backlog = no_backlog(END);
+    backlog.ready = looked(END, false, &[(&photo, 1, Some(0.5)), ("default/mail", 1, Some(0.5))]);
+    for (of, queue) in backlog.ready.current_mut().unwrap().types.iter_mut().zip([queue, "default"]) {
+        of.named_queue = Some(queue.to_owned());
+    }
+    send(&mut app, END as f64, Event::Backlog(Box::new(backlog)));
+    observe(&mut app, END, |s| fail(s, &[&photo]));
+    app
+}
+
+#[test]
+fn a_pause_that_stops_a_healthy_type_is_not_offered_and_its_dialog_names_that_type() {
+    assert_line(&failing_photos("photos"), 3, &["z pause"]);
+    let mut app = failing_photos("default");
+    assert!(!text(&app, SMALL).contains("z pause"), "{}", text(&app, SMALL));
+    let shown = Preview::new(asked(&keys(&mut app, "z")), "jobs of queue default", "");
+    send(&mut app, END as f64, Event::Action(ActionEvent::Preview(Box::new(shown))));
+    assert_shows(&app, SMALL, &["This also stops mail."]);
+}

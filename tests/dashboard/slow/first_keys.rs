@@ -352,3 +352,29 @@ async fn jobs_behind_a_free_key_are_run() {
     let is_dispatched = "array(select job_id from solid_queue_scheduled_executions) = '{1}'";
     Scene::of("solid-queue", &rows).await.is_helped("jobs are blocked", "u run", "", is_dispatched).await;
 }
+
+/// Thirty jobs of Graphile Worker have failed with `error`, after this many of their 25 attempts.
+async fn graphile_jobs_after(attempts: u32, error: &str) -> Scene {
+    let rows = format!(
+        "insert into graphile_worker._private_tasks (identifier) values ('invoice');
+         insert into graphile_worker._private_jobs (task_id, attempts, max_attempts, last_error, run_at)
+         select id, {attempts}, 25, '{error}', now() + exp(8) * interval '1 s'
+         from graphile_worker._private_tasks, generate_series(1, 30) where identifier = 'invoice'"
+    );
+    Scene::of("graphile-worker", &rows).await
+}
+
+#[tokio::test]
+async fn jobs_that_wait_for_their_next_attempt_are_offered_run_now_and_no_retry() {
+    let scene = graphile_jobs_after(8, "no tax rate").await;
+    let mut screen = scene.dashboard();
+    screen.wait_for("invoice");
+    screen.press("f");
+    let text =
+        screen.wait("the cause", |text| text.contains("Why jobs failed") && text.contains("u run now"));
+    assert!(!text.contains("a retry"), "{text}");
+    screen.press("u");
+    screen.wait_for("Enter confirm");
+    screen.press("\r");
+    scene.until("bool_and(run_at <= now()) from graphile_worker._private_jobs").await;
+}

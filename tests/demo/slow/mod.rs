@@ -6,6 +6,7 @@ mod causes;
 mod dashboard;
 mod drill;
 mod drill_twins;
+mod first_fault;
 mod lessons;
 mod light;
 mod past;
