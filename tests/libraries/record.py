@@ -1,6 +1,7 @@
 """Records the dashboard beside a real library, for tests/recordings: three types of jobs, a deploy, and one fault.
 
-The PG* variables name a throwaway server that has pg_stat_statements loaded. A recording takes three minutes.
+The PG* variables name a throwaway server that has pg_stat_statements loaded. A recording takes three minutes,
+or up to 17 if the dashboard opens late.
 """
 
 import argparse
@@ -21,14 +22,14 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from install import LIBRARIES_HOME, language_of
 
 KINDS = ["mail", "invoice", "report"]
-#: Seconds before the dashboard starts, and then after its start.
-WARM_UP, DEPLOY, FAULT, END = 20, 30, 60, 145
+#: Seconds after the warm-up, as all times of a story are.
+DEPLOY, FAULT = 30, 60
 #: The most bytes that a recording in the repository may have.
 HEAVIEST = 450 * 1024
 
@@ -39,6 +40,7 @@ class Stage:
         self.env = env
         self.workers: list[subprocess.Popen[bytes]] = []
         self.failing: str | None = None
+        self.report_ms = 3000
 
     def start_workers(self, kinds: list[str] = KINDS) -> None:
         worker = json.dumps({"kinds": kinds, "concurrency": 3, "fallback": None})
@@ -70,12 +72,27 @@ def break_a_type(stage: Stage) -> None:
     stage.failing = "invoice"
 
 
+def slow_down_a_type(stage: Stage) -> None:
+    stage.report_ms = 80_000
+
+
+def kill_for_good(stage: Stage) -> None:
+    stage.stop_workers(signal.SIGKILL)
+
+
 @dataclass(frozen=True)
 class Story:
     folder: str
     fault: Callable[[Stage], None]
     counts_statements: bool
     options: tuple[str, ...] = ()
+    warm_up: int = 20
+    opens: int = 0
+    ends: int = 145
+    env: dict[str, str] = field(default_factory=dict)
+    #: The table whose suggested profile is saved before the dashboard opens.
+    saved_table: str | None = None
+    keys: dict[int, bytes] = field(default_factory=dict)
 
 
 STORIES = {
@@ -84,20 +101,48 @@ STORIES = {
     "laravel": Story("laravel", break_a_type, counts_statements=False),
     "river": Story("river", kill_workers, counts_statements=True),
     "outbox": Story("own-tables", Stage.stop_workers, counts_statements=True, options=("--table", "outbox_events")),
+    "late-kill": Story("graphile-worker", kill_workers, counts_statements=True, opens=545, ends=590),
+    "late-slow": Story(
+        "procrastinate",
+        slow_down_a_type,
+        counts_statements=True,
+        warm_up=150,
+        opens=780,
+        ends=825,
+        env={"PEER_QUEUE": "default"},
+    ),
+    "drain": Story(
+        "own-tables",
+        kill_for_good,
+        counts_statements=True,
+        options=("--command", "sleep 0.15"),
+        opens=400,
+        ends=470,
+        env={"LIBRARY": "own-status"},
+        saved_table="background_jobs",
+        keys={415: b"w", 420: b"\r", 425: b"\r"},
+    ),
 }
 
 
-def jobs_of(second: int, failing: str | None) -> list[dict[str, object]]:
-    runs = [("mail", 300)] * random.choice([1, 2, 2, 3]) + [("invoice", 1200)] + [("report", 3000)] * (second % 4 == 0)
+def jobs_of(second: int, stage: Stage) -> list[dict[str, object]]:
+    runs = [("mail", 300)] * random.choice([1, 2, 2, 3]) + [("invoice", 1200)]
+    runs += [("report", stage.report_ms)] * (second % 4 == 0)
     plain = {"delay": 0, "attempts": None, "key": None}
     return [
-        {"id": 0, "kind": kind, "ms": int(ms * random.uniform(0.7, 1.3)), "fail": int(kind == failing), **plain}
+        {"id": 0, "kind": kind, "ms": int(ms * random.uniform(0.7, 1.3)), "fail": int(kind == stage.failing), **plain}
         for kind, ms in runs
     ]
 
 
-def open_dashboard(command: list[str], env: dict[str, str]) -> subprocess.Popen[bytes]:
+def open_dashboard(command: list[str], env: dict[str, str], story: Story) -> subprocess.Popen[bytes]:
+    if story.saved_table:
+        profile = Path(env["XDG_CONFIG_HOME"], "pgwake", "profiles", "own.toml")
+        profile.parent.mkdir(parents=True)
+        profile.write_bytes(subprocess.check_output([command[0], "profile", "suggest", story.saved_table], env=env))
     ours, theirs = pty.openpty()
+    for second, key in story.keys.items():
+        threading.Timer(second - story.opens, os.write, (ours, key)).start()
     fcntl.ioctl(theirs, termios.TIOCSWINSZ, struct.pack("HHHH", 24, 80, 0, 0))
 
     def read_screen() -> None:
@@ -116,17 +161,17 @@ def play(stage: Stage, story: Story, dashboard: list[str]) -> None:
     assert producer.stdin
     stage.start_workers()
     watcher = None
-    began = time.monotonic() + WARM_UP
+    began = time.monotonic() + story.warm_up
     try:
-        for second in range(-WARM_UP, END):
-            if second == 0:
-                watcher = open_dashboard(dashboard, stage.env)
+        for second in range(-story.warm_up, story.ends):
+            if second == story.opens:
+                watcher = open_dashboard(dashboard, stage.env, story)
             if second == DEPLOY:
                 stage.stop_workers()
                 stage.start_workers()
             if second == FAULT:
                 story.fault(stage)
-            jobs = jobs_of(second, stage.failing)
+            jobs = jobs_of(second, stage)
             for number, job in enumerate(jobs, 1):
                 print(json.dumps(job), file=producer.stdin, flush=True)
                 time.sleep(max(0, began + second + number / len(jobs) - time.monotonic()))
@@ -154,6 +199,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         own = {"LEDGER": f"{folder}/ledger", "XDG_CONFIG_HOME": folder, "XDG_STATE_HOME": folder}
         env = {**os.environ, **own, "PGDATABASE": database, "LIBRARY": "own-outbox", "TZ": "UTC", "TERM": "xterm"}
+        env |= story.env
         if story.counts_statements:
             subprocess.run(["psql", "-Xqc", "create extension pg_stat_statements"], env=env, check=True)
         subprocess.run([*runtime.command(), "install", json.dumps({"kinds": KINDS})], env=env, check=True)

@@ -1,11 +1,13 @@
 """Procrastinate's schema, client, worker and counts, from 2.0 on. Each kind of job has its own task and queue."""
 
+import os
 from datetime import UTC, datetime
 
 import procrastinate
 from kit import MAIL_KINDS, Fields, add_jobs, main, queue_of, report_start, run_job
 
 KINDS = ("mail", "invoice", "report", "sync", *MAIL_KINDS)
+ONE_QUEUE = os.environ.get("PEER_QUEUE")
 RETRY = procrastinate.RetryStrategy(max_attempts=10, exponential_wait=2, retry_exceptions=[ConnectionError])
 
 
@@ -22,7 +24,7 @@ async def handle(job: Fields) -> None:
 # The listener of version 2.0 fails without `kwargs`.
 app = procrastinate.App(connector=procrastinate.PsycopgConnector(min_size=1, max_size=4, kwargs={}))
 manager = app.job_manager
-tasks = {kind: app.task(name=kind, queue=queue_of(kind), retry=RETRY)(handle) for kind in KINDS}
+tasks = {kind: app.task(name=kind, queue=ONE_QUEUE or queue_of(kind), retry=RETRY)(handle) for kind in KINDS}
 
 
 async def install(_setup: Fields) -> None:
@@ -44,7 +46,7 @@ async def work(worker: Fields) -> None:
     async with app.open_async():
         report_start()
         await app.run_worker_async(
-            queues=worker["kinds"],
+            queues=[ONE_QUEUE] if ONE_QUEUE else worker["kinds"],
             concurrency=worker["concurrency"],
             listen_notify=not worker.get("poll"),
             **({"fetch_job_polling_interval": interval} if interval else {}),
