@@ -101,7 +101,8 @@ fn tab_goes_through_the_lists_of_a_screen() {
 
 #[test]
 fn the_cursor_stays_on_a_type_that_was_acted_on() {
-    let mut app = busy();
+    let mut app = calm();
+    send(&mut app, END as f64, Event::Backlog(Box::new(some_backlog(END))));
     let name = app.types()[0].job_type.clone();
     keys(&mut app, "z");
     press(&mut app, Key::Esc);
