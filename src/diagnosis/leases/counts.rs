@@ -2,8 +2,11 @@
 
 use std::collections::{HashMap, HashSet};
 
+use chrono::{DateTime, Utc};
+
 use super::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::finding::Level;
+use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::Facts;
 use crate::model::{Reading, Sample};
 
@@ -32,6 +35,8 @@ impl LeaseCounts {
 #[derive(Debug, Default)]
 pub(crate) struct StuckLeases {
     pub by_job: HashMap<String, Level>,
+    /// When each job became stuck, which may be long before pgwake noticed.
+    pub since: HashMap<String, DateTime<Utc>>,
     /// The worst level among each worker's leases.
     pub by_holder: HashMap<String, Level>,
     pub types: HashSet<String>,
@@ -56,9 +61,11 @@ fn with_unlisted(mut listed: LeaseCounts, sample: &Sample) -> Reading<LeaseCount
 pub(in crate::diagnosis) fn stuck_leases(facts: Facts<'_>) -> StuckLeases {
     let mut stuck = StuckLeases::default();
     let mut counts = LeaseCounts::default();
+    let roster = facts.roster();
     let mut judge = LeaseJudge::new(facts);
     for lease in facts.sample.leases.value().into_iter().flatten() {
-        let level = match judge.standing(lease) {
+        let standing = judge.standing(lease);
+        let level = match standing {
             Standing::Orphaned(_) => {
                 counts.orphaned += 1;
                 stuck.orphans.insert(lease.id.clone());
@@ -81,13 +88,19 @@ pub(in crate::diagnosis) fn stuck_leases(facts: Facts<'_>) -> StuckLeases {
         // A lease from an earlier read may have been renewed since.
         if facts.sample.leases.is_current() {
             stuck.by_job.insert(lease.id.clone(), level);
+            let now = facts.sample.taken_at;
+            let since = match standing {
+                Standing::Long(run) => Since::before(now, run.seconds - run.limit.seconds).map(|it| it.at),
+                Standing::Orphaned(_) => roster.of_lease(lease).since,
+                _ => lease.expires,
+            };
+            stuck.since.insert(lease.id.clone(), since.unwrap_or(now));
             stuck.types.insert(lease.job_type.clone());
             let worst = stuck.by_holder.entry(lease.holder.clone()).or_insert(level);
             *worst = level.max(*worst);
         }
     }
     // Of thousands of leases only some are listed, but the sums cover all.
-    let roster = facts.roster();
     for holder in facts.sample.holders.current().into_iter().flatten() {
         if holder.expired > 0 || roster.is_dead(&holder.name) {
             stuck.by_holder.entry(holder.name.clone()).or_insert(Level::Critical);

@@ -162,7 +162,9 @@ impl Series {
     /// Seconds that a chart could fill, from samples and from the table.
     pub(crate) fn known_s(&self, now: Duration) -> f64 {
         let past = self.past.as_ref().and_then(|(past, at)| {
-            let length = Some(past.value()?.length_s()).filter(|length| *length > 0.0)?;
+            // A few old failures outlive all other rows of their time, and fill no chart.
+            let known = past.value()?.stretches.iter().take_while(|it| it.done.or(it.waiting).is_some());
+            let length = Some(known.count() as f64 * Stretch::SECONDS).filter(|length| *length > 0.0)?;
             Some(length + now.as_secs_f64() - at.as_secs_f64())
         });
         self.length(now).as_secs_f64().max(past.unwrap_or(0.0))

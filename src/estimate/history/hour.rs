@@ -79,16 +79,12 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
     }
     let mut waiting = 0;
     let mut longest_wait_s: f64 = 0.0;
-    // A job that runs now may have started at any time since it became due.
-    let mut unknown_runs_s: f64 = 0.0;
     for job in &open.jobs {
         note(job.job, job.due_s);
         if job.is_ready {
             due.add(job.due_s);
             waiting += 1;
             longest_wait_s = longest_wait_s.max(job.due_s);
-        } else {
-            unknown_runs_s = unknown_runs_s.max(job.due_s);
         }
     }
     for ago_s in first_seen.into_values() {
@@ -110,8 +106,7 @@ pub(crate) fn last_hour(ends: Option<Ends>, open: &OpenJobs) -> Rebuilt {
             failed: (shows_failures && from_s < reach_s).then_some(failed.0[at]),
             waiting: has_jobs.then_some(waiting),
             oldest_s: has_jobs.then_some((oldest_due_s - from_s).max(0.0) as u64),
-            running: (has_runs && from_s >= unknown_runs_s && Some(from_s) < done_reach_s)
-                .then_some(running),
+            running: (has_runs && Some(from_s) < done_reach_s).then_some(running),
         });
         oldest_due_s = oldest_due_s.max(first_due_s);
         running = (running + run_ends.0[at]).saturating_sub(run_starts.0[at]);

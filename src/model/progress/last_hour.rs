@@ -57,7 +57,7 @@ pub struct Stretch {
     /// The whole seconds for which the oldest of those had waited.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub oldest_s: Option<u64>,
-    /// Jobs that ran at the end of the stretch.
+    /// Jobs that ran at the end of the stretch, and have ended since.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub running: Option<u64>,
 }

@@ -47,6 +47,7 @@ pub(super) use lessons::story::Story;
 pub(super) use listing::alert_list::{AlertList, FOLD};
 pub(super) use listing::board::Board;
 pub(super) use listing::figure_marks::FigureMarks;
+pub(super) use listing::lease_spans::HeldThen;
 pub(super) use listing::overview_rows::FEW_ROWS;
 pub(super) use listing::queue_lines::QueueLine;
 pub(super) use listing::tiles::Tile;

@@ -6,6 +6,7 @@ pub(super) mod board;
 mod column_names;
 mod empty_columns;
 pub(super) mod figure_marks;
+pub(super) mod lease_spans;
 pub mod lists;
 pub(super) mod marks;
 pub(super) mod queue_lines;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::lease_spans::LeaseSpans;
 use super::tracks::{Load, RowLoad, Tracks};
 use super::type_rates::{TypeRates, fresh_attempts};
 use crate::diagnosis::Assessment;
@@ -12,6 +13,7 @@ use crate::model::{Attempts, Backlog, Holder, Roster, Sample};
 pub(crate) struct RowHistory {
     /// The jobs that each worker held.
     pub holders: Tracks,
+    pub leases: LeaseSpans,
     /// Attempts per second. Where successes leave no trace, the running jobs take their place.
     pub types: Tracks,
     /// Whether the table has ever shown a success, and a failure.
@@ -34,6 +36,7 @@ impl RowHistory {
         if let Some(holders) = look.sample.shown_holders().current() {
             self.holders.push(&holder_loads(look, holders), at.as_secs_f64(), lasts_s);
         }
+        self.leases.note(look.sample, &look.assessment.stuck_leases, at.as_secs_f64(), lasts_s);
         let attempts = fresh_attempts(look.sample);
         if attempts.is_some_and(|attempts| attempts.has_successes) && !self.has_successes {
             self.has_successes = true;

@@ -4,8 +4,9 @@
 //! A time without a step wasn't watched.
 
 use std::collections::{HashMap, VecDeque};
+use std::ops::Range;
 
-const KEPT_S: f64 = 3_660.0;
+pub(super) const KEPT_S: f64 = 3_660.0;
 /// Old steps are merged into ones that last up to this share of their age.
 const SAME_AGE: f64 = 0.025;
 const MERGED_FROM: usize = 200;
@@ -38,6 +39,15 @@ pub(crate) struct Columns {
     pub width_s: f64,
     pub count: usize,
     pub now_s: f64,
+}
+
+impl Columns {
+    /// The columns that this time touches.
+    pub(super) fn between(self, from_s: f64, to_s: f64) -> Range<usize> {
+        let place = |at_s: f64| ((at_s - self.from_s) / self.width_s).floor();
+        let end = ((place(to_s) + 1.0) as usize).min(self.count);
+        (place(from_s) as usize).min(end)..end
+    }
 }
 
 #[derive(Clone, Debug, Default)]

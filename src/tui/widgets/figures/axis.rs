@@ -3,13 +3,12 @@
 use std::time::Duration;
 
 use super::texts::rare_jobs;
-use crate::diagnosis::Level;
 use crate::diagnosis::series::{Column, Curve};
 use crate::tui::Ui;
 use crate::tui::state::Columns;
 
 /// Seconds that the axis can show.
-const SPANS: [u64; 11] = [30, 60, 120, 180, 300, 420, 600, 900, 1800, 2700, 3600];
+const SPANS: [u64; 12] = [30, 60, 120, 180, 300, 420, 600, 900, 1200, 1800, 2700, 3600];
 /// It goes further back only for a problem, or where jobs are rare.
 const USUAL_S: f64 = 900.0;
 /// The start of a problem has this much of its age before it, to compare with.
@@ -31,11 +30,16 @@ impl Axis {
         let wanted_s = if rare_jobs(ui).is_some() { known_s } else { known_s.min(USUAL_S) };
         let filled = SPANS.into_iter().rfind(|span| *span as f64 <= wanted_s).unwrap_or(SPANS[0]);
         let rows = ui.app.problem_rows(ui.now);
-        let start = rows.first().filter(|worst| worst.level() > Level::Ok).and_then(|worst| worst.since);
+        let start = rows.first().filter(|worst| !worst.is_quiet()).and_then(|worst| worst.since);
         let lasted_s = start.map_or(0.0, |since| (ui.app.server_now(ui.now) - since.at).as_seconds_f64());
-        let needed_s = (lasted_s * (1.0 + BEFORE_START)).min(known_s);
-        let with_start =
-            SPANS.into_iter().find(|span| *span as f64 >= needed_s).unwrap_or(SPANS[SPANS.len() - 1]);
+        let mut needed_s = lasted_s * (1.0 + BEFORE_START);
+        let longest = SPANS[SPANS.len() - 1];
+        // No span has that start, so a longer one is only worth what it shows.
+        if lasted_s > longest as f64 {
+            let first_lease_s = ui.app.queue().and_then(|queue| queue.row_history.leases.start_s());
+            needed_s = known_s.max(first_lease_s.map_or(0.0, |at_s| now.as_secs_f64() - at_s));
+        }
+        let with_start = SPANS.into_iter().find(|span| *span as f64 >= needed_s).unwrap_or(longest);
         Self::with_span(ui, ui.app.chart_span().unwrap_or(filled.max(with_start)), columns)
     }
 

@@ -1,5 +1,7 @@
 //! The graph of the done jobs, and that of each figure. A figure's is dim, except for the time of its alert.
 
+use std::time::Duration;
+
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};
@@ -7,7 +9,7 @@ use ratatui::style::{Modifier, Style};
 use super::axis::Axis;
 use super::texts::rare_jobs;
 use crate::diagnosis::Level;
-use crate::diagnosis::series::Curve;
+use crate::diagnosis::series::{Column, Curve};
 use crate::text::{count, width};
 use crate::tui::paint::Badge;
 use crate::tui::state::{FigureMarks, Tile};
@@ -18,6 +20,8 @@ use crate::tui::{Role, Ui, paint};
 /// A few ready jobs or leases are normal, so their scales go at least this high.
 const FEW_READY: f64 = 20.0;
 const FEW_HELD: f64 = 4.0;
+/// By this time, a dashboard has judged its first samples.
+const OPENING: Duration = Duration::from_secs(10);
 
 struct Graph {
     curve: Curve,
@@ -69,7 +73,12 @@ pub(super) fn draw(
         }
         Tile::Reconnects => return draw_reconnects(ui, buf, area, axis),
     };
-    let columns = axis.read(ui, graph.curve);
+    let mut columns = axis.read(ui, graph.curve);
+    let was_sick = match tile {
+        Tile::Leases => add_held_leases(ui, axis, &mut columns),
+        Tile::Queue | Tile::Oldest => late_before_start(ui, axis),
+        _ => Vec::new(),
+    };
     let values: Vec<Option<f64>> = columns.iter().map(|column| column.value).collect();
     let top = scale(&values).max(graph.least_top);
     let is_stale = ui.app.is_stale(ui.now);
@@ -79,6 +88,10 @@ pub(super) fn draw(
         let marks = ui.app.queue().zip(axis.end_of(at)).map(|(queue, end)| queue.mark_history.at(end));
         let style = match marks.and_then(graph.mark) {
             Some(level) if level > Level::Ok && !is_stale => ui.style(Badge::of_mark(level).role),
+            _ if was_sick.get(usize::from(at)) == Some(&true) && !is_stale => match column.is_rebuilt {
+                true => dim(ui, Role::Warn),
+                false => ui.style(Role::Warn),
+            },
             _ if column.value == Some(0.0) => ui.style(Role::Border),
             _ => dim(ui, Role::Spark),
         };
@@ -88,6 +101,30 @@ pub(super) fn draw(
     if values.iter().any(Option::is_some) {
         draw_scale(ui, buf, area, &(graph.label)(top));
     }
+}
+
+/// Draws each lease back to its start. Returns whether one was stuck in each column.
+fn add_held_leases(ui: Ui<'_>, axis: Axis, columns: &mut [Column]) -> Vec<bool> {
+    let Some(queue) = ui.app.queue() else { return Vec::new() };
+    let held = queue.row_history.leases.read(axis.columns(), |_| true);
+    for ((at, column), then) in (0..).zip(columns).zip(&held) {
+        if then.leases > 0 && (column.is_rebuilt || column.value.is_none()) {
+            *column.value.get_or_insert(0.0) += f64::from(then.leases);
+            column.is_rebuilt |= axis.end_of(at).is_none();
+        }
+    }
+    held.iter().map(|then| then.is_stuck).collect()
+}
+
+/// The columns of the table's past in which a job was late, if the dashboard has opened on late jobs.
+fn late_before_start(ui: Ui<'_>, axis: Axis) -> Vec<bool> {
+    let has_opened_late =
+        ui.app.queue().is_some_and(|it| it.mark_history.at(OPENING).oldest > Some(Level::Ok));
+    if !has_opened_late {
+        return Vec::new();
+    }
+    let limit_s = ui.app.finding_facts(ui.now).map(|facts| facts.thresholds().oldest_ready_s);
+    axis.read(ui, Curve::OldestReady).iter().map(|then| then.is_rebuilt && then.value > limit_s).collect()
 }
 
 /// Draws the jobs that succeeded, with the failed attempts on top.

@@ -5,7 +5,7 @@ use ratatui::style::Style;
 use super::axis::Axis;
 use super::graphs::dim;
 use crate::model::{Rebuilt, Stretch, TypeStretch};
-use crate::tui::state::{Columns, Load, QueueState, Track, Tracks};
+use crate::tui::state::{Columns, HeldThen, Load, QueueState, Track, Tracks};
 use crate::tui::widgets::chart::Bar;
 use crate::tui::{Role, Ui};
 
@@ -19,19 +19,39 @@ pub(in crate::tui) enum Subject<'a> {
     AllBut(&'a [&'a str]),
 }
 
+impl Subject<'_> {
+    fn has(self, name: &str) -> bool {
+        match self {
+            Self::One(own) => own == name,
+            Self::AllBut(names) => !names.contains(&name),
+        }
+    }
+}
+
 type Loads = Vec<Option<Load>>;
 
 /// The jobs that it held, in the warning's colour while one was stuck.
 pub(in crate::tui) fn of_holder(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> Vec<Option<Bar>> {
     let Some(queue) = ui.app.queue() else { return Vec::new() };
     let loads = watched(&queue.row_history.holders, axis.columns(), subject);
-    let top = loads.iter().flatten().map(|load| load.usual).fold(FEW_HELD, f32::max);
-    let bar = |load: Load| {
-        let style =
-            if load.bad >= 0.5 { ui.style(Role::Warn) } else { style_of(ui, load.usual, Role::Spark) };
-        Bar { share: f64::from(load.usual / top), failed: 0.0, style }
-    };
-    loads.into_iter().map(|load| load.map(bar)).collect()
+    let held = queue.row_history.leases.read(axis.columns(), |span| subject.has(&span.holder));
+    let jobs = Vec::from_iter(loads.iter().zip(&held).map(|(load, then)| running(*load, *then)));
+    let top = jobs.iter().flatten().copied().fold(FEW_HELD, f32::max);
+    let mut bars = Vec::new();
+    for ((load, then), jobs) in loads.into_iter().zip(held).zip(jobs) {
+        let style = match load {
+            Some(load) if load.bad >= 0.5 || then.is_stuck => ui.style(Role::Warn),
+            None if then.is_stuck => dim(ui, Role::Warn),
+            _ => style_of(ui, jobs.unwrap_or(0.0), Role::Spark),
+        };
+        bars.push(jobs.map(|jobs| Bar { share: f64::from(jobs / top), failed: 0.0, style }));
+    }
+    bars
+}
+
+/// For a time that wasn't watched, it's the leases that have lasted since.
+fn running(watched: Option<Load>, then: HeldThen) -> Option<f32> {
+    watched.map(|load| load.usual).or((then.leases > 0).then_some(then.leases as f32))
 }
 
 /// Its attempts, red where most of them failed. Where successes leave no trace, its running jobs, and red where it had failures.
@@ -90,24 +110,32 @@ fn without(all: Load, part: Load) -> Load {
 /// What pgwake has watched, and before that what the table remembers.
 fn loads_of_type(queue: &QueueState, columns: Columns, subject: Subject<'_>) -> Loads {
     let mut loads = watched(&queue.row_history.types, columns, subject);
-    let Some((past, read_at)) = queue.series.rebuilt_past() else { return loads };
+    let unwatched = Vec::from_iter((0..columns.count).filter(|at| loads[*at].is_none()));
+    add_rebuilt(&mut loads, queue, columns, subject);
+    if !queue.row_history.has_successes {
+        let held = queue.row_history.leases.read(columns, |span| subject.has(&span.job_type));
+        for at in unwatched.into_iter().filter(|at| held[*at].leases > 0) {
+            loads[at].get_or_insert_default().usual = held[at].leases as f32;
+        }
+    }
+    loads
+}
+
+fn add_rebuilt(loads: &mut Loads, queue: &QueueState, columns: Columns, subject: Subject<'_>) {
+    let Some((past, read_at)) = queue.series.rebuilt_past() else { return };
     // A recording may be older than the past of types.
     if past.types.is_empty() {
-        return loads;
+        return;
     }
-    let is_meant = |name: &str| match subject {
-        Subject::One(own) => own == name,
-        Subject::AllBut(names) => !names.contains(&name),
-    };
-    let ends =
-        Vec::from_iter(past.types.iter().filter(|of| is_meant(&of.job_type)).map(|of| of.ends.as_slice()));
+    let ends = Vec::from_iter(
+        past.types.iter().filter(|of| subject.has(&of.job_type)).map(|of| of.ends.as_slice()),
+    );
     for (at, load) in loads.iter_mut().enumerate().filter(|(_, load)| load.is_none()) {
         let start_ago_s = read_at.as_secs_f64() - columns.from_s - at as f64 * columns.width_s;
         let first = ((start_ago_s - columns.width_s).max(0.0) / Stretch::SECONDS) as usize;
         let end = (start_ago_s.max(0.0) / Stretch::SECONDS).ceil() as usize;
         *load = rebuilt(past, &ends, first..end.min(past.stretches.len()));
     }
-    loads
 }
 
 /// `None` if the rows of that time show neither all successes nor a failure.
