@@ -245,3 +245,15 @@ fn an_outbox_that_names_no_holder_has_no_list_of_them() {
     assert!(!text(&app, SMALL).contains("Lease holders"));
     picture("hard_no_holder", &app, "", SMALL, &dark());
 }
+
+#[test]
+fn everyday_failures_are_not_red_where_successes_leave_no_trace() {
+    let app = watched(|sample, second| {
+        with_types(sample, second, &[("mail", 50, 1)]);
+        sample.activity.attempts.current_mut().unwrap().has_successes = false;
+        let scheduled = sample.groups.by_type.get_mut(&JobState::Scheduled).unwrap();
+        scheduled.current_mut().unwrap().types[0].retrying = 2;
+    });
+    assert_eq!(looks(&app, "mail", Role::Failed), ".");
+    assert_shows(&app, SMALL, &["failed", "↻2"]);
+}

@@ -209,6 +209,9 @@ pub(super) fn type_row(ui: Ui<'_>, line: &TypeLine, w: Widths<'_, TypeColumn>) -
         TypeColumn::Running => jobs(JobState::Running, line.jobs[2], cells),
         TypeColumn::DoneRate => rate_cell(ui, line.rates.and_then(|rates| rates.done), cells, Role::Text),
         TypeColumn::FailRate => rate_cell(ui, line.rates.map(|rates| rates.failed), cells, Role::Failed),
+        TypeColumn::Failed if line.retrying > 0 && line.jobs[3] <= Some(0) && has_all_failed(b) => {
+            retrying_cell(ui, b, line, cells)
+        }
         TypeColumn::Failed => jobs(JobState::Failed, line.jobs[3], cells),
         TypeColumn::GivenUp => given_up_cell(ui, b, line, cells),
         TypeColumn::Scheduled => jobs(JobState::Scheduled, line.jobs[1], cells),
@@ -228,6 +231,25 @@ pub(super) fn type_row(ui: Ui<'_>, line: &TypeLine, w: Widths<'_, TypeColumn>) -
         ),
         TypeColumn::Trend => trend_cell(ui, &line.job_type, cells),
     })
+}
+
+fn has_all_failed(b: &Backlog) -> bool {
+    b.failed.current().is_some_and(|failed| !failed.may_miss_types())
+}
+
+/// `↻232`: none has failed for good yet, and these wait for a retry.
+fn retrying_cell(ui: Ui<'_>, b: &Backlog, line: &TypeLine, cells: usize) -> Vec<Piece> {
+    let is_whole = [&b.ready, &b.scheduled].iter().all(|jobs| jobs.value().is_none_or(|all| !all.more));
+    let jobs = match line.retrying {
+        jobs @ ..1_000 => with_quality(Quality::of_list(!is_whole), &count(jobs)),
+        jobs => format!("~{}k", (jobs + 500) / 1_000),
+    };
+    grid::right_cell(
+        ui,
+        &format!("↻{jobs}"),
+        cells,
+        grid::marked_role(ui, ui.app.type_mark(&line.job_type), Role::Dim),
+    )
 }
 
 fn known_cell(ui: Ui<'_>, text: &str, cells: usize, role: Role) -> Vec<Piece> {

@@ -5,6 +5,7 @@ pub(super) mod alert_list;
 pub(super) mod board;
 mod column_names;
 mod empty_columns;
+mod failing_spans;
 pub(super) mod figure_marks;
 pub(super) mod lease_spans;
 pub mod lists;

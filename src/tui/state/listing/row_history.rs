@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::failing_spans::FailingSpans;
 use super::lease_spans::LeaseSpans;
 use super::tracks::{Load, RowLoad, Tracks};
 use super::type_rates::{TypeRates, fresh_attempts};
@@ -16,6 +17,7 @@ pub(crate) struct RowHistory {
     pub leases: LeaseSpans,
     /// Attempts per second. Where successes leave no trace, the running jobs take their place.
     pub types: Tracks,
+    pub failing: FailingSpans,
     /// Whether the table has ever shown a success, and a failure.
     pub has_successes: bool,
     pub(super) has_failures: bool,
@@ -37,6 +39,7 @@ impl RowHistory {
             self.holders.push(&holder_loads(look, holders), at.as_secs_f64(), lasts_s);
         }
         self.leases.note(look.sample, &look.assessment.stuck_leases, at.as_secs_f64(), lasts_s);
+        self.failing.note(look.sample, look.assessment, at.as_secs_f64(), lasts_s);
         let attempts = fresh_attempts(look.sample);
         if attempts.is_some_and(|attempts| attempts.has_successes) && !self.has_successes {
             self.has_successes = true;

@@ -14,10 +14,16 @@ fn count_of(sample: &Sample, state: JobState) -> Option<&Reading<u64>> {
     }
 }
 
+fn has_retries(sample: &Sample) -> bool {
+    let groups = sample.groups.by_type.values().filter_map(Reading::value);
+    groups.flat_map(|group| &group.types).any(|of| of.retrying > of.at_limit)
+}
+
 impl SeenStates {
     pub(in crate::tui::state) fn note(&mut self, sample: &Sample) {
         for state in JobState::ALL {
-            if count_of(sample, state).and_then(Reading::value) > Some(&0) && !self.0.contains(&state) {
+            let has_jobs = count_of(sample, state).and_then(Reading::value) > Some(&0);
+            if !self.0.contains(&state) && (has_jobs || state == JobState::Failed && has_retries(sample)) {
                 self.0.push(state);
             }
         }

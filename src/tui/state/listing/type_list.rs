@@ -27,6 +27,8 @@ pub struct TypeLine {
     /// Number of jobs in each state of [`COUNTED`], without those that were given up. `None`: no jobs found.
     pub jobs: [Option<u64>; 4],
     pub(crate) given_up: Option<u64>,
+    /// The jobs whose last attempt has failed, and that will run again.
+    pub(crate) retrying: u64,
     pub blocked: Option<u64>,
     pub cancelled: Option<u64>,
     /// Seconds since the oldest ready job became due.
@@ -67,6 +69,7 @@ pub fn type_lines(backlog: &Backlog) -> Vec<TypeLine> {
                 JobState::Cancelled => line.cancelled = Some(t.jobs),
                 _ => {}
             }
+            line.retrying += t.retrying.saturating_sub(t.at_limit);
             line.times = t.times.unwrap_or(line.times);
         }
     }

@@ -54,7 +54,7 @@ fn running(watched: Option<Load>, then: HeldThen) -> Option<f32> {
     watched.map(|load| load.usual).or((then.leases > 0).then_some(then.leases as f32))
 }
 
-/// Its attempts, red where most of them failed. Where successes leave no trace, its running jobs, and red where it had failures.
+/// Its attempts, red where most of them failed. Where successes leave no trace, its running jobs take their place.
 pub(in crate::tui) fn of_type(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) -> Vec<Option<Bar>> {
     let Some(queue) = ui.app.queue() else { return Vec::new() };
     let has_successes = queue.row_history.has_successes;
@@ -114,8 +114,18 @@ fn loads_of_type(queue: &QueueState, columns: Columns, subject: Subject<'_>) -> 
     add_rebuilt(&mut loads, queue, columns, subject);
     if !queue.row_history.has_successes {
         let held = queue.row_history.leases.read(columns, |span| subject.has(&span.job_type));
-        for at in unwatched.into_iter().filter(|at| held[*at].leases > 0) {
+        for at in unwatched.iter().copied().filter(|at| held[*at].leases > 0) {
             loads[at].get_or_insert_default().usual = held[at].leases as f32;
+        }
+        let failing = queue.row_history.failing.read(columns, |name| subject.has(name));
+        for (load, is_failing) in loads.iter_mut().zip(failing) {
+            if let Some(load) = load.as_mut().filter(|_| !is_failing) {
+                load.bad = 0.0;
+            }
+        }
+        // A lone failure says nothing about the jobs that ran beside it.
+        for at in unwatched {
+            loads[at].take_if(|load| *load == Load::default());
         }
     }
     loads
