@@ -280,6 +280,14 @@ impl Finding {
         }
     }
 
+    pub(crate) fn is_about_leases(&self) -> bool {
+        self.remedies.first() == Some(&Remedy::Release)
+    }
+
+    pub(crate) fn is_about_waiting_jobs(&self) -> bool {
+        self.needs == Needs::WaitingJobs
+    }
+
     /// Whether no job starts while this holds.
     pub(in crate::diagnosis) fn stops_queue(&self) -> bool {
         self.level == Level::Critical && self.scope != Scope::Server && !self.is_harm()

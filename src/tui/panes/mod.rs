@@ -38,7 +38,7 @@ pub(super) fn draw_around(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
         return left;
     }
     let [lists, charts] = Layout::vertical([Constraint::Min(0), Constraint::Length(rows)]).areas(left);
-    figures::draw(ui, buf, charts, 0);
+    figures::draw(ui, buf, charts, figures::Heights::new(ui, rows.saturating_sub(figures::SMALLEST)));
     lists
 }
 

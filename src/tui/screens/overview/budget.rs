@@ -7,7 +7,6 @@ use crate::tui::state::FEW_ROWS;
 use crate::tui::widgets::figures;
 
 const EVIDENCE: u16 = 2;
-/// Two more lines for the done jobs, and one for the queue.
 const FIRST_GROWTH: u16 = 3;
 const FEW_EVENTS: u16 = 3;
 

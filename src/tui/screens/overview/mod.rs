@@ -9,13 +9,17 @@ use ratatui::layout::Constraint::{Fill, Length};
 use ratatui::layout::{Layout, Margin, Rect};
 
 use super::events;
+use crate::tui::state::Tile;
 use crate::tui::state::lists::List;
-use crate::tui::widgets::figures::{self, Picture};
+use crate::tui::widgets::figures::{self, Heights, Picture};
 use crate::tui::{Ui, paint, panes};
 use budget::{Budget, Wants};
+use sections::Lines;
 
 /// From this many columns, the evidence and the events stand side by side.
 const SIDE_BY_SIDE_FROM: u16 = 120;
+/// A worker holds a few jobs, so further lines would show nothing.
+const MOST_FOR_HOLDER: u16 = 4;
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let has_problem = ui.app.problem_rows(ui.now).first().is_some_and(|worst| !worst.is_quiet());
@@ -28,13 +32,23 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     };
     let budget = Budget::of(area.height, wants);
     let [frame, below] = Layout::vertical([Fill(1), Length(budget.evidence + budget.events)]).areas(area);
-    if let Some(picture) = figures::draw(ui, buf, frame, budget.holders + budget.types) {
+    let mut heights =
+        Heights::new(ui, frame.height.saturating_sub(figures::SMALLEST + budget.holders + budget.types));
+    // The graph of a stuck lease is that of its holder.
+    let sick_holders = wants.holders.sick.min(budget.holders.saturating_sub(1));
+    let mut more_for_sick = 0;
+    if heights.lead == Tile::Leases && sick_holders > 0 {
+        more_for_sick = (heights.more_for_lead / sick_holders).min(MOST_FOR_HOLDER);
+        heights.more_for_lead -= more_for_sick * sick_holders;
+    }
+    let holders = budget.holders + more_for_sick * sick_holders;
+    if let Some(picture) = figures::draw(ui, buf, frame, heights) {
         let part = |skip: u16, height: u16| {
             let lines = |all: Rect| Rect { y: all.y + skip, height, ..all };
             Picture { texts: lines(picture.texts), graphs: lines(picture.graphs), ..picture }
         };
-        sections::draw_holders(ui, buf, part(0, budget.holders));
-        sections::draw_types(ui, buf, part(budget.holders, budget.types));
+        sections::draw_holders(ui, buf, part(0, holders), Lines { of_list: budget.holders, more_for_sick });
+        sections::draw_types(ui, buf, part(holders, budget.types));
     }
     let below = below.inner(Margin::new(1, 0));
     let [evidence, events] = if has_problem && is_wide {

@@ -10,7 +10,7 @@ use super::axis::Axis;
 use super::texts::rare_jobs;
 use crate::diagnosis::Level;
 use crate::diagnosis::series::{Column, Curve};
-use crate::text::{count, width};
+use crate::text::count;
 use crate::tui::paint::Badge;
 use crate::tui::state::{FigureMarks, Tile};
 use crate::tui::widgets::chart::{Bar, draw_bars, scale};
@@ -35,7 +35,7 @@ fn per_second(top: f64) -> String {
     format!("{}/s", count(top as u64))
 }
 
-/// Draws the graph of a figure. Notes the columns that come from the table's past.
+/// Draws the graph of a figure. Notes the columns that come from the table's past. Returns the top of its scale.
 pub(super) fn draw(
     ui: Ui<'_>,
     buf: &mut Buffer,
@@ -43,7 +43,7 @@ pub(super) fn draw(
     tile: Tile,
     axis: Axis,
     is_rebuilt: &mut [bool],
-) {
+) -> Option<String> {
     let jobs = |top: f64| count(top as u64);
     let knows_success = ui.app.sample().is_some_and(|sample| {
         sample.vitals.claim_success.value().or(sample.clients.claim_success.value()).is_some()
@@ -71,7 +71,10 @@ pub(super) fn draw(
         Tile::Claims => {
             Graph { curve: Curve::Claimed, least_top: 1.0, label: per_second, mark: |it| it.claims }
         }
-        Tile::Reconnects => return draw_reconnects(ui, buf, area, axis),
+        Tile::Reconnects => {
+            draw_reconnects(ui, buf, area, axis);
+            return None;
+        }
     };
     let mut columns = axis.read(ui, graph.curve);
     let was_sick = match tile {
@@ -98,9 +101,7 @@ pub(super) fn draw(
         bars.push(column.value.map(|value| Bar { share: value / top, failed: 0.0, style }));
     }
     draw_bars(buf, area, &bars, ui.style(Role::Failed));
-    if values.iter().any(Option::is_some) {
-        draw_scale(ui, buf, area, &(graph.label)(top));
-    }
+    values.iter().any(Option::is_some).then(|| (graph.label)(top))
 }
 
 /// Draws each lease back to its start. Returns whether one was stuck in each column.
@@ -128,7 +129,13 @@ fn late_before_start(ui: Ui<'_>, axis: Axis) -> Vec<bool> {
 }
 
 /// Draws the jobs that succeeded, with the failed attempts on top.
-fn draw_done(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis, is_rebuilt: &mut [bool]) {
+fn draw_done(
+    ui: Ui<'_>,
+    buf: &mut Buffer,
+    area: Rect,
+    axis: Axis,
+    is_rebuilt: &mut [bool],
+) -> Option<String> {
     let (done, failed) = (axis.read(ui, Curve::Done), axis.read(ui, Curve::Failed));
     let mut totals = Vec::new();
     for ((done, failed), is_rebuilt) in done.iter().zip(&failed).zip(is_rebuilt) {
@@ -150,18 +157,7 @@ fn draw_done(ui: Ui<'_>, buf: &mut Buffer, area: Rect, axis: Axis, is_rebuilt: &
         }));
     }
     draw_bars(buf, area, &bars, ui.style(Role::Failed));
-    if totals.iter().any(Option::is_some) && !are_rare {
-        draw_scale(ui, buf, area, &per_second(top));
-    }
-}
-
-/// A tall graph has its highest value at the start of its own top line.
-fn draw_scale(ui: Ui<'_>, buf: &mut Buffer, area: Rect, top: &str) {
-    let cells = width(top) as u16 + 1;
-    if area.height > 1 && area.width > cells {
-        paint::clear(buf, Rect { width: cells, height: 1, ..area });
-        paint::draw_text(buf, area.x, area.y, cells, top, ui.style(Role::Dim));
-    }
+    (totals.iter().any(Option::is_some) && !are_rare).then(|| per_second(top))
 }
 
 pub(super) fn dim(ui: Ui<'_>, role: Role) -> Style {

@@ -2,6 +2,7 @@
 
 mod axis;
 mod graphs;
+mod heights;
 mod marks;
 pub(in crate::tui) mod row_graphs;
 mod texts;
@@ -16,16 +17,12 @@ use crate::tui::state::lists::List;
 use crate::tui::state::{Msg, Screen, Tile};
 use crate::tui::{Role, Ui, paint};
 pub(in crate::tui) use axis::Axis;
+pub(in crate::tui) use heights::Heights;
 use texts::Texts;
 pub(in crate::tui) use texts::{claimed, named_holders, paused_jobs};
 
 /// The height of the frame, and of one line for the done jobs and each figure.
 pub(in crate::tui) const SMALLEST: u16 = 8;
-/// The graphs that get each further line, in turn.
-const GROWTH: [Tile; 12] = {
-    use Tile::{Done, Leases, Oldest, Queue};
-    [Done, Done, Queue, Done, Done, Queue, Oldest, Leases, Done, Queue, Done, Oldest]
-};
 const NAME: u16 = 12;
 const FIGURE: u16 = 13;
 const GAP: u16 = 2;
@@ -40,9 +37,10 @@ pub(in crate::tui) struct Picture {
     pub axis: Axis,
 }
 
-/// Draws the panel. Its last `lines_below` lines stay free. `None` if it doesn't fit.
-pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, lines_below: u16) -> Option<Picture> {
-    let spare = area.height.checked_sub(SMALLEST + lines_below)?;
+/// Draws the panel. The lines below the figures stay free. `None` if it doesn't fit.
+pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, heights: Heights) -> Option<Picture> {
+    let of_figures: u16 = Tile::ALL.into_iter().map(|tile| heights.of(tile)).sum();
+    let lines_below = area.height.checked_sub(of_figures + 2)?;
     let border = if ui.app.selected_tile().is_some() { Role::Focus } else { Role::Border };
     let title = ui
         .app
@@ -54,16 +52,18 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, lines_below
     let text = Rect { width: (NAME + FIGURE + GAP + note).min(inner.width.saturating_sub(1)), ..inner };
     let plot = Rect { x: text.right() + 1, width: inner.width.saturating_sub(text.width + 1), ..inner };
     let axis = Axis::new(ui, plot.width);
-    let height_of =
-        |tile| 1 + GROWTH.iter().cycle().take(spare.into()).filter(|it| **it == tile).count() as u16;
     let mut is_rebuilt = vec![false; plot.width.into()];
 
     let mut y = inner.y;
     for (row, tile) in Tile::ALL.into_iter().enumerate() {
-        let height = height_of(tile);
-        let line = Rect { y: y + height - 1, height: 1, ..text };
+        let height = heights.of(tile);
+        let line = Rect { y, height: 1, ..text };
         draw_texts(ui, buf, line, tile.name(), &texts::of(ui, tile));
-        graphs::draw(ui, buf, Rect { y, height, ..plot }, tile, axis, &mut is_rebuilt);
+        let top = graphs::draw(ui, buf, Rect { y, height, ..plot }, tile, axis, &mut is_rebuilt);
+        if let Some(top) = top.filter(|_| height > 1) {
+            let caption = pad_left(&format!("top {top}"), usize::from(NAME + FIGURE));
+            paint::draw_text(buf, line.x, y + 1, line.width, &caption, ui.style(Role::Dim));
+        }
         if ui.app.shows(Screen::Overview) {
             ui.zones
                 .borrow_mut()
