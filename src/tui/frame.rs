@@ -133,7 +133,7 @@ fn parts(ui: Ui<'_>, room: usize) -> Vec<Part> {
     out.push(part(4, true, listener(ui)));
     if let Some(pieces) = worker(ui) {
         // What `w` does depends on it, so it must stay visible on a narrow screen.
-        out.push(part(2, true, pieces));
+        out.push(part(0, true, pieces));
     }
     out.extend(sample_age(ui).map(|piece| part(6, true, vec![piece])));
     if let Some(label) = &app.setup().label {
@@ -233,8 +233,9 @@ fn worker(ui: Ui<'_>) -> Option<Vec<Piece>> {
         Embedded::Off { trouble: Some(_) } => ("✖ worker failed", Role::Critical),
         Embedded::Starting => ("○ worker starting", Role::Dim),
         Embedded::Running { queues, .. } => {
-            let state = ui.piece("● worker", Role::Ok);
-            let on = served_queues(queues).map(|names| ui.piece(format!(" on {names}"), Role::Text));
+            let state = ui.piece("● draining", Role::Ok);
+            let names = served_queues(queues).filter(|_| ui.app.world().queues.len() > 1);
+            let on = names.map(|names| ui.piece(format!(" {names}"), Role::Text));
             return Some([state].into_iter().chain(on).collect());
         }
         Embedded::Stopping => ("○ worker stopping", Role::Dim),

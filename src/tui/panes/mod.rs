@@ -83,20 +83,6 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, pane: Rect) {
     paint::draw_lines(buf, inner, &rows);
 }
 
-/// The evidence of the selected problem, or else of the worst, without what the verdict says. Empty if there's no problem.
-pub(super) fn evidence(ui: Ui<'_>, cells: u16, lines: u16) -> Rows {
-    let rows = ui.app.problem_rows(ui.now);
-    let selected = ui.app.selected_problem().filter(|_| ui.app.list() == List::Problems);
-    let Some(problem) = selected.or(rows.first()) else { return Rows::new() };
-    let mut page = Page::new(ui, cells.into(), usize::from(lines) * 2);
-    problems::problem(&mut page, problem);
-    page.rows.retain(|row| !row.is_empty());
-    page.rows.truncate(lines.into());
-    // A heading needs a line below it.
-    page.rows.pop_if(|row| row.iter().all(|(_, style)| *style == ui.style(Role::Title)));
-    page.rows
-}
-
 /// Draws the verdict of the row that's selected in the table of all queues.
 pub(super) fn draw_verdict_of_row(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if let Some(row) = ui.app.selected_row() {

@@ -15,6 +15,7 @@ use super::{Role, Ui};
 use crate::config::keys::{Action, Scope};
 use crate::diagnosis::views::queue_row::QueueRow;
 use crate::diagnosis::{Diagnosis, Level};
+use crate::model::Embedded;
 use crate::text::{count, width, wrap};
 use entry::{Entry, INDENT, fitting};
 use keys::Offer;
@@ -32,9 +33,7 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> u16 {
     let has_more = shown.len() > TITLE_LINES || elsewhere.is_some();
     let hidden = hide_overflow(&mut shown, TITLE_LINES - usize::from(has_more));
     let offers: Vec<Offer> = keys::other_table(ui).into_iter().chain(keys::resume(ui)).collect();
-    // A lesson needs the lines more than the notes of a healthy queue do.
-    let has_lesson = ui.app.world().guide.as_ref().is_some_and(|(guide, _)| guide.lesson.is_some());
-    let notes = if has_lesson && verdict.level == Level::Ok { &[] } else { &verdict.notes[..] };
+    let notes = &notes(ui, &verdict);
     let spare = usize::from(area.height).saturating_sub(shown.len() + usize::from(has_more));
     let mut y = draw_entries(ui, buf, area, &shown, spare);
     let end = area.bottom() - u16::from(has_more);
@@ -52,6 +51,27 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> u16 {
         y += 1;
     }
     y + u16::from(has_more) - area.y
+}
+
+fn notes(ui: Ui<'_>, verdict: &Diagnosis) -> Vec<String> {
+    // A lesson needs the lines more than the notes of a healthy queue do.
+    let has_lesson = ui.app.world().guide.as_ref().is_some_and(|(guide, _)| guide.lesson.is_some());
+    if has_lesson && verdict.level == Level::Ok {
+        return Vec::new();
+    }
+    about_drain(ui).into_iter().chain(verdict.notes.clone()).collect()
+}
+
+/// Without a problem, the verdict has the forecast.
+fn about_drain(ui: Ui<'_>) -> Option<String> {
+    let Embedded::Running { queues, .. } = &ui.app.world().worker else { return None };
+    // A recording doesn't have the worker's queues.
+    if !queues.is_empty() && !queues.contains(&ui.app.queue()?.name) {
+        return None;
+    }
+    let rows = ui.app.problem_rows(ui.now);
+    let worst = rows.first().filter(|worst| !worst.is_quiet())?;
+    ui.app.finding_facts(ui.now)?.about_drain(&worst.sentence())
 }
 
 /// `text` in at most `most` lines. Only a long name or error loses its middle.

@@ -125,7 +125,7 @@ async fn a_worker_disconnects_on_suspend_and_scans_on_resume() {
     job.screen.press("w");
     job.screen.wait_for("Start a worker");
     job.screen.press("\r");
-    job.screen.wait_for("● worker on jobs");
+    job.screen.wait_for("● draining");
     job.screen.press("\u{1a}");
     job.screen.wait_for("STOPPED");
     disconnects(&job.db, &["work", "listen"]).await;
@@ -137,7 +137,7 @@ async fn a_worker_disconnects_on_suspend_and_scans_on_resume() {
         (client.query_one(sql, &[]).await.unwrap().get::<_, i64>(0) == 0).then_some(())
     })
     .await;
-    job.screen.wait_for("● worker on jobs");
+    job.screen.wait_for("● draining");
     let others = client.query("select from pgwake.workers where ledger <> 'jobs'", &[]).await.unwrap();
     assert!(others.is_empty(), "it resumes on the same queue");
     job.screen.press("q");

@@ -45,10 +45,8 @@ impl Budget {
         budget.take(FIRST_GROWTH);
         budget.events = budget.take(FEW_EVENTS);
         // Of the rest, the graphs keep at least a third.
-        let for_graphs = budget.take(budget.left / 3);
+        budget.take(budget.left / 3);
         budget.grow_lists(wants, |rows| rows.all);
-        budget.left += for_graphs;
-        budget.events += budget.take(budget.left / 4);
         budget
     }
 

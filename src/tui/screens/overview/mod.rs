@@ -12,7 +12,7 @@ use super::events;
 use crate::tui::state::Tile;
 use crate::tui::state::lists::List;
 use crate::tui::widgets::figures::{self, Heights, Picture};
-use crate::tui::{Ui, paint, panes};
+use crate::tui::{Role, Ui, paint};
 use budget::{Budget, Wants};
 use sections::Lines;
 
@@ -56,8 +56,22 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     } else {
         Layout::vertical([Length(budget.evidence), Fill(1)]).areas(below)
     };
-    if !evidence.is_empty() {
-        paint::draw_lines(buf, evidence, &panes::evidence(ui, evidence.width, evidence.height));
-    }
+    draw_evidence(ui, buf, evidence);
     events::draw_latest(ui, buf, events);
+}
+
+/// Of the selected problem, or else of the worst. A statement that doesn't fit whole is left out.
+fn draw_evidence(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
+    let rows = ui.app.problem_rows(ui.now);
+    let selected = ui.app.selected_problem().filter(|_| ui.app.list() == List::Problems);
+    let Some(problem) = selected.or(rows.first()).filter(|_| !area.is_empty()) else { return };
+    let Some(facts) = ui.app.finding_facts(ui.now) else { return };
+    let mut lines = Vec::new();
+    for statement in facts.statements(problem, &problem.sentence()) {
+        let wrapped = paint::wrap(&format!("{statement}."), area.width.into());
+        if lines.len() + wrapped.len() <= area.height.into() {
+            lines.extend(wrapped.into_iter().map(|line| vec![ui.piece(line, Role::Text)]));
+        }
+    }
+    paint::draw_lines(buf, area, &lines);
 }

@@ -1,0 +1,75 @@
+//! What the Overview adds to a problem's sentence. Each statement reads alone, and the details have the rest.
+
+use super::shown_facts::ShownFacts;
+use crate::diagnosis::assessment::problem::{Problem, Stage};
+use crate::diagnosis::leases::restart::restart_advice;
+use crate::diagnosis::rule::culprit::Culprit;
+use crate::diagnosis::state::facts::Facts;
+use crate::model::{Lease, WorkerEvidence};
+use crate::text::{count, rate};
+
+const MOST: usize = 3;
+
+impl Facts<'_> {
+    /// `sentence` is what the verdict says already.
+    pub(crate) fn statements(&self, row: &Problem, sentence: &str) -> Vec<String> {
+        let mut all = Vec::new();
+        if !matches!(row.stage, Stage::Open | Stage::Pending) {
+            return all;
+        }
+        if let Some(Culprit::Failures { job_type, .. }) = row.summary.culprits.last() {
+            all.extend(self.failures_of(job_type.as_deref()).map(|of| of.evidence));
+        }
+        let mut shown = ShownFacts::of(sentence);
+        all.extend(self.about_stuck_holders(row, &mut shown));
+        if row.with_consequences().any(|it| it.finding.is_about_waiting_jobs()) {
+            all.extend(self.about_flow());
+            all.extend(self.about_live_workers());
+        }
+        all.retain(|statement| !shown.new_in(statement).is_empty());
+        all.truncate(MOST);
+        all
+    }
+
+    /// `draining: 240 ready, empty in ~2m`, unless the verdict's `sentence` says which way the backlog goes.
+    pub(crate) fn about_drain(&self, sentence: &str) -> Option<String> {
+        let rest = ShownFacts::of(sentence).rest_of(&self.direction()?);
+        let text = self.forecast().unwrap_or_else(|| rest.clone());
+        (!rest.is_empty()).then(|| format!("draining: {}, {text}", self.about_ready()))
+    }
+
+    fn about_stuck_holders(&self, row: &Problem, shown: &mut ShownFacts) -> Option<String> {
+        let stuck = row.summary.stuck.as_ref().filter(|stuck| !stuck.are_abandoned)?;
+        let is_stuck = |lease: &&Lease| stuck.ids.contains(&lease.id);
+        let leases = Vec::from_iter(self.leases().iter().filter(is_stuck));
+        if let Some(advice) = restart_advice(*self, &leases) {
+            let is_due = row.stage == Stage::Open && !shown.new_in(&advice).is_empty();
+            return is_due.then(|| format!("to free the slots, {advice}"));
+        }
+        let lease = leases.first()?;
+        let status = self.roster().of_lease(lease);
+        let doubt = self.about_doubt(&lease.holder, status)?;
+        if status.evidence != WorkerEvidence::OthersRestarted {
+            return Some(doubt);
+        }
+        let is_new = !shown.new_in(&doubt).is_empty();
+        is_new.then(|| format!("{doubt} job {} began", lease.id))
+    }
+
+    fn about_flow(&self) -> Option<String> {
+        let arrived = self.trend.now.arrived.filter(|_| self.sample.flow.arrived.is_current())?;
+        let bound = if self.sample.flow.arrived.is_bound() { " or more" } else { "" };
+        (arrived > 0.0).then(|| format!("new jobs arrive at {}{bound}", rate(arrived)))
+    }
+
+    /// Only heartbeats show that.
+    fn about_live_workers(&self) -> Option<String> {
+        let roster = self.roster();
+        let alive = roster.alive().filter(|worker| worker.status.evidence == WorkerEvidence::Heartbeat);
+        match alive.count() {
+            0 => None,
+            1 => Some("1 worker sends heartbeats".to_owned()),
+            workers => Some(format!("{} workers send heartbeats", count(workers as u64))),
+        }
+    }
+}
