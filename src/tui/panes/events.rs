@@ -14,7 +14,7 @@ const SEARCHED: usize = 200;
 pub(super) fn event(page: &mut Page<'_>, line: &Line) -> String {
     let ui = page.ui;
     let (symbol, role) = tone_style(line.tone);
-    page.text(&format!("{symbol} {}", line.text), if role == Role::Dim { Role::Text } else { role });
+    page.text(&format!("{symbol} {}", line.on_screen()), if role == Role::Dim { Role::Text } else { role });
     page.gap();
     let since = (ui.app.shown_now(ui.now).wall - line.wall).as_seconds_f64();
     page.fields([
@@ -30,15 +30,15 @@ pub(super) fn event(page: &mut Page<'_>, line: &Line) -> String {
 
 pub(super) fn list_about(page: &mut Page<'_>, name: &str) {
     let ui = page.ui;
-    let newest = ui.app.world().log.newest().take(SEARCHED);
+    let newest = ui.app.world().log.story().take(SEARCHED);
     let about = newest.filter(|line| mentions(&line.text, name));
-    page.list("Recent events", about, 10, |line| pieces(ui, line, &line.text));
+    page.list("Recent events", about, 10, |line| pieces(ui, line, line.on_screen()));
 }
 
 pub(super) fn list_recent(page: &mut Page<'_>) {
     let ui = page.ui;
-    page.list("Recent events", ui.app.world().log.newest().take(10), 10, |line| {
-        pieces(ui, line, &line.text)
+    page.list("Recent events", ui.app.world().log.story().take(10), 10, |line| {
+        pieces(ui, line, line.on_screen())
     });
 }
 

@@ -30,7 +30,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let mut title = vec![
         ui.piece("Events", Role::Title),
         ui.piece(
-            format!(" · {} · newest first", count(ui.app.world().log.newest().len() as u64)),
+            format!(" · {} · newest first", count(ui.app.world().log.story().count() as u64)),
             Role::Dim,
         ),
     ];
@@ -43,25 +43,28 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let events = ui.app.events();
     let columns = grid::columns_fitting(EventColumn::Time, events.iter().map(|line| ui.clock(line.wall)));
     let grid = Grid { list: List::Events, columns: &columns, rows: events, empty };
-    let wrapped =
-        Some(Wrapped { column: EventColumn::Event.index(), text: |line: &Line| &line.text, indent: 2 });
+    let wrapped = Some(Wrapped { column: EventColumn::Event.index(), text: Line::on_screen, indent: 2 });
     grid.draw(ui, buf, inner, Look { mark: None, wrapped }, |line, w| row(ui, line, w));
 }
 
 fn row(ui: Ui<'_>, line: &Line, w: Widths<'_, EventColumn>) -> Vec<Vec<Piece>> {
     w.row(|column, _| match column {
         EventColumn::Time => vec![ui.piece(ui.clock(line.wall), Role::Dim)],
-        EventColumn::Event => pieces(ui, line, &line.text).split_off(1),
+        EventColumn::Event => pieces(ui, line, line.on_screen()).split_off(1),
     })
 }
 
 pub(in crate::tui) fn pieces(ui: Ui<'_>, line: &Line, text: &str) -> Vec<Piece> {
     let (symbol, role) = tone_style(line.tone);
-    let loud = matches!(line.tone, Tone::Warn | Tone::Bad);
+    let text_role = match line.tone {
+        Tone::Warn | Tone::Bad => role,
+        _ if line.is_routine => Role::Dim,
+        _ => Role::Text,
+    };
     vec![
         ui.piece(format!("{} ", ui.clock(line.wall)), Role::Dim),
         ui.piece(format!("{symbol} "), role),
-        ui.piece(text, if loud { role } else { Role::Text }),
+        ui.piece(text, text_role),
     ]
 }
 
@@ -75,8 +78,10 @@ pub(in crate::tui) fn draw_latest(ui: Ui<'_>, buf: &mut Buffer, inner: Rect) {
             line.queue.as_ref().is_none_or(|name| ui.app.queue().is_some_and(|it| it.name == *name));
         is_own && line.tone != Tone::Good && firing.iter().any(|alert| line.alert == Some(alert.name))
     };
-    let newest = ui.app.world().log.newest().filter(|line| !is_in_verdict(line)).take(height);
-    let lines: Vec<(&Line, Vec<String>)> = newest.map(|l| (l, paint::wrap(&l.text, cells(l)))).collect();
+    let newest =
+        ui.app.world().log.story().filter(|line| !line.is_routine && !is_in_verdict(line)).take(height);
+    let lines: Vec<(&Line, Vec<String>)> =
+        newest.map(|l| (l, paint::wrap(l.on_screen(), cells(l)))).collect();
     // at most two rows per event, unless everything fits; the Events screen has the full text
     let all: usize = lines.iter().map(|(_, wrapped)| wrapped.len()).sum();
     let most = if all <= height { usize::MAX } else { 2 };

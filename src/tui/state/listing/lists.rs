@@ -127,7 +127,7 @@ pub(in crate::tui::state) fn arrange(app: &mut App, list: List) {
             app.lists[at].arrange(app.sessions.iter(), all);
         }
         List::Tiles => tiles::arrange(&mut app.lists[at]),
-        List::Events => app.lists[at].arrange(world.log.newest(), all),
+        List::Events => app.lists[at].arrange(world.log.newest(), |line| !line.is_repeat),
         List::Problems => app.lists[at].arrange(app.problem_lines.iter(), all),
         List::Queues => app.lists[at].arrange(app.board.lines.iter(), all),
     }

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use chrono::{DateTime, Utc};
 
+use super::repeats::{AlertLine, count_repeats};
 use crate::diagnosis::{Change, Level, Problem, is_server_wide};
 use crate::export::{event_text, found_text};
-use crate::model::{ActionEvent, BudgetState, Event, Link, Listen, Now, ScanReason, WorkerEvent};
+use crate::model::{ActionEvent, BudgetState, Event, Link, Listen, Now, ScanReason, Server, WorkerEvent};
 use crate::text::count;
 
 const KEEP: usize = 1000;
@@ -47,6 +48,21 @@ pub struct Line {
     /// Whether it's the result of an operation. One that stopped halfway has changed jobs, too.
     pub(in crate::tui::state) is_operation: bool,
     fold: Option<Fold>,
+    /// Whether it's about what pgwake does by itself, and no event of the queue.
+    pub(in crate::tui) is_routine: bool,
+    /// Whether an earlier line of the same alert stands for it on the screen.
+    pub(in crate::tui) is_repeat: bool,
+    /// The text with the number of times that its alert has fired, if that's more than one.
+    with_count: Option<String>,
+    /// The bytes at the start of the text that name the only queue.
+    name_bytes: usize,
+}
+
+impl Line {
+    pub(in crate::tui) fn on_screen(&self) -> &str {
+        let text = self.with_count.as_ref().unwrap_or(&self.text);
+        text.get(self.name_bytes..).unwrap_or(text)
+    }
 }
 
 /// Identifies similar events, and sums their jobs.
@@ -60,6 +76,9 @@ struct Fold {
 pub struct Log {
     /// Until then, a worker that finds jobs by its timer does what it should.
     has_heard_wake_up: bool,
+    has_lost_link: bool,
+    /// `jobs: `, while that's the only queue.
+    name_prefix: String,
     lines: VecDeque<Line>,
     next: u64,
     /// By queue and alert, the type that a firing alert is about.
@@ -75,6 +94,11 @@ impl Log {
         self.lines.iter().rev()
     }
 
+    /// Newest first, and with one line for an alert that comes and goes.
+    pub(in crate::tui) fn story(&self) -> impl DoubleEndedIterator<Item = &Line> {
+        self.newest().filter(|line| !line.is_repeat)
+    }
+
     pub fn get(&self, row: usize) -> Option<&Line> {
         self.lines.len().checked_sub(row + 1).and_then(|at| self.lines.get(at))
     }
@@ -82,6 +106,34 @@ impl Log {
     pub(in crate::tui::state) fn forget_after(&mut self, at: Duration) {
         while self.lines.back().is_some_and(|l| l.at > at) {
             self.lines.pop_back();
+        }
+        self.join_repeats();
+    }
+
+    fn join_repeats(&mut self) {
+        let mut alerts = Vec::new();
+        for line in &self.lines {
+            alerts.push(line.alert.map(|name| AlertLine {
+                name,
+                queue: line.queue.as_deref(),
+                at: line.at,
+                has_fired: line.tone != Tone::Good,
+            }));
+        }
+        let counts = count_repeats(&alerts);
+        for (line, times) in self.lines.iter_mut().zip(counts) {
+            line.is_repeat = times == 0;
+            line.with_count = (times > 1).then(|| format!("{} ({} times)", line.text, count(times)));
+        }
+    }
+
+    fn name_queues(&mut self, server: &Server) {
+        self.name_prefix = match &server.queues[..] {
+            [only] => format!("{}: ", only.name),
+            _ => String::new(),
+        };
+        for line in &mut self.lines {
+            line.name_bytes = name_bytes(&line.text, &self.name_prefix);
         }
     }
 
@@ -120,6 +172,7 @@ impl Log {
             line.alert = Some(alert.name);
             line.queue = (!is_server_wide(alert)).then(|| queue.to_owned());
         }
+        self.join_repeats();
     }
 
     fn add(&mut self, now: Now, tone: Tone, text: String, fold: Option<Fold>) {
@@ -179,6 +232,10 @@ impl Log {
         self.lines.insert(
             place,
             Line {
+                is_routine: false,
+                is_repeat: false,
+                with_count: None,
+                name_bytes: name_bytes(&text, &self.name_prefix),
                 seq,
                 wall,
                 at,
@@ -215,6 +272,27 @@ impl Log {
     }
 
     pub fn record(&mut self, event: &Event, now: Now) {
+        let is_routine = match event {
+            Event::Link(Link::Up(server)) => {
+                self.name_queues(server);
+                !std::mem::take(&mut self.has_lost_link)
+            }
+            Event::Link(_) => {
+                self.has_lost_link = true;
+                false
+            }
+            Event::Listen(Listen::Up { again: false, .. } | Listen::Off)
+            | Event::Worker(WorkerEvent::Drained { .. } | WorkerEvent::Pruned { .. }) => true,
+            _ => false,
+        };
+        let seq = self.next;
+        self.add_event(event, now);
+        if let Some(line) = self.lines.back_mut().filter(|line| line.seq == seq) {
+            line.is_routine = is_routine;
+        }
+    }
+
+    fn add_event(&mut self, event: &Event, now: Now) {
         match event {
             Event::Action(action) => return self.record_action(action, now),
             Event::Wake(_) => self.has_heard_wake_up = true,
@@ -285,6 +363,10 @@ impl Log {
             line.queue = Some(ended.queue.clone());
         }
     }
+}
+
+fn name_bytes(text: &str, prefix: &str) -> usize {
+    if text.starts_with(prefix) { prefix.len() } else { 0 }
 }
 
 /// `can't release: not connected`. `action` is a verb phrase; `this` and `stopping` (in recordings) become "do that".

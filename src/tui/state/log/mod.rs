@@ -2,3 +2,4 @@
 
 pub mod events;
 pub(super) mod on_record;
+mod repeats;

@@ -16,6 +16,8 @@ use crate::tui::state::App;
 const FROM_TABLE: &str = " (before pgwake started)";
 /// An entry in this person's name is the echo of an action here if it arrives within this time.
 const ECHO: Duration = Duration::from_secs(20);
+/// The workers that show up in this time were there all along, or have started with the dashboard.
+const OPENING: Duration = Duration::from_secs(5);
 
 /// The moment of a time of the server, by this machine's clocks.
 fn moment(at: DateTime<Utc>, server_now: DateTime<Utc>, now: Now) -> Now {
@@ -33,13 +35,15 @@ fn log_all(
 ) {
     for Happening { at, is_bad, text } in all {
         let tone = if is_bad { Tone::Warn } else { Tone::Info };
-        app.world.log.insert(moment(at, server_now, now), tone, format!("{queue}: {text}{note}"));
+        let line =
+            app.world.log.insert(moment(at, server_now, now), tone, format!("{queue}: {text}{note}"));
+        line.is_routine = !is_bad && (!note.is_empty() || line.at < OPENING);
     }
 }
 
 pub(in crate::tui::state) fn on_last_hour(app: &mut App, LastHour { queue, rebuilt }: LastHour, now: Now) {
     if let Some(text) = describe_past(&rebuilt) {
-        app.world.log.push(now, Tone::Info, format!("{queue}: {text}"));
+        app.world.log.insert(now, Tone::Info, format!("{queue}: {text}")).is_routine = true;
     }
     let read_at = rebuilt.at().unwrap_or(now.wall);
     log_all(app, &queue, happenings::turning_points(&rebuilt), FROM_TABLE, read_at, now);
