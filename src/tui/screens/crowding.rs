@@ -1,12 +1,11 @@
 //! Whether the lists of a screen need room that the pane beside them has.
 
 use super::job_types;
-use super::workers_page::workers;
+use super::workers_page::{sessions, workers};
 use crate::model::{Cause, JobRow, Lease};
 use crate::tui::Ui;
 use crate::tui::state::Screen;
 use crate::tui::state::lists::List;
-use crate::tui::state::sessions::SessionLine;
 use crate::tui::state::table::Row;
 use crate::tui::widgets::column_widths::cuts_text;
 
@@ -28,7 +27,7 @@ pub(in crate::tui) fn is_crowded(ui: Ui<'_>, width: u16) -> bool {
         Screen::Leases | Screen::Workers | Screen::Sessions => {
             cuts_text(Lease::COLUMNS, app.table(List::Leases), room)
                 || workers()
-                || cuts_text(SessionLine::COLUMNS, app.table(List::Sessions), room)
+                || cuts_text(&sessions::columns(ui, room), app.table(List::Sessions), room)
         }
         Screen::Overview | Screen::WakeUps | Screen::Events => false,
     }

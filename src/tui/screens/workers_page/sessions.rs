@@ -10,9 +10,10 @@ use crate::model::{
 };
 use crate::text::{age, bytes_count, count, counted, fit, millis};
 use crate::tui::paint::{self, Badge, Piece};
-use crate::tui::state::lists::{List, SessionColumn};
+use crate::tui::state::lists::{ColumnName, List, SessionColumn};
 use crate::tui::state::sessions::{Held, SessionLine};
-use crate::tui::state::table::Row;
+use crate::tui::state::table::Column;
+use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
 use crate::tui::widgets::reading::{empty_list, format_reading, row_role, title_note};
 use crate::tui::{Role, Ui};
@@ -47,8 +48,21 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
             empty.0 = format!("{listen} {}", empty.0);
         }
     }
-    let grid = Grid { list: List::Sessions, columns: SessionLine::COLUMNS, rows, empty };
+    let columns = columns(ui, inner.width);
+    let grid = Grid { list: List::Sessions, columns: &columns, rows, empty };
     grid.draw(ui, buf, inner, Look { mark: None, wrapped: None }, |line, w| row(ui, line, w));
+}
+
+/// A column of words has room for them, or is left out. The details have all.
+pub(in crate::tui) fn columns(ui: Ui<'_>, room: u16) -> Vec<Column<SessionLine>> {
+    let table = ui.app.table(List::Sessions);
+    let mut columns = SessionColumn::columns();
+    favour(&mut columns, SessionColumn::Application, room / 4, table, room);
+    for at in [SessionColumn::State, SessionColumn::User].map(ColumnName::index) {
+        columns[at].cells = columns[at].cells.max(table.widest.get(at).copied().unwrap_or(0));
+    }
+    columns[SessionColumn::Query.index()].cells = usize::from(room.saturating_sub(64)).clamp(10, 32);
+    columns
 }
 
 /// The NOTIFY commit lock, the notification queue, and what a sample costs.

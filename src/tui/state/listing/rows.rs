@@ -194,7 +194,7 @@ columns!(SessionColumn of SessionLine {
             Held::Session(s) => text(&s.application),
             Held::VacuumBlocker(p) => text(&p.name),
         }),
-    State => growing("state", 12, 19, 2)
+    State => growing("state", 5, 19, 5)
         .fitting(|line: &SessionLine| match &line.held {
             Held::Session(s) => s.state.as_deref().unwrap_or(""),
             Held::VacuumBlocker(p) => &p.about,
@@ -203,11 +203,11 @@ columns!(SessionColumn of SessionLine {
             Held::Session(s) => text(s.state.as_ref()?),
             Held::VacuumBlocker(p) => text(&p.about),
         }),
-    User => growing("user", 8, 16, 4)
+    User => growing("user", 4, 16, 4)
         .fitting(|line: &SessionLine| line.session().map_or("", |s| &s.user))
         .by(|line| text(&line.session()?.user)),
-    Wait => growing("wait", 12, 24, 5),
-    Query => growing("query", 16, 400, 6),
+    Wait => growing("wait", 28, 40, 6),
+    Query => growing("query", 16, 400, 2),
 });
 
 impl Row for SessionLine {
