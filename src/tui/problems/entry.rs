@@ -69,9 +69,14 @@ impl Entry {
         Self {
             level: (!row.is_quiet()).then(|| row.level()),
             is_pending: row.stage == Stage::Pending,
-            title: shorten_middle(&summary.title, usize::from(columns / 2).max(36)),
+            title: shorten_middle(
+                &ui.app.with_short_types(&summary.title),
+                usize::from(columns / 2).max(36),
+            ),
             beside,
-            sentence: Some(row.sentence()),
+            sentence: Some(
+                summary.error.clone().unwrap_or_else(|| ui.app.with_short_types(&row.sentence())),
+            ),
             offer: keys::of_row(ui, row, is_selected),
             place: Some(place),
             is_selected,

@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::{Constraint, Layout, Rect};
 
 use crate::diagnosis::views::remembered::{UNKNOWN, ended_jobs, reach, time_ago};
-use crate::model::{Backlog, JobState, Quality, TableFacts, kind_within};
+use crate::model::{Backlog, JobState, Quality, TableFacts};
 use crate::text::{age, ago, at_most_ago, bytes_count, count, counted, millis, percent, rate, width};
 use crate::tui::paint::{self, Piece};
 use crate::tui::state::Screen;
@@ -182,7 +182,7 @@ pub(super) fn type_row(ui: Ui<'_>, line: &TypeLine, w: Widths<'_, TypeColumn>) -
     };
     let queue = line.named_queue.as_deref();
     let shown_queue = if w.of(TypeColumn::Queue) > 0 { queue } else { None };
-    let kind = kind_within(&line.job_type, shown_queue);
+    let kind = ui.app.short_type(&line.job_type, shown_queue);
     let mark = b.ready.value().map_or("", |ready| ready.quality_of_ages().mark());
     let (oldest, oldest_role) = match line.oldest {
         _ if ui.app.pause_of(&line.job_type).is_some() => ("paused".to_owned(), Role::Accent),

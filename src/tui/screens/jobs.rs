@@ -178,7 +178,11 @@ fn since_text(ui: Ui<'_>, cause: &Cause) -> String {
 
 fn cause_row(ui: Ui<'_>, cause: &Cause, all: &[Cause], w: Widths<'_, CauseColumn>) -> Vec<Vec<Piece>> {
     let now = ui.app.server_now(ui.now);
-    let types = if cause.types == 1 { cause.job_type.clone() } else { counted(cause.types, "type") };
+    let types = if cause.types == 1 {
+        ui.app.short_type(&cause.job_type, None).to_owned()
+    } else {
+        counted(cause.types, "type")
+    };
     let last = match cause.newest() {
         None => ui.piece("—", Role::Unknown),
         Some(_) if is_growing(cause, now) && !cause.is_given_up() => ui.piece("still growing", Role::Warn),

@@ -68,7 +68,7 @@ fn draw_evidence(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let Some(facts) = ui.app.finding_facts(ui.now) else { return };
     let mut lines = Vec::new();
     for statement in facts.statements(problem, &problem.sentence()) {
-        let wrapped = paint::wrap(&format!("{statement}."), area.width.into());
+        let wrapped = paint::wrap(&format!("{}.", ui.app.with_short_types(&statement)), area.width.into());
         if lines.len() + wrapped.len() <= area.height.into() {
             lines.extend(wrapped.into_iter().map(|line| vec![ui.piece(line, Role::Text)]));
         }

@@ -4,7 +4,7 @@ use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
 use super::{dim_lines, draw_footnotes, draw_panel};
-use crate::model::{Lease, RowLocks, Sample, Screen, kind_within};
+use crate::model::{Lease, RowLocks, Sample, Screen};
 use crate::text::{count, counted};
 use crate::tui::paint::{Piece, shorten_middle};
 use crate::tui::state::lists::{ColumnName, LeaseColumn, List, holder_title};
@@ -99,7 +99,7 @@ fn row(ui: Ui<'_>, lease: &Lease, w: Widths<'_, LeaseColumn>) -> Vec<Vec<Piece>>
     let role = grid::marked_role(ui, mark, row_role(ui, Sample::shown_leases));
     let holder = ui.app.worker_named(&lease.holder);
     let queue = lease.named_queue.as_deref();
-    let kind = kind_within(&lease.job_type, queue.filter(|_| w.of(LeaseColumn::Queue) > 0));
+    let kind = ui.app.short_type(&lease.job_type, queue.filter(|_| w.of(LeaseColumn::Queue) > 0));
     let held = held_text(lease.known_start(), lease.is_start_known(), now);
 
     let backend = match ui.app.sample().and_then(|s| s.locker_of(&lease.id)) {
