@@ -162,7 +162,7 @@ fn a_table_without_workers_gets_no_invented_one_and_no_empty_columns() {
         keys(&mut app, screen);
         let shown = text(&app, LARGE);
         for absent in
-            ["a worker of", "heartbeat", "backend", "claims ok", "run p50", "done/s  fail/s", "≥0"]
+            ["a worker of", "heartbeat", "backend", "claims ok", "run time", "done/s  fail/s", "≥0"]
         {
             assert!(!shown.contains(absent), "{absent}\n{shown}");
         }

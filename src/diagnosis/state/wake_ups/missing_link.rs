@@ -263,6 +263,9 @@ impl<'a> Facts<'a> {
         let text = match (missing, heard.chain.claim_within_s) {
             (Some(Break::Unsent), _) => format!("commit → no wake-up is sent → {late}"),
             (Some(Break::Unanswered), _) => format!("commit → wake-up → nobody answers, so {late}"),
+            (None, _) if self.oldest() > self.shortest_patience(None) => {
+                format!("commit → wake-up → jobs wait, the oldest for {}", age(self.oldest()))
+            }
             (None, Some(seconds)) => {
                 format!("commit → wake-up → claim within {}", millis(Some(seconds * 1e3)))
             }

@@ -33,11 +33,12 @@ pub(super) fn why_nothing(ui: Ui<'_>) -> Option<String> {
     }
 }
 
-/// Returns the rest of the area.
-pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> Rect {
+/// Returns the rest of the area, which has `wanted` lines if there's room.
+pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect, wanted: u16) -> Rect {
     let has_heard = ui.app.queue().is_some_and(|queue| queue.steps.knows(&Who::Dashboard));
     let has_lists = area.height >= 16 && (has_heard || !other_listeners(ui).is_empty());
-    let lists = if has_lists { (area.height / 3).min(8) } else { 0 };
+    let spare = area.height.saturating_sub(TIMELINES + wanted);
+    let lists = if has_lists { (area.height / 3).min(8).max(spare) } else { 0 };
     let [timelines, lists, rest] =
         Layout::vertical([Length(TIMELINES), Length(lists), Fill(1)]).areas(area);
     lanes::draw_live(ui, buf, timelines, &Lanes::live(ui, Window::live(ui, area.width)));

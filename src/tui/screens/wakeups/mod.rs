@@ -29,7 +29,7 @@ pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
             Some(why) => draw_sentence(ui, buf, area, &why, Role::Text),
             None => {
                 let area = draw_chain(ui, buf, area);
-                heard::draw(ui, buf, area)
+                heard::draw(ui, buf, area, type_waits::height(ui))
             }
         };
         return type_waits::draw(ui, buf, rest);

@@ -1,35 +1,29 @@
-//! How long the new jobs of each type wait, where no worker reports that. The graph of the longest wait shows the rhythm of polls.
+//! How long the new jobs of each type wait, where no worker reports that.
 
 use ratatui::buffer::Buffer;
 use ratatui::layout::Rect;
 
-use crate::diagnosis::series::Curve;
 use crate::text::{fit_middle, millis, pad_left};
-use crate::tui::widgets::chart::{Bar, draw_bars, scale};
-use crate::tui::widgets::figures::Axis;
-use crate::tui::widgets::reading::whole_seconds;
 use crate::tui::widgets::rows::Rows;
 use crate::tui::{Role, Ui, paint};
 
 const NAME: usize = 22;
 const FIGURE: usize = 9;
-const GRAPH_S: u64 = 120;
-/// The caption and one line of bars.
-const LEAST_GRAPH: u16 = 2;
+
+/// With the frame.
+pub(super) fn height(ui: Ui<'_>) -> u16 {
+    rows(ui, 0).len().min(1_000) as u16 + 2
+}
 
 pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let title = [
         ui.piece("How long new jobs wait", Role::Title),
         ui.piece(" · until a worker claims them", Role::Dim),
     ];
+    let area = Rect { height: height(ui).min(area.height), ..area };
     let inner = paint::draw_padded_panel(ui, buf, area, &title, Role::Border);
-    let mut rows = rows(ui, usize::from(inner.width).saturating_sub(NAME + 2 * FIGURE + 2));
-    rows.truncate(usize::from((inner.height / 2).max(4).min(inner.height)));
+    let rows = rows(ui, usize::from(inner.width).saturating_sub(NAME + 2 * FIGURE + 2));
     paint::draw_lines(buf, inner, &rows);
-    let used = rows.len() as u16;
-    if inner.height >= used + LEAST_GRAPH {
-        draw_graph(ui, buf, Rect { y: inner.y + used, height: inner.height - used, ..inner });
-    }
 }
 
 /// By the table's finished jobs, or else by the leases that pgwake has seen.
@@ -63,24 +57,4 @@ fn rows(ui: Ui<'_>, bar_cells: usize) -> Rows {
         ]);
     }
     rows
-}
-
-fn draw_graph(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
-    let columns = Axis::with_span(ui, GRAPH_S, area.width).read(ui, Curve::OldestReady);
-    let waits = Vec::from_iter(columns.iter().map(|column| column.value));
-    if waits.iter().all(Option::is_none) {
-        return;
-    }
-    // A peak is what matters here, so it sets the scale.
-    let top = scale(&[waits.iter().flatten().copied().reduce(f64::max)]);
-    let caption =
-        format!("the longest wait at each moment of the last two minutes, 0 to {}", whole_seconds(top));
-    paint::draw_text(buf, area.x, area.y, area.width, &caption, ui.style(Role::Dim));
-    let bar = |seconds: f64| Bar {
-        share: seconds / top,
-        failed: 0.0,
-        style: ui.style(if seconds > 0.0 { Role::Spark } else { Role::Border }),
-    };
-    let bars = Vec::from_iter(waits.into_iter().map(|wait| wait.map(bar)));
-    draw_bars(buf, Rect { y: area.y + 1, height: area.height - 1, ..area }, &bars, ui.style(Role::Failed));
 }

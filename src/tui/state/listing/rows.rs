@@ -44,7 +44,7 @@ columns!(TypeColumn of TypeLine {
     Cancelled => fixed("cancelled", 9, true, 3).on_demand().by(|t| number(t.cancelled? as f64)),
     WaitP50 => fixed("wait p50", 8, true, 5).by(|t| number(t.times.wait.p50?)),
     WaitP95 => fixed("wait p95", 8, true, 3).by(|t| number(t.times.wait.p95?)),
-    RunP50 => fixed("run p50", 7, true, 5).by(|t| number(t.run_ms()?)),
+    RunP50 => fixed("run time", 8, true, 5).by(|t| number(t.run_ms()?)),
     RunP95 => fixed("run p95", 8, true, 3).by(|t| number(t.times.run.p95?)),
     LastDone => fixed("last done", 9, true, 6).on_demand().by(|t| time(t.last_success?)),
     DoneInDay => fixed("done 24h", 8, true, 6).on_demand().by(|t| number(t.record.as_ref()?.last_day.successes? as f64)),

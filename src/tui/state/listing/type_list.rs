@@ -123,8 +123,8 @@ pub(super) fn shown_types(app: &App) -> Vec<TypeLine> {
 }
 
 impl TypeLine {
-    /// The median of the newest runs, or the mean of the last ones on record.
+    /// The mean of the last runs on record, as in the verdict, or else the median of the newest.
     pub(crate) fn run_ms(&self) -> Option<f64> {
-        self.times.run.p50.or(self.record.as_ref().and_then(|record| Some(record.run_s? * 1e3)))
+        self.record.as_ref().and_then(|record| Some(record.run_s? * 1e3)).or(self.times.run.p50)
     }
 }
