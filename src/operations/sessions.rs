@@ -59,11 +59,34 @@ impl Operator {
             [(&seen.pid, Type::INT4), (&seen.started, Type::TIMESTAMPTZ), (&open, Type::FLOAT8)];
         let rows = self.open_session().await?.query(&sql, &params).await;
         let (ok, answer) = match rows.map(|rows| rows.first().map(|row| row.get::<_, bool>(0))) {
-            Ok(Some(true)) => (true, "the server sent the signal".to_owned()),
+            Ok(Some(true)) if how == Ending::Cancel => {
+                return Ok((true, format!("session {} was asked to cancel its query", seen.pid)));
+            }
+            Ok(Some(true)) => {
+                let result = if self.has_ended(seen).await { "ended" } else { "was asked to end" };
+                return Ok((true, format!("session {} {result}", seen.pid)));
+            }
             Ok(Some(false)) => (false, "the server couldn't send the signal".to_owned()),
             Ok(None) => (false, "nothing was done: the session or its transaction has ended".to_owned()),
             Err(e) => (false, e.details().to_string()),
         };
         Ok((ok, format!("{} pid {}: {answer}", how.word(), seen.pid)))
+    }
+
+    /// The server only sends a signal, so this waits a moment for its effect.
+    async fn has_ended(&mut self, seen: &Seen) -> bool {
+        const LOOKS: u32 = 20;
+        let Ok(session) = self.open_session().await else { return false };
+        for _ in 0..LOOKS {
+            match session
+                .query("select from pg_stat_activity where pid = $1", &[(&seen.pid, Type::INT4)])
+                .await
+            {
+                Ok(rows) if rows.is_empty() => return true,
+                Ok(_) => tokio::time::sleep(std::time::Duration::from_millis(50)).await,
+                Err(_) => return false,
+            }
+        }
+        false
     }
 }

@@ -5,7 +5,7 @@ use crate::diagnosis::harm::{Harm, Weight};
 
 finding! {
     name: "broken",
-    title: "nearly all have failed for minutes",
+    title: "nearly all jobs keep failing",
     when_over: "{subject} jobs no longer fail nearly every time",
     fires_when: "[nearly all jobs of a type or of the queue keep failing](../verdict.md#what-pages)",
     gauge: Gauge::None,

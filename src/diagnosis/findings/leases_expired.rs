@@ -9,7 +9,7 @@ use crate::text::{ago, counted};
 finding! {
     name: "leases-expired",
     title: "leases stay expired",
-    when_over: "leases no longer stay expired",
+    when_over: "no lease is expired",
     fires_when: "leases have expired, and nobody has freed their jobs. Where workers take them over, they \
         have the fallback interval (30 s) for that",
     gauge: Gauge::None,

@@ -633,7 +633,7 @@ impl Judged {
     pub(in crate::diagnosis) fn about_leases(mut self, facts: Facts<'_>) -> Self {
         let advice = facts.sample.ways.lease_assumption.clone();
         if advice.is_some() {
-            self.detail += " · lease ends are assumed";
+            self.detail += " · the table has no expiry, so one is assumed";
         }
         self.advising(advice)
     }

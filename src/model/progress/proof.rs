@@ -18,7 +18,7 @@ text_enum! {
         FollowedJobDone = "a waiting job is now done",
         /// Only in older recordings.
         SuccessOnPages = "the table's pages show a new success",
-        RunEnded = "a run ended, and its job is gone",
+        RunEnded = "a job has finished",
         JobsKeepVanishing = "waiting jobs keep leaving the table",
         NewJobFailed = "a new job ran and failed",
         StartSeen = "a new job was seen to start",

@@ -378,7 +378,7 @@ impl Profile {
         let library = self.library.as_deref().filter(|library| library.lease_end().is_some())?;
         let rescue = library.rescue.as_ref()?;
         Some(format!(
-            "lease ends are assumed ({}, {}); if yours differ, set rescue_after in [limits.{}]",
+            "the table has no expiry, so one is assumed ({}, {}); if yours differs, set rescue_after in [limits.{}]",
             time_text(Duration::from_secs(rescue.after?)),
             clean(rescue.assumed.as_ref()?),
             library.profile_name,

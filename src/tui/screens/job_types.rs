@@ -14,7 +14,7 @@ use crate::tui::widgets::column_widths::favour;
 use crate::tui::widgets::figures::Axis;
 use crate::tui::widgets::figures::row_graphs::{self, Subject};
 use crate::tui::widgets::grid::{self, Grid, Look, Widths, filter_title};
-use crate::tui::widgets::reading::{SAME_MOMENT_S, empty_list, format_cap, with_quality};
+use crate::tui::widgets::reading::{SAME_MOMENT_S, empty_list, format_cap, whole_seconds, with_quality};
 use crate::tui::{Role, Ui};
 
 /// The rates are those of a minute, so a few seconds hardly change them.
@@ -84,12 +84,8 @@ pub(super) fn title_notes(ui: Ui<'_>) -> Vec<Piece> {
     {
         pieces.push(ui.piece(format!(" · list cut at {}", cut.types.len()), Role::Accent));
     }
-    if let Some(looked) = b.ready.value().filter(|l| l.more) {
-        let text = if looked.types.iter().any(|of| of.is_estimate) {
-            " · ready jobs by a sample".to_owned()
-        } else {
-            format!(" · first {} ready jobs only", format_cap(looked.seen))
-        };
+    if let Some(looked) = b.ready.value().filter(|l| l.more && l.types.iter().all(|of| !of.is_estimate)) {
+        let text = format!(" · first {} ready jobs only", format_cap(looked.seen));
         pieces.push(ui.piece(text, Role::Accent));
     }
     pieces.extend(ages(ui, b));
@@ -140,7 +136,7 @@ fn ages(ui: Ui<'_>, b: &Backlog) -> Vec<Piece> {
         && (sample.taken_at - at).as_seconds_f64() > RATES_ARE_STALE_S
     {
         let seconds = (ui.app.server_now(ui.now) - at).as_seconds_f64();
-        pieces.push(ui.piece(format!(" · rates from {}", ago(seconds)), Role::Dim));
+        pieces.push(ui.piece(format!(" · {} old", whole_seconds(seconds)), Role::Dim));
     }
     pieces
 }

@@ -97,12 +97,8 @@ fn draw_causes(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     if let Some(found) = causes.and_then(|c| c.value()).filter(|c| c.is_cut) {
         title.push(ui.piece(format!(" · list cut at {}", found.causes.len()), Role::Accent));
     }
-    if let Some(found) = causes.and_then(|c| c.value()).filter(|c| c.more) {
-        let text = if found.total.is_current() {
-            " · by a sample".to_owned()
-        } else {
-            format!(" · newest {} failed jobs only", format_cap(found.seen))
-        };
+    if let Some(found) = causes.and_then(|c| c.value()).filter(|c| c.more && !c.total.is_current()) {
+        let text = format!(" · newest {} failed jobs only", format_cap(found.seen));
         title.push(ui.piece(text, Role::Accent));
     }
     title.extend(causes.filter(|c| c.value().is_some() && !c.is_current()).and_then(|c| title_note(ui, c)));

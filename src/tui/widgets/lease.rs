@@ -4,7 +4,7 @@ use chrono::{DateTime, Utc};
 
 use crate::diagnosis::{Facts, Level};
 use crate::model::{Death, Holder, Lease, Sample, WorkerEvidence, WorkerStatus};
-use crate::text::{age, ago};
+use crate::text::{age, ago, at_most_ago};
 use crate::tui::paint::Piece;
 use crate::tui::state::lists::WorkerLine;
 use crate::tui::widgets::grid::marked_role;
@@ -97,7 +97,7 @@ pub(in crate::tui) fn last_claim_text(ui: Ui<'_>, line: &WorkerLine) -> String {
         None => "—".to_owned(),
         Some(..3.0) => "now".to_owned(),
         Some(seconds) if line.is_last_claim_known => ago(seconds),
-        Some(seconds) => format!("≤{}", ago(seconds)),
+        Some(seconds) => at_most_ago(seconds),
     }
 }
 
@@ -117,7 +117,7 @@ pub(in crate::tui) fn worker_state(ui: Ui<'_>, line: &WorkerLine) -> Piece {
         _ if ui.app.is_stale(ui.now) => unread(),
         WorkerEvidence::Heartbeat | WorkerEvidence::Claim => match line.other_role() {
             Some(role) => ui.piece(role, Role::Dim),
-            None if line.here => ui.piece("● alive here", Role::Ok),
+            None if line.here => ui.piece("this pgwake", Role::Ok),
             None if evidence == WorkerEvidence::Claim => ui.piece("● active", Role::Ok),
             None => ui.piece("● alive", Role::Ok),
         },

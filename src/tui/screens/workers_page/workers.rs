@@ -85,15 +85,14 @@ fn title_notes(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
 /// ` · 2 active · 1 silent`.
 fn counts_without_heartbeats(ui: Ui<'_>, list: &[&WorkerLine]) -> Vec<Piece> {
     let mut pieces = Vec::new();
-    for (state, word) in [
-        (WorkerState::Active, "active"),
-        (WorkerState::Silent, "silent"),
-        (WorkerState::Gone, "gone"),
-        (WorkerState::Unknown, "seen earlier"),
-    ] {
-        let own = Vec::from_iter(
-            list.iter().filter(|line| Holder::is_name(&line.name) && line.status.state() == state),
-        );
+    let named = Vec::from_iter(list.iter().filter(|line| Holder::is_name(&line.name)));
+    if named.iter().any(|line| line.status.state() == WorkerState::Unknown) {
+        pieces.push(ui.piece(format!(" · {}", count(named.len() as u64)), Role::Dim));
+    }
+    for (state, word) in
+        [(WorkerState::Active, "active"), (WorkerState::Silent, "silent"), (WorkerState::Gone, "gone")]
+    {
+        let own = Vec::from_iter(named.iter().filter(|line| line.status.state() == state));
         let is_sick =
             own.iter().any(|line| line.status.is_missing() && ui.app.worker_mark(&line.name).is_some());
         if !own.is_empty() {
