@@ -15,7 +15,8 @@ const STEP: Duration = Duration::from_millis(250);
 /// No job starts. The workers then need as long again to catch up.
 const OUTAGE_S: Range<f64> = 200.0..245.0;
 const FAILING_TYPE: &str = "report";
-/// Each error has too few jobs to stay on the screen as a problem.
+/// Of each error. With more, it would stay on the screen as a problem.
+const MOST_FAILED: usize = 40;
 const FAILURES: [(Range<f64>, &str); 2] = [
     (420.0..438.0, "the warehouse didn't answer in time"),
     (438.0..456.0, "the warehouse refused the connection"),
@@ -30,7 +31,7 @@ pub(super) async fn add(session: &Session, rate: f64) -> Result<(), Error> {
 
 fn jobs(rate: f64) -> Vec<PastJob> {
     let mut flow = Flow::default();
-    let mut jobs = Vec::new();
+    let mut jobs: Vec<PastJob> = Vec::new();
     let mut now = Duration::ZERO;
     while now.as_secs_f64() < LENGTH_S {
         let (arrived, _) = flow.advance(now, STEP, rate);
@@ -41,14 +42,11 @@ fn jobs(rate: f64) -> Vec<PastJob> {
             let end_s = start_s + f64::from(ms) / 1e3;
             let failure =
                 FAILURES.iter().find(|(time, _)| job_type == FAILING_TYPE && time.contains(&start_s));
+            let has_room =
+                |error: &&str| jobs.iter().filter(|job| job.error == Some(error)).count() < MOST_FAILED;
+            let error = failure.map(|(_, error)| *error).filter(has_room);
             if end_s < LENGTH_S {
-                jobs.push(PastJob {
-                    job_type,
-                    due_s,
-                    start_s,
-                    end_s,
-                    error: failure.map(|(_, error)| *error),
-                });
+                jobs.push(PastJob { job_type, due_s, start_s, end_s, error });
             }
         }
         now += STEP;

@@ -164,14 +164,14 @@ fn a_new_problem_leaves_the_cursor_in_the_list_where_somebody_works() {
 fn failed_jobs_stay_as_a_quiet_row_and_a_retry_leads_only_after_a_success() {
     let mut app = incident("alive", false);
     observe(&mut app, END, |s| end_with(s, &[], &Outcomes::default()));
-    assert_shows(&app, SMALL, &["· charge_card failed", "510 jobs are still failed", "f causes \n"]);
+    assert_shows(&app, SMALL, &["· 510 charge_card jobs failed", "f causes \n"]);
     observe(&mut app, END, succeed);
     assert_line(&app, 3, &["✔ healthy"]);
     assert_shows(&app, SMALL, &["a retry \n"]);
     let only = matched(&keys(&mut app, "a"), JobAction::Retry);
     assert!(only.careful && only.cause.as_deref() == Some(ERROR), "{only:?}");
     count_failed(&mut app, 0, 0);
-    assert!(!text(&app, SMALL).contains("still failed"));
+    assert!(!text(&app, SMALL).contains("jobs failed"));
 }
 
 #[test]

@@ -67,10 +67,15 @@ impl Assessment {
         let Grounds { facts, verdicts, alerts, .. } = grounds;
         let health = Health::new(facts, verdicts);
         let ranked = rank(verdicts, alerts, |_| true);
-        let headline = diagnose(grounds, &ranked, &health);
+        let mut headline = diagnose(grounds, &ranked, &health);
         let is_of_queue = |finding: &Finding| matches!(finding.scope, Scope::Queue | Scope::Samples);
         let of_server = rank(verdicts, alerts, |finding| !is_of_queue(finding));
         let problems = log.rows(grounds, &ranked);
+        // A second number of failed jobs would seem to contradict that of their row.
+        if problems.iter().any(|row| row.summary.failed_jobs > 0) {
+            let deaths = facts.about_deaths();
+            headline.notes.retain(|note| Some(note) != deaths.as_ref());
+        }
         Self {
             work: facts.work(),
             verdicts: verdicts.clone(),

@@ -295,7 +295,8 @@ fn left_row(facts: Facts<'_>, mut spell: Spell, failed: Failed) -> Spell {
     row.remedies = vec![Remedy::Retry];
     row.may_retry = works;
     row.evidence = if works { "jobs succeed again" } else { "no success was seen since" }.to_owned();
-    row.title = format!("{} failed", if row.subject.is_empty() { "jobs" } else { &row.subject });
+    let noun = format!("{} job", row.subject);
+    row.title = format!("{} failed", failed.quality.counted(failed.jobs, noun.trim_start()));
     let verb = if failed.jobs == 1 { "is" } else { "are" };
     row.damage = format!("{} {verb} still failed", failed.quality.counted(failed.jobs, "job"));
     row.jobs = failed.jobs;

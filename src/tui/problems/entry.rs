@@ -62,8 +62,8 @@ impl Entry {
             beside.push(row.stage.word().to_owned());
         }
         beside.extend(describe_time(ui, row, columns));
-        // The sentence has the damage of stuck jobs.
-        if !summary.damage.is_empty() && summary.stuck.is_none() {
+        // The sentence has the damage of stuck jobs, and the title that of a problem that's over.
+        if !summary.damage.is_empty() && summary.stuck.is_none() && row.stage != Stage::Over {
             beside.insert(if row.is_quiet() { 0 } else { beside.len() }, summary.damage.clone());
         }
         Self {
@@ -114,6 +114,9 @@ fn describe_time(ui: Ui<'_>, row: &Problem, columns: u16) -> Option<String> {
     let start = ui.app.short_clock(since.at, now);
     let mark = if since.or_earlier { "≤" } else { "" };
     Some(match row.until {
+        Some(until) if !since.or_earlier && ui.app.short_clock(until, now) == start => {
+            format!("at {start}")
+        }
         Some(until) => format!("{mark}{start} to {}", ui.app.short_clock(until, now)),
         None if columns >= WIDE => since.describe(&start, now),
         None => format!("since {mark}{start}"),

@@ -54,9 +54,9 @@ pub(super) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) -> u16 {
 }
 
 fn notes(ui: Ui<'_>, verdict: &Diagnosis) -> Vec<String> {
-    // A lesson needs the lines more than the notes of a healthy queue do.
+    // A lesson and the welcome need the lines more than the notes of a healthy queue do.
     let has_lesson = ui.app.world().guide.as_ref().is_some_and(|(guide, _)| guide.lesson.is_some());
-    if has_lesson && verdict.level == Level::Ok {
+    if (has_lesson || is_new_to_demo(ui)) && verdict.level == Level::Ok {
         return Vec::new();
     }
     about_drain(ui).into_iter().chain(verdict.notes.clone()).collect()

@@ -19,12 +19,12 @@ fn a_bad_deploy_is_rolled_back_and_retried_until_the_queue_is_healthy() {
     screen.press("F");
     screen.wait_for("roll the deploy back");
     screen.press("1");
-    screen.wait("the offer to retry", |text| has_row(text, ["invoice failed", "a retry"]));
+    screen.wait("the offer to retry", |text| has_row(text, ["invoice jobs failed", "a retry"]));
     screen.press("a");
     screen.wait_for("Enter confirm");
     screen.press("\r");
     screen.wait("a healthy queue without those jobs", |text| {
         assert!(!text.contains("stopped, because"), "{text}");
-        text.contains("✔ healthy") && !text.contains("still failed")
+        text.contains("✔ healthy") && !has_row(text, ["invoice job", "failed"])
     });
 }
