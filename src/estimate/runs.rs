@@ -330,6 +330,7 @@ impl RunWatch {
         }
         let was_old =
             run.lease.since.zip(self.arrived_at).is_some_and(|(since, at)| at - since > OLD_AT_ARRIVAL);
+        runs.slowdown.gap_s = (now - run.seen_at).as_seconds_f64();
         runs.slowdown.add(run.seconds(), run.seen_at, oldest_in_turn_s(sample) > Some(JUST_NOW_S));
         runs.add(&run, was_old || is_release);
     }

@@ -29,6 +29,8 @@ pub(super) struct Slowdown {
     usual_s: f64,
     usual_runs: u64,
     slow_since: Option<DateTime<Utc>>,
+    /// Between two samples. Runs of one length are seen to differ by up to this much.
+    pub gap_s: f64,
 }
 
 impl Slowdown {
@@ -49,7 +51,9 @@ impl Slowdown {
         recent_s.sort_by(f64::total_cmp);
         let run_s = *recent_s.get(RECENT_RUNS / 2)?;
         let factor = if self.slow_since.is_some() { STILL_SLOWER } else { SLOWER };
-        let is_slow = self.usual_runs >= SEEN_RUNS && run_s >= self.usual_s.max(SHORTEST_S) * factor;
+        let is_slow = self.usual_runs >= SEEN_RUNS
+            && run_s >= self.usual_s.max(SHORTEST_S) * factor
+            && run_s > self.usual_s + self.gap_s;
         is_slow.then_some(Slowed { run_s, usual_s: self.usual_s })
     }
 }
@@ -92,5 +96,14 @@ mod tests {
             slowdown.add(seconds, DateTime::UNIX_EPOCH, true);
         }
         assert_eq!(slowdown.slowed(), Some(Slowed { run_s: 2.7, usual_s: 0.5 }));
+    }
+
+    #[test]
+    fn a_difference_within_one_sample_is_no_slowdown() {
+        let mut slowdown = Slowdown { gap_s: 5.0, ..Slowdown::default() };
+        for seconds in [[1.0; 20], [4.0; 20]].concat() {
+            slowdown.add(seconds, DateTime::UNIX_EPOCH, false);
+            assert_eq!(slowdown.slowed(), None);
+        }
     }
 }
