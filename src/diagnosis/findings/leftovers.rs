@@ -64,7 +64,10 @@ fn judge(facts: Facts<'_>) -> Judged {
             first.id,
             age((sample.taken_at - first.due).as_seconds_f64())
         ));
-        culprits.extend(culprit);
+        // Beside a type that holds the slots, this one is a victim, unless it has no worker.
+        if title.is_some() || facts.type_in_the_way().is_none() {
+            culprits.extend(culprit);
+        }
     }
     if let Some(first) = leases.first() {
         parts.push(format!(
