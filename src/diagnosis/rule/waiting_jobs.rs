@@ -19,6 +19,12 @@ impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn type_in_the_way(&self) -> Option<DominantType> {
         let found = self.dominant_type()?;
         let Some(line) = self.largest_line() else { return Some(found) };
+        // Its own backlog keeps a type in the slots, even if its slow runs have become usual.
+        let is_late =
+            |of: &TypeCount| of.job_type == found.job_type && self.wait_of(of) * 2.0 > self.wait_of(line);
+        if line.job_type != found.job_type && self.ready_types().any(is_late) {
+            return Some(found);
+        }
         let is_flood = match self.typical_run_s(&found.job_type) {
             Some(usual_s) => found.longest_s < usual_s * SLOWER,
             None => line.job_type == found.job_type && self.standstill().is_none(),

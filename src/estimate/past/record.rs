@@ -219,16 +219,25 @@ impl TypeEnds {
     fn usual_run_s(&self, now: f64) -> Option<f64> {
         let mean_s = |sums: &EndSums| sums.run_s / sums.runs as f64;
         let mut all: Vec<&EndSums> = self.sums.values().filter(|sums| sums.runs > 0).collect();
-        let mut runs: u64 = all.iter().map(|sums| sums.runs).sum();
+        let mut earlier: u64 = all.iter().map(|sums| sums.runs).sum();
+        let mut before_backlog = all.len();
         // The newest runs of a backlog may be its cause. After an hour, they count.
-        while let Some(newest) = all.last()
-            && newest.successes.last - mean_s(newest) - newest.added.last > JUST_NOW_S
-            && now - newest.successes.last < HOUR_S
-            && runs - newest.runs >= RECORDED_RUNS
-        {
-            runs -= newest.runs;
-            all.pop();
+        for (at, sums) in all.iter().enumerate().rev() {
+            earlier -= sums.runs;
+            if now - sums.successes.last >= HOUR_S || earlier < RECORDED_RUNS {
+                break;
+            }
+            // A job that has waited for very long may have come before the part of a log that's read.
+            if sums.added.last >= sums.successes.last {
+                continue;
+            }
+            if sums.successes.last - mean_s(sums) - sums.added.last <= JUST_NOW_S {
+                break;
+            }
+            before_backlog = at;
         }
+        all.truncate(before_backlog);
+        let runs: u64 = all.iter().map(|sums| sums.runs).sum();
         all.sort_by(|a, b| mean_s(a).total_cmp(&mean_s(b)));
         let mut passed = 0;
         for sums in all {

@@ -278,7 +278,8 @@ fn the_slow_runs_of_a_backlog_do_not_become_usual() {
     for job in (1..150).rev() {
         let at = epoch_s(now()) + job as f64 * 5.0;
         let (run_s, wait_s) = if job < 24 { (0.5, 0.0) } else { (3.6, (job - 24) as f64) };
-        let (started, due) = (Some(at - run_s), Some(at - run_s - wait_s));
+        // The longest waits are unknown.
+        let (started, due) = (Some(at - run_s), (job < 130).then_some(at - run_s - wait_s));
         logged.push(End { job, outcome: Outcome::Succeeded, at: Some(at), started, due, ..End::default() });
     }
     remembered.add_ends(&read_after(750.0, logged, Vec::new()), None);
