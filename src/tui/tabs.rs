@@ -45,7 +45,7 @@ impl Tab {
             Some(level) => ui.piece(level_symbol(level), Role::for_level(level)),
             None => ui.piece(" ", Role::Text),
         };
-        let gap = if self.follows_sibling { "" } else { " " };
+        let gap = if self.follows_sibling && form != Form::Roomy { "" } else { " " };
         let key = self.key.map(|key| key.to_string()).unwrap_or_default();
         vec![ui.piece(format!("{gap}{key}"), Role::Key), ui.piece(name, Role::Text), mark]
     }

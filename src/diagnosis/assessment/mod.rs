@@ -26,11 +26,13 @@ pub(super) mod verdicts;
 
 use std::sync::Arc;
 
+use chrono::{DateTime, Utc};
+
 use self::blamed::Blamed;
 use self::grounds::Grounds;
 use self::headline::{Diagnosis, diagnose, worst_problem};
 use self::health::Health;
-use self::problem::Problem;
+use self::problem::{Problem, Stage};
 use self::problem_log::ProblemLog;
 use self::ranking::rank;
 use self::verdicts::Verdicts;
@@ -63,6 +65,21 @@ pub(crate) struct Assessment {
 }
 
 impl Assessment {
+    /// By the job's own limit, or else by the problem that names it.
+    pub(crate) fn stuck_since(&self, id: &String) -> Option<DateTime<Utc>> {
+        if let Some(since) = self.stuck_leases.since.get(id) {
+            return Some(*since);
+        }
+        if !self.blamed.jobs.contains(id) {
+            return None;
+        }
+        let names_it = |row: &&Problem| {
+            row.stage == Stage::Open
+                && row.summary.stuck.as_ref().is_some_and(|stuck| stuck.ids.contains(id))
+        };
+        Some(self.problems.iter().find(names_it)?.since?.at)
+    }
+
     pub(in crate::diagnosis) fn new(grounds: Grounds<'_>, log: &ProblemLog) -> Self {
         let Grounds { facts, verdicts, alerts, .. } = grounds;
         let health = Health::new(facts, verdicts);

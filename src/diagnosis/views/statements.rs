@@ -44,7 +44,7 @@ impl Facts<'_> {
         let leases = Vec::from_iter(self.leases().iter().filter(is_stuck));
         if let Some(advice) = restart_advice(*self, &leases) {
             let is_due = row.stage == Stage::Open && !shown.new_in(&advice).is_empty();
-            return is_due.then(|| format!("to free the slots, {advice}"));
+            return is_due.then(|| format!("To free slots, {advice}"));
         }
         let lease = leases.first()?;
         let status = self.roster().of_lease(lease);
@@ -59,7 +59,7 @@ impl Facts<'_> {
     fn about_flow(&self) -> Option<String> {
         let arrived = self.trend.now.arrived.filter(|_| self.sample.flow.arrived.is_current())?;
         let bound = if self.sample.flow.arrived.is_bound() { " or more" } else { "" };
-        (arrived > 0.0).then(|| format!("new jobs arrive at {}{bound}", rate(arrived)))
+        (arrived > 0.0).then(|| format!("New jobs arrive at {}{bound}", rate(arrived)))
     }
 
     /// Only heartbeats show that.

@@ -19,7 +19,7 @@ use sections::Lines;
 /// From this many columns, the evidence and the events stand side by side.
 const SIDE_BY_SIDE_FROM: u16 = 120;
 /// A worker holds a few jobs, so further lines would show nothing.
-const MOST_FOR_HOLDER: u16 = 4;
+const MOST_FOR_HOLDER: u16 = 3;
 
 pub(in crate::tui) fn draw(ui: Ui<'_>, buf: &mut Buffer, area: Rect) {
     let has_problem = ui.app.problem_rows(ui.now).first().is_some_and(|worst| !worst.is_quiet());

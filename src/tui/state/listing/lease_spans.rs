@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use chrono::{DateTime, Utc};
 
 use super::tracks::{Columns, KEPT_S};
-use crate::diagnosis::leases::counts::StuckLeases;
+use crate::diagnosis::Assessment;
 use crate::model::Sample;
 
 const MOST_SPANS: usize = 1_000;
@@ -43,7 +43,7 @@ pub(crate) struct LeaseSpans {
 
 impl LeaseSpans {
     /// The sample arrived at `at_s`, and holds for `lasts_s`.
-    pub(super) fn note(&mut self, sample: &Sample, stuck: &StuckLeases, at_s: f64, lasts_s: f64) {
+    pub(super) fn note(&mut self, sample: &Sample, assessment: &Assessment, at_s: f64, lasts_s: f64) {
         let Some(leases) = sample.shown_leases().current() else { return };
         if self.watched_until_s.replace(at_s + lasts_s) < Some(at_s) {
             self.watched_from_s = at_s;
@@ -51,7 +51,7 @@ impl LeaseSpans {
         self.spans.retain(|_, span| at_s - span.seen_at_s < KEPT_S);
         let moment_s = |at: DateTime<Utc>| at_s - (sample.taken_at - at).as_seconds_f64();
         for lease in leases {
-            let stuck_from_s = stuck.since.get(&lease.id).copied().map(moment_s);
+            let stuck_from_s = assessment.stuck_since(&lease.id).map(moment_s);
             let Some(from_s) = lease.since.map(moment_s).or(stuck_from_s) else { continue };
             if from_s >= self.watched_from_s && stuck_from_s.is_none() {
                 continue;

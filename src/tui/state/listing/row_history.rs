@@ -38,7 +38,7 @@ impl RowHistory {
         if let Some(holders) = look.sample.shown_holders().current() {
             self.holders.push(&holder_loads(look, holders), at.as_secs_f64(), lasts_s);
         }
-        self.leases.note(look.sample, &look.assessment.stuck_leases, at.as_secs_f64(), lasts_s);
+        self.leases.note(look.sample, look.assessment, at.as_secs_f64(), lasts_s);
         self.failing.note(look.sample, look.assessment, at.as_secs_f64(), lasts_s);
         let attempts = fresh_attempts(look.sample);
         if attempts.is_some_and(|attempts| attempts.has_successes) && !self.has_successes {
