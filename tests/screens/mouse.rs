@@ -78,7 +78,7 @@ fn a_click_in_another_list_moves_the_cursor_there() {
 fn tabs_and_column_heads_can_be_clicked() {
     let mut app = busy();
     let (rows, zones) = drawn(&app);
-    let (x, y) = find(&rows, "3-5 Workers");
+    let (x, y) = find(&rows, "3 Leases");
     assert_eq!(zones.click(x, y), Some(Msg::Key(Key::Char('3'))));
     let (x, y) = find(&rows, "running  failed");
     let head = zones.click(x, y).unwrap();

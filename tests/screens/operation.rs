@@ -89,6 +89,17 @@ fn each_key_previews_its_operation_and_runs_it_exactly_once() {
 }
 
 #[test]
+fn a_preview_that_would_change_nothing_is_a_refusal() {
+    let mut app = on_job("4400");
+    let [Intent::Preview(operation)] = &keys(&mut app, "a")[..] else { panic!("no preview") };
+    let why_no_change = Some("nothing to retry: its key is taken".to_owned());
+    let shown = Preview { why_no_change, ..preview(operation.clone(), "job 4400", None, 1) };
+    act(&mut app, ActionEvent::Preview(Box::new(shown)));
+    assert_shows(&app, (80, 24), &["its key is taken"]);
+    assert_eq!(keys(&mut app, "\n"), []);
+}
+
+#[test]
 fn a_result_with_an_undo_file_stays_open_and_leaves_the_verdict_its_colour() {
     let mut app = on_job("4800");
     let colour = |app: &App| super::view::buffer(app, &super::pictures::dark(), (120, 36))[(4, 2)].style();

@@ -35,7 +35,7 @@ fn locked() -> App {
 fn a_problem_marks_the_tab_that_fixes_it_and_shows_the_keys() {
     let mut app = locked();
     let shown = rows(&app, 120, END as f64);
-    assert!(shown[1].contains("3-5 Workers ▲") && !shown[1].contains("Events ▲"), "{}", shown[1]);
+    assert!(shown[1].contains("5 Sessions ▲") && !shown[1].contains("Events ▲"), "{}", shown[1]);
     assert!(shown[2].starts_with("▶▲ ready rows are locked "), "{}", shown[2]);
     assert!(shown[2].ends_with("[5] sessions "), "{}", shown[2]);
     press(&mut app, Key::Char('5'));
@@ -43,7 +43,7 @@ fn a_problem_marks_the_tab_that_fixes_it_and_shows_the_keys() {
     assert!(there[2].ends_with("K end session "), "{}", there[2]);
     // The narrowest terminal has all tabs.
     let narrow = &rows(&locked(), 60, END as f64)[1];
-    assert!(narrow.contains("2 Jobs ▲ 3-5 Workers ▲ 6 Wake-ups   7 Events"), "{narrow}");
+    assert!(narrow.contains("2 Jobs▲ 3 Leases 4 Work 5 Sessions▲ 6 Wake  7 Log"), "{narrow}");
 }
 
 #[test]

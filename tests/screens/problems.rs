@@ -180,7 +180,7 @@ fn failures_that_ended_before_pgwake_started_are_left_to_do_unless_they_are_few(
         let mut app = connected(setup());
         count_failed(&mut app, jobs, 600);
         observe(&mut app, END, succeed);
-        assert_eq!(report(&mut app).contains("Left to do: `charge_card failed`"), is_shown);
+        assert_eq!(report(&mut app).contains("charge_card jobs failed`"), is_shown);
     }
 }
 

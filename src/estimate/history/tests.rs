@@ -314,14 +314,14 @@ fn the_hour_has_the_ends_of_each_type_by_their_stretch() {
 }
 
 #[test]
-fn the_running_jobs_of_the_hour_are_unknown_while_one_that_still_runs_may_have_begun() {
+fn the_running_jobs_of_the_hour_are_those_that_have_ended_since() {
     let mut table = ends(100, Outcome::Succeeded, 0.5, 1.0);
     for end in &mut table {
         end.started = end.at.map(|at| at - 3.0);
     }
     let jobs = vec![OpenJob { job: 1, due_s: 12.0, is_ready: false }];
     let stretches = hour(&table, &OpenJobs { jobs, is_cut: false }).stretches;
-    assert_eq!([2, 3, 10].map(|at| stretches[at].running), [None, Some(3), Some(3)]);
+    assert_eq!([2, 3, 10].map(|at| stretches[at].running), [Some(3); 3]);
 }
 
 #[test]

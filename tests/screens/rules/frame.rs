@@ -107,6 +107,8 @@ impl Frame {
     pub fn panel(&self, title: &str) -> Option<Panel> {
         let [y, _] = *self.places(&format!("├ {title} ")).first()?;
         let lines = self.lines[y + 1..].iter().take_while(|line| line.starts_with('│'));
+        // The further lines of a tall graph have no name.
+        let lines = lines.filter(|line| line.chars().skip(1).take(20).any(|c| c != ' '));
         let (others, rows): (Vec<String>, Vec<String>) =
             lines.cloned().partition(|row| row.contains(" others"));
         Some(Panel { heads: self.lines[y].clone(), rows, is_whole: others.is_empty() })
