@@ -92,6 +92,7 @@ impl Blamed {
         let (roster, dominant) = (facts.roster(), facts.dominant_type());
         let do_jobs_wait = facts.is_any_late() || facts.standstill().is_some();
         let mut judge = LeaseJudge::new(facts);
+        let mut types = HashSet::new();
         for lease in facts.leases() {
             let is_marked = match judge.standing(lease) {
                 Standing::Long(_) => !do_jobs_wait || !roster.of_lease(lease).is_missing(),
@@ -99,8 +100,15 @@ impl Blamed {
                 Standing::Undated | Standing::Normal => false,
             };
             if is_marked && dominant.as_ref().is_none_or(|found| found.job_type == lease.job_type) {
-                raise(&mut self.types, lease.job_type.clone(), level);
+                types.insert(&lease.job_type);
             }
+        }
+        // Stuck jobs of several types point to their workers.
+        if do_jobs_wait && types.len() > 1 {
+            return;
+        }
+        for name in types {
+            raise(&mut self.types, name.clone(), level);
         }
     }
 
