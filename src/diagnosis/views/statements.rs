@@ -24,7 +24,8 @@ impl Facts<'_> {
         all.extend(self.about_stuck_holders(row, &mut shown));
         if row.with_consequences().any(|it| it.finding.is_about_waiting_jobs()) {
             all.extend(self.about_flow());
-            all.extend(self.about_live_workers());
+            // Beside stuck jobs, it would read as being about their worker.
+            all.extend(self.about_live_workers().filter(|_| row.summary.stuck.is_none()));
         }
         all.retain(|statement| !shown.new_in(statement).is_empty());
         all.truncate(MOST);
@@ -53,7 +54,7 @@ impl Facts<'_> {
             return Some(doubt);
         }
         let is_new = !shown.new_in(&doubt).is_empty();
-        is_new.then(|| format!("{doubt} job {} began", lease.id))
+        is_new.then(|| format!("All workers have restarted since job {} began", lease.id))
     }
 
     fn about_flow(&self) -> Option<String> {

@@ -36,7 +36,8 @@ pub(in crate::tui) fn of_holder(ui: Ui<'_>, axis: Axis, subject: Subject<'_>) ->
     let loads = watched(&queue.row_history.holders, axis.columns(), subject);
     let held = queue.row_history.leases.read(axis.columns(), |span| subject.has(&span.holder));
     let jobs = Vec::from_iter(loads.iter().zip(&held).map(|(load, then)| running(*load, *then)));
-    let top = jobs.iter().flatten().copied().fold(FEW_HELD, f32::max);
+    let least_top = if held.iter().any(|then| then.is_stuck) { 1.0 } else { FEW_HELD };
+    let top = jobs.iter().flatten().copied().fold(least_top, f32::max);
     let mut bars = Vec::new();
     for ((load, then), jobs) in loads.into_iter().zip(held).zip(jobs) {
         let style = match load {
