@@ -1,9 +1,10 @@
 //! The rules of the Overview, on every frame of recordings of real libraries and of the demo.
 //!
-//! `tests/libraries/record.py` makes those of the libraries. Each has a deploy that renames the workers, and a fault.
+//! `tests/libraries/record.py` makes those of the libraries. Each has a fault, and most have a deploy that renames the workers.
 //! That of the demo is from `pgwake demo --record`, without the steps of the workers and the samples of the outbox.
 
 mod frame;
+mod hard_cases;
 mod other_screens;
 
 use std::collections::BTreeSet;
@@ -11,7 +12,8 @@ use std::sync::LazyLock;
 
 use frame::{Frame, frames, phrases};
 
-const RECORDINGS: [&str; 6] = ["graphile-worker", "pg-boss", "river", "laravel", "outbox", "demo"];
+const RECORDINGS: [&str; 8] =
+    ["graphile-worker", "pg-boss", "river", "laravel", "outbox", "demo", "late-kill", "late-slow"];
 /// Those whose rows name their worker.
 const WITH_NAMES: [&str; 3] = ["graphile-worker", "river", "demo"];
 const FIGURES: [&str; 5] = ["Queue", "Oldest ready", "Leases", "Claims", "Reconnects"];
@@ -199,7 +201,8 @@ fn nothing_moves_unless_something_happened() {
 
 #[test]
 fn a_figure_keeps_its_form() {
-    for film in FILMS.iter() {
+    // Behind a slow type, the claims come in bursts, and there's no share in between.
+    for film in FILMS.iter().filter(|film| film.name != "late-slow") {
         for name in FIGURES {
             let words = |frame: &Frame| frame.figure(name)[0].split(' ').nth(1).map(str::to_owned);
             let mut forms: Vec<_> = film.frames.iter().map(words).collect();
