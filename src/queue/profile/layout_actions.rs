@@ -99,7 +99,7 @@ impl<'a> LayoutSql<'a> {
         // Giving up clears the lease.
         library.give_up_running = Some(library.give_up.clone());
         library.job.given_up = self.is_given_up();
-        library.retried_at = self.retried_at();
+        library.job.waits_since = self.retried_at();
     }
 
     pub(in crate::queue) fn releasing(self) -> Update<'a> {

@@ -170,9 +170,6 @@ pub struct Library {
     pub give_up_running: Option<ActionSql>,
     /// Runs a blocked job whose key is free. `None`: that's refused.
     pub(crate) run_now_blocked: Option<ActionSql>,
-    /// In a hand-written table without a due time: when a person retried a waiting job, or else null.
-    #[serde(skip)]
-    pub(in crate::queue) retried_at: Option<String>,
     pub(in crate::queue) undo: Option<UndoSql>,
     /// Which failed jobs the library doesn't keep by default, as a remark in brackets.
     pub(in crate::queue) deletes_failed: Option<String>,
@@ -219,6 +216,9 @@ pub struct JobSql {
     pub kind: Option<String>,
     #[serde(default = "no_time")]
     pub run_at: String,
+    /// Since when a ready job has waited. Where it's null, that's `run_at`. It decides neither state nor order.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waits_since: Option<String>,
     pub attempts: Option<String>,
     pub max_attempts: Option<String>,
     #[serde(default, skip_serializing_if = "Counting::is_default")]

@@ -68,8 +68,8 @@ impl<'a> LibraryBuilder<'a> {
 
     /// Since when a job waits. Unlike [`Self::due`], it may have no index.
     pub(in crate::queue) fn waits_since(&self, source: &RowSource) -> String {
-        match &self.l.retried_at {
-            Some(retried_at) => format!("coalesce({retried_at}, {})", self.due(source)),
+        match &self.l.job.waits_since {
+            Some(since) => format!("coalesce({since}, {})", self.due(source)),
             None => self.due(source),
         }
     }

@@ -19,8 +19,15 @@ const FOLLOWED: [JobState; 7] = [
 ];
 /// A job with a longer id isn't followed.
 const LONGEST_ID: u32 = 400;
+/// Where the index doesn't have the longest wait first, it's looked for among this many jobs.
+pub(super) const UNORDERED_JOBS: u32 = 1_000;
 
 impl LibraryBuilder<'_> {
+    /// Whether the library puts off the due time of jobs that wait.
+    pub(super) fn has_moving_due_times(&self) -> bool {
+        self.l.job.waits_since.is_some() && self.p.layout.is_none() && self.p.library.is_some()
+    }
+
     /// Reads the index that gives the oldest job, or else the pages that have ready jobs.
     /// In a table without due times, these are the jobs with the lowest ids, and all are due now.
     pub(super) fn first_in_line(&self, missing: &MissingFigures) -> Option<Statement> {
@@ -41,8 +48,9 @@ impl LibraryBuilder<'_> {
             };
             format!(
                 "(select {id}, {since}, {attempts} from {rows}\n   \
-                 and {due} >= {now} - make_interval(secs => date_part('epoch', now()) - {MARK}) order by {order} limit {LIMIT})",
+                 and {due} >= {now} - make_interval(secs => date_part('epoch', now()) - {MARK}) order by {order} limit {limit})",
                 id = self.id(),
+ limit = if self.has_moving_due_times() { UNORDERED_JOBS.to_string() } else { LIMIT.to_string() },
                 since = if is_undated { due.clone() } else { self.waits_since(source) },
                 attempts = Self::whole(self.l.job.attempts.as_ref()),
                 rows = self.rows(source)

@@ -3,6 +3,7 @@
 //! Every statement reads a limited number of rows from each `RowSource`. Figures without a suitable index are
 //! [`MissingFigures`]: they read as null, and the lists of their states read only the pages that the sampler names.
 
+use super::first_jobs::UNORDERED_JOBS;
 use super::job_match::Additions;
 use crate::model::JobState;
 use crate::queue::plans::{MissingFigures, Part};
@@ -142,7 +143,11 @@ impl LibraryBuilder<'_> {
                 String::new()
             };
             let since = self.waits_since(source);
-            format!("(select {since} as due from {rows}{from_mark}{is_finite} order by {order} limit 1)")
+            let limit =
+                if state == JobState::Ready && self.has_moving_due_times() { UNORDERED_JOBS } else { 1 };
+            format!(
+                "(select {since} as due from {rows}{from_mark}{is_finite} order by {order} limit {limit})"
+            )
         })
     }
 

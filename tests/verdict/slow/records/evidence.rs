@@ -133,3 +133,21 @@ async fn a_claim_that_runs_long_is_the_cause_of_a_backlog() {
     table.sql(&format!("select pg_terminate_backend({pid})")).await;
     running.await.unwrap().unwrap_err();
 }
+
+#[tokio::test]
+async fn a_misfired_quartz_trigger_has_waited_since_its_start() {
+    let table = Table::of("quartz").await;
+    table
+        .sql(
+            "select add_ready(30, 'mail', '1 s'), add_scheduled(1, 'mail');
+             alter table qrtz_triggers add trigger_type text default 'SIMPLE',
+               add start_time bigint default extract(epoch from now() - interval '3 h') * 1000",
+        )
+        .await;
+    assert_check(&table, 2, "30 ready, the oldest for 3h");
+    for change in ["prev_fire_time = start_time", "prev_fire_time = -1, trigger_type = 'CRON'"] {
+        table.sql(&format!("update qrtz_triggers set {change}")).await;
+        let ran = table.run(Whole, &["check"]);
+        assert!(ran.out.contains("30 ready") && !ran.out.contains("3h"), "{change}: {ran:?}");
+    }
+}
