@@ -124,7 +124,11 @@ fn table_row(p: &Profile, l: &Library) -> String {
         l.version.as_deref().unwrap_or("a copy of its table"),
         [&l.release, &l.retry, &l.give_up, &l.run_now].map(mark).join(" | "),
         search(&p.name),
-        if keys["recurring"][0].is_null() { "no" } else { "yes" },
+        if keys["recurring"][0].is_null() || keys["recurring"][0]["only_halted"] == true {
+            "no"
+        } else {
+            "yes"
+        },
         if l.job.error.is_some() { "yes" } else { "no" },
     )
 }

@@ -2,8 +2,10 @@
 //! Its producer or scheduler may have died.
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
+use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::rule::summary::Summary;
 use crate::diagnosis::state::jobs::schedules::Timing;
-use crate::model::{Recurring, RunResult};
+use crate::model::{JobMatch, JobState, Recurring, RunResult};
 use crate::text::{age, counted};
 
 finding! {
@@ -22,9 +24,9 @@ finding! {
     stops_claims: StopsClaims::No,
     may_be_lockout: false,
     folds: Folds::Under(|cause| cause.stops_queue() || *cause == super::stopped::FINDING),
-    rows: Rows::Plain,
+    rows: Rows::Amended(rows),
     leads_to: LeadsTo::Jobs,
-    remedies: &[],
+    remedies: &[Remedy::Retry],
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
@@ -57,6 +59,9 @@ fn missed(facts: Facts<'_>) -> Vec<Recurring> {
 fn judge_schedules(facts: Facts<'_>) -> Option<Judged> {
     let missed = missed(facts);
     let job = missed.first()?;
+    if job.is_halted {
+        return Some(judge_halted(job, missed.len() as u64));
+    }
     let mut late = age((facts.sample.taken_at - job.next_run?).as_seconds_f64().floor());
     if job.leeway_s.is_some() && job.last_run.is_none() {
         // Nothing shows its zone, so that's the latest turn of any.
@@ -79,6 +84,25 @@ fn judge_schedules(facts: Facts<'_>) -> Option<Judged> {
     }
     let culprit = Culprit::Type(job.job_type.as_ref().unwrap_or(&job.name).clone());
     Some(Judged::bad(late).blaming([culprit]).because(detail))
+}
+
+fn judge_halted(job: &Recurring, all: u64) -> Judged {
+    let name = job.job_type.as_ref().unwrap_or(&job.name);
+    let mut detail = format!("{name} won't run again until it's retried");
+    if all > 1 {
+        detail += &format!(" · and {}", counted(all - 1, "other recurring job"));
+    }
+    let set = JobMatch { job_type: job.job_type.clone(), ..JobMatch::in_state(JobState::Failed) };
+    let judged = Judged { title: Some("a recurring job has stopped"), ..Judged::bad(counted(all, "job")) };
+    judged.blaming([Culprit::Type(name.clone())]).because(detail).about(set)
+}
+
+fn rows(_: Facts<'_>, row: Summary) -> Vec<Summary> {
+    vec![if row.set.is_some() {
+        Summary { may_retry: true, unblocking: row.set.clone(), ..row }
+    } else {
+        row.without(Remedy::Retry)
+    }]
 }
 
 fn judge_expectations(facts: Facts<'_>) -> Judged {
@@ -107,7 +131,10 @@ fn judge_expectations(facts: Facts<'_>) -> Judged {
 fn began(clues: Clues<'_>) -> Option<Since> {
     let Some(first) = clues.facts.silences().into_iter().find(|of| of.seconds.is_some()) else {
         let job = missed(clues.facts).into_iter().next()?;
-        return Some(Since { at: job.next_run?, or_earlier: job.last_run.is_none() });
+        return Some(Since {
+            at: job.next_run?.min(clues.facts.sample.taken_at),
+            or_earlier: job.last_run.is_none(),
+        });
     };
     Some(Since { or_earlier: !first.is_exact, ..clues.ago(first.seconds? - first.limit_s)? })
 }

@@ -76,6 +76,7 @@ impl Schedule {
         let left_s = (due - now).as_seconds_f64();
         match self.timing {
             Timing::Paused => "paused".to_owned(),
+            _ if self.job.is_halted => "after a retry".to_owned(),
             Timing::Missed | Timing::Absent => format!("{mark}overdue {}", short_time(-left_s)),
             _ if left_s > 0.0 => format!("{mark}in {}", short_time(left_s)),
             _ => format!("{mark}due {}", ago(-left_s)),

@@ -190,6 +190,7 @@ impl Known {
             is_stored: row.is_stored,
             leeway_s: turn.and_then(|turn| turn.leeway_s),
             lacks_scheduler: row.lacks_scheduler,
+            is_halted: row.is_halted,
             job_type: None,
         }
     }

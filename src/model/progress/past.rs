@@ -116,6 +116,9 @@ pub struct Recurring {
     /// Whether the library records its schedulers, and none is alive.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_scheduler: bool,
+    /// Whether it has failed, and never runs again by itself.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_halted: bool,
 }
 
 text_enum! {

@@ -32,6 +32,9 @@ pub(in crate::queue) struct RecurringSql {
     /// Whether the library has a row for each schedule. If not, `select` finds them among the newest `$1` jobs.
     #[serde(default)]
     pub is_stored: bool,
+    /// Whether `select` has only the schedules that have failed, and stay so until somebody retries them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub only_halted: bool,
     /// Whether a cron expression needs both its day of the month and its weekday. Usually either will do.
     #[serde(default)]
     pub needs_both_days: bool,

@@ -41,6 +41,9 @@ impl Facts<'_> {
         }
         let is_current = self.sample.activity.recurring.is_current() || !job.is_stated;
         let Some(due) = job.next_run.filter(|_| is_current) else { return Timing::Unknown };
+        if job.is_halted {
+            return Timing::Missed;
+        }
         let read_at = self.sample.activity.recurring.at().unwrap_or(self.sample.taken_at);
         let late_s = (read_at - due).as_seconds_f64() - job.leeway_s.unwrap_or(0.0);
         if job.lacks_scheduler && late_s > SCHEDULER_LATE_S && !self.has_own_expectation(job) {

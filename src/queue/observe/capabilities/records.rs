@@ -128,7 +128,7 @@ impl LibraryBuilder<'_> {
             Fact::Failures => {
                 self.has_place_for(Fact::Jobs(JobState::Failed)) && self.l.deletes_failed.is_none()
             }
-            Fact::Schedules => !self.l.recurring.is_empty(),
+            Fact::Schedules => self.l.recurring.iter().any(|source| !source.only_halted),
             Fact::Claims => self.l.why_claims_are_unknown().is_none(),
             Fact::Type => job.kind.is_some() || job.queue.is_some(),
             Fact::Error => job.error.is_some(),
@@ -150,6 +150,12 @@ impl LibraryBuilder<'_> {
         }
         if let (Fact::Claims, Some(why)) = (fact, self.l.why_claims_are_unknown()) {
             return why.to_owned();
+        }
+        if fact == Fact::Schedules && !self.l.recurring.is_empty() {
+            return format!(
+                "{} stores schedules, but pgwake reads only those that have failed",
+                self.l.library
+            );
         }
         let lack = fact.describe_lack("a job");
         if fact == Fact::Schedules {

@@ -37,6 +37,7 @@ pub(crate) struct StoredSchedule {
     pub job: Option<i64>,
     /// Whether the library records its schedulers, and none is alive.
     pub lacks_scheduler: bool,
+    pub is_halted: bool,
 }
 
 /// Where to look for the schedules that only their jobs tell of.
@@ -102,6 +103,7 @@ impl Queue {
                 last_end: column(&row, "last_end")?,
                 job: column(&row, "job")?,
                 lacks_scheduler: column(&row, "lacks_scheduler")?,
+                is_halted: recurring.only_halted,
             });
         }
         Ok(Some(all))

@@ -151,3 +151,26 @@ async fn a_misfired_quartz_trigger_has_waited_since_its_start() {
         assert!(ran.out.contains("30 ready") && !ran.out.contains("3h"), "{change}: {ran:?}");
     }
 }
+
+#[tokio::test]
+async fn a_repeating_quartz_trigger_in_error_warns_until_it_is_retried() {
+    let table = Table::of("quartz").await;
+    table
+        .sql(
+            "select add_jobs(1, 'billing', 'ERROR', now() + interval '1 day');
+             alter table qrtz_triggers add trigger_type text default 'SIMPLE';
+             update qrtz_triggers set trigger_name = 'nightly'",
+        )
+        .await;
+    assert_check(&table, 0, "0 ready");
+    table.sql("update qrtz_triggers set trigger_type = 'CRON'").await;
+    assert_check(&table, 1, "billing won't run again");
+    let retry = || assert_eq!(table.run(Whole, &["job", "retry", "shop/DEFAULT/nightly", "--yes"]).code, 0);
+    retry();
+    assert_check(&table, 0, "0 ready");
+
+    table.sql("update qrtz_triggers set trigger_state = 'ERROR'; insert into qrtz_paused_trigger_grps values ('shop', 'DEFAULT')").await;
+    retry();
+    let ran = table.run(Whole, &["job", "shop/DEFAULT/nightly"]);
+    assert!(ran.out.contains("PAUSED"), "{ran:?}");
+}
