@@ -152,6 +152,9 @@ fn introduce(p: &Profile, l: &Library) -> String {
     }
     let rescue = &serde_json::to_value(l).unwrap()["rescue"];
     match (rescue["by"].as_str(), rescue["name"].as_str()) {
+        _ if p.name == "quartz" => {
+            out += ". A dead worker's jobs are dropped, unless they request recovery"
+        }
         (Some("claim"), _) => out += ". The next claim takes a job whose lease has ended",
         (Some("nobody"), _) => out += ". Nothing frees a dead worker's jobs",
         (_, Some(name)) => {
