@@ -174,3 +174,25 @@ async fn a_repeating_quartz_trigger_in_error_warns_until_it_is_retried() {
     let ran = table.run(Whole, &["job", "shop/DEFAULT/nightly"]);
     assert!(ran.out.contains("PAUSED"), "{ran:?}");
 }
+
+#[tokio::test]
+async fn a_db_scheduler_release_writes_what_the_library_revives() {
+    let table = Table::of("db-scheduler").await;
+    table
+        .sql(
+            "select add_jobs(1, 'mail', 'picked', now() - interval '1 h', now() - interval '1 h');
+             update scheduled_tasks set task_instance = '7'",
+        )
+        .await;
+    let ran = table.run(Whole, &["job", "release", "mail/7", "--dry-run"]);
+    assert!(format!("{ran:?}").contains("custom handler"), "{ran:?}");
+    assert_eq!(table.run(Whole, &["job", "release", "mail/7", "--yes"]).code, 0);
+    table
+        .sql(
+            "do $$ begin assert (
+               select not picked and (picked_by, last_heartbeat) is null and version = 2 and consecutive_failures = 1
+                 and execution_time = last_failure and execution_time > now() - interval '30 min'
+               from scheduled_tasks); end $$",
+        )
+        .await;
+}
