@@ -7,6 +7,9 @@ use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{BESIDE_OTHERS_S, MISSED_BEATS, STOPPED_AFTER_S, WITHOUT_PAST_S};
 use crate::model::{Death, Lease, OnFailure, Roster, WorkerEvidence};
 
+/// A job without a recorded start may have waited this long in a backlog that has left no trace.
+const LONGEST_BACKLOG_S: f64 = 6.0 * 3_600.0;
+
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Standing {
     /// Its worker is proven to be gone.
@@ -128,6 +131,7 @@ impl<'a> LeaseJudge<'a> {
         let lacks_heartbeat = silent_s.is_none() && self.facts.sample.ways.has_job_heartbeats;
         let is_worker_alive = self.roster.is_kept_alive(lease);
         let limit = self.limit_of_replaced(lease).or_else(|| self.limit(lease, is_worker_alive))?;
+        let mut shortest_by_hint_s = BESIDE_OTHERS_S;
         if let Some(seconds) = silent_s {
             let allowed_s = limit.seconds.clamp(Lease::ALIVE_FOR_S, STOPPED_AFTER_S);
             let allowed_s =
@@ -142,9 +146,13 @@ impl<'a> LeaseJudge<'a> {
                     lacks_heartbeat,
                 });
             }
-            // A job that's alive isn't compared with others.
             if !matches!(limit.basis, Basis::Configured | Basis::Timeout | Basis::ReplacedHolder) {
-                return None;
+                // A job that's alive isn't compared with others. But a library's heartbeats come from another thread.
+                let ways = &self.facts.sample.ways;
+                if ways.library.is_none() || !ways.leases_follow_heartbeats() {
+                    return None;
+                }
+                shortest_by_hint_s = LONGEST_BACKLOG_S;
             }
         }
         if let Some(seconds) = lease.known_run_s(now)
@@ -163,7 +171,7 @@ impl<'a> LeaseJudge<'a> {
         let waited_s = waited_s.max(self.facts.wait_limit(Some(&lease.job_type)));
         let long =
             LongRun { seconds, dated_by: DatedBy::OtherTimes, limit, is_worker_alive, lacks_heartbeat };
-        (seconds > (limit.seconds + waited_s).max(BESIDE_OTHERS_S)).then_some(long)
+        (seconds > (limit.seconds + waited_s).max(shortest_by_hint_s)).then_some(long)
     }
 
     /// The limit that a job has passed, if its holder has no session and starts no jobs.

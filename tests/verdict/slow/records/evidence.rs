@@ -196,3 +196,15 @@ async fn a_db_scheduler_release_writes_what_the_library_revives() {
         )
         .await;
 }
+
+#[tokio::test]
+async fn a_db_scheduler_task_may_hang_beside_its_heartbeats_or_be_picked_late() {
+    let table = Table::of("db-scheduler").await;
+    table.sql("select add_jobs(1, 'mail', 'picked', now() - interval '3 h', now())").await;
+    assert_check(&table, 0, "0 ready");
+    table.sql("update scheduled_tasks set execution_time = now() - interval '2 days'").await;
+    assert_check(&table, 1, "stuck");
+    table.sql("select add_ready(20, 'mail', '47 h')").await;
+    let ran = table.run(Whole, &["check"]);
+    assert!(ran.out.contains("20 ready") && !ran.out.contains("stuck"), "{ran:?}");
+}
