@@ -172,7 +172,7 @@ async fn a_repeating_quartz_trigger_in_error_warns_until_it_is_retried() {
     table.sql("update qrtz_triggers set trigger_state = 'ERROR'; insert into qrtz_paused_trigger_grps values ('shop', 'DEFAULT')").await;
     retry();
     let ran = table.run(Whole, &["job", "shop/DEFAULT/nightly"]);
-    assert!(ran.out.contains("PAUSED"), "{ran:?}");
+    assert!(ran.out.contains("somebody to resume it"), "{ran:?}");
 }
 
 #[tokio::test]
@@ -207,4 +207,18 @@ async fn a_db_scheduler_task_may_hang_beside_its_heartbeats_or_be_picked_late() 
     table.sql("select add_ready(20, 'mail', '47 h')").await;
     let ran = table.run(Whole, &["check"]);
     assert!(ran.out.contains("20 ready") && !ran.out.contains("stuck"), "{ran:?}");
+}
+
+#[tokio::test]
+async fn a_new_db_scheduler_table_needs_no_further_index() {
+    let table = Table::of("db-scheduler").await;
+    // Without statistics, the planner expects some hundred rows.
+    table.sql("create table fresh (like scheduled_tasks)").await;
+    let profile: toml::Value =
+        toml::from_str(include_str!("../../../../src/queue/profile/builtin/db-scheduler.toml")).unwrap();
+    let select = profile["history"][0]["select"].as_str().unwrap();
+    let explain =
+        format!("explain (format json) {}", select.replace("{table}", "fresh").replace("$1", "1000"));
+    let plan: Value = table.client.query_one(&explain, &[]).await.unwrap().get(0);
+    assert!(plan[0]["Plan"]["Plans"][0]["Plan Rows"].as_u64().unwrap() < 20_000, "{plan}");
 }
