@@ -45,6 +45,8 @@ pub(super) struct Connection {
     pub ended: watch::Receiver<Option<ErrorDetails>>,
     /// Whether its only session has a transaction open.
     pub is_reserved: AtomicBool,
+    /// It explains the statements that the server ignores afterwards, in the same transaction.
+    pub last_error: Mutex<Option<ErrorDetails>>,
     pub rests: Arc<Rests>,
     pub privacy: Privacy,
     inbox: Arc<OnceLock<Arc<Inbox>>>,
@@ -63,6 +65,7 @@ impl Connection {
         let inbox = Arc::<OnceLock<Arc<Inbox>>>::default();
         let connection = Self {
             ended,
+            last_error: Mutex::default(),
             is_reserved: AtomicBool::new(false),
             rests: rests.clone(),
             privacy: Privacy::default(),

@@ -25,6 +25,7 @@ pub mod sqlstate {
     pub const UNDEFINED_FUNCTION: &str = "42883";
     /// A write on a read-only session or standby.
     pub const READ_ONLY: &str = "25006";
+    pub(crate) const IN_FAILED_TRANSACTION: &str = "25P02";
     pub const INVALID_PASSWORD: &str = "28P01";
     pub const INVALID_AUTHORIZATION: &str = "28000";
     pub const INVALID_CATALOG: &str = "3D000";

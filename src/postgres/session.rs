@@ -298,7 +298,15 @@ impl Session {
         {
             return Error::Statement(loss);
         }
-        e.into()
+        let error = Error::from(e);
+        if let Error::Statement(details) = &error {
+            let mut last = self.connection.last_error.lock();
+            if error.sqlstate() == Some(sqlstate::IN_FAILED_TRANSACTION) {
+                return last.clone().map_or(error, Error::Statement);
+            }
+            *last = Some(details.clone());
+        }
+        error
     }
 }
 

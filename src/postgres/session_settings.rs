@@ -9,7 +9,9 @@
 
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use parking_lot::Mutex;
+use tokio_postgres::error::SqlState;
 use tokio_postgres::{Row, Statement};
 
 use super::error::Error;
@@ -139,6 +141,12 @@ impl Session {
             self.send(sql, plan, params),
             self.client.batch_execute(&commit)
         );
+        // The time limit may strike the commit itself, which leaves the transaction open and aborted.
+        let is_cancelled = |e: &tokio_postgres::Error| e.code() == Some(&SqlState::QUERY_CANCELED);
+        if ended.as_ref().is_err_and(is_cancelled) && self.prepared.open.lock().is_none() {
+            // The first poll sends it.
+            let _ = self.client.batch_execute("rollback").now_or_never();
+        }
         begun?;
         checked?;
         let rows = rows?;

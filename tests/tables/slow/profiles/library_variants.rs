@@ -287,3 +287,12 @@ async fn the_channel_of_symfony_is_the_configured_name_of_its_table() {
     symfony.run(trigger).await;
     assert_eq!(channels(&symfony).await[0], "bus.messenger_messages");
 }
+
+#[tokio::test]
+async fn a_read_in_an_aborted_transaction_names_the_first_error() {
+    let w = Fixture::changed(library::fixture("quartz"), "").await;
+    let (session, queue) = w.open().await;
+    let times_out = "begin; set local statement_timeout = 500; select pg_sleep(600)";
+    session.batch(times_out, crate::support::DEADLINE).await.unwrap_err();
+    assert_eq!(queue.oldest_ready(&session).await.unwrap_err().sqlstate(), Some("57014"));
+}
