@@ -376,6 +376,9 @@ impl Queue {
         if !has_pages {
             library.forget_indexes_on(&relation);
         }
+        if profile.is_hand_written() {
+            library.allow_zero_due_times();
+        }
         let description = Description::of(&profile, &library, &types);
         let builder = LibraryBuilder::new(&profile, &library, &types, &description);
         // Planning every statement is most of the cost of opening a queue.

@@ -170,6 +170,9 @@ pub struct Library {
     pub give_up_running: Option<ActionSql>,
     /// Runs a blocked job whose key is free. `None`: that's refused.
     pub(crate) run_now_blocked: Option<ActionSql>,
+    /// The due time as it's stored, if `job.run_at` replaces one that isn't set.
+    #[serde(skip)]
+    pub(in crate::queue) stored_due: Option<String>,
     pub(in crate::queue) undo: Option<UndoSql>,
     /// Which failed jobs the library doesn't keep by default, as a remark in brackets.
     pub(in crate::queue) deletes_failed: Option<String>,

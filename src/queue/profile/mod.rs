@@ -39,6 +39,7 @@ mod vocabulary;
 mod work_writes;
 mod workable;
 mod writes;
+mod zero_time;
 
 use std::time::Duration;
 
@@ -85,6 +86,7 @@ pub(super) use vocabulary::{
 };
 pub(in crate::queue) use work_writes::WorkWrites;
 pub(in crate::queue) use writes::{Transition, Written};
+pub(in crate::queue) use zero_time::FIRST_DUE_TIME;
 
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -63,14 +63,15 @@ impl<'a> LibraryBuilder<'a> {
     }
 
     pub(in crate::queue) fn due(&self, source: &RowSource) -> String {
-        format!("({})", source.due.as_ref().unwrap_or(&self.l.job.run_at))
+        format!("({})", source.due.as_ref().unwrap_or(self.l.indexed_due()))
     }
 
     /// Since when a job waits. Unlike [`Self::due`], it may have no index.
     pub(in crate::queue) fn waits_since(&self, source: &RowSource) -> String {
+        let due = self.l.unless_zero(&self.due(source));
         match &self.l.job.waits_since {
-            Some(since) => format!("coalesce({since}, {})", self.due(source)),
-            None => self.due(source),
+            Some(since) => format!("coalesce({since}, {due})"),
+            None => due,
         }
     }
 

@@ -98,6 +98,13 @@ impl Design {
         Column { is_time: true, ..column(role, &format!("{kind} {constraints}"), &self.stored(value)) }
     }
 
+    fn due_or_zero(&self) -> String {
+        match self.zero_time {
+            Some(zero) => format!("coalesce(nullif(due, added), '{zero}')"),
+            None => "due".to_owned(),
+        }
+    }
+
     fn marker(&self, role: &str, is_set: &str, time: &str) -> Column {
         if self.marks == Marks::Flags {
             return column(role, "boolean not null default false", is_set);
@@ -134,7 +141,10 @@ impl Design {
             (self.has_updated, self.time("updated_at", &always, "coalesce(ended, started, added)")),
             (self.has_one_queue, column("queue", "text not null default 'default'", "'default'")),
             (self.has_empty_enqueue_time, self.time("enqueue_time", "", "null::timestamptz")),
-            (self.due == DueTime::Always && !self.clears_due_time, self.time("run_at", &always, "due")),
+            (
+                self.due == DueTime::Always && !self.clears_due_time,
+                self.time("run_at", &always, &self.due_or_zero()),
+            ),
             (self.clears_due_time, self.time("run_at", &default, "case when state <> 'done' then due end")),
             (self.due == DueTime::IfLater, self.time("run_at", "", "nullif(due, added)")),
             (self.due == DueTime::IfLaterWithDefault, self.time("run_at", &default, "nullif(due, added)")),

@@ -116,6 +116,8 @@ pub struct Design {
     pub has_empty_enqueue_time: bool,
     /// A job ends by losing its due time, and gets a `last_finished_at`.
     pub clears_due_time: bool,
+    /// A job that's due at once has this due time, as programs in Go and .NET write it.
+    pub zero_time: Option<&'static str>,
 }
 
 fn one_of<T: Copy>(random: &mut Rng, all: &[T]) -> T {
@@ -202,6 +204,7 @@ impl Design {
             has_one_queue: false,
             has_empty_enqueue_time: false,
             clears_due_time: false,
+            zero_time: None,
         };
         if percent(35) && design.clock == Clock::WithZone {
             design.clock = Clock::Text;
@@ -213,6 +216,11 @@ impl Design {
             && design.due == DueTime::Always
             && design.has_added
             && !design.deletes_done;
+        if percent(50) && design.due == DueTime::Always && design.has_added {
+            // The year 1 doesn't fit into an `int`.
+            let is_epoch = percent(30) || design.clock == Clock::Seconds;
+            design.zero_time = Some(if is_epoch { "1970-01-01 00:00Z" } else { "0001-01-01 00:00Z" });
+        }
         design.make_consistent();
         design
     }

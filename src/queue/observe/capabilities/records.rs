@@ -203,6 +203,12 @@ impl LibraryBuilder<'_> {
                 Some(format!("{may_have_failed} and {}", self.where_null(job.error.as_ref()?)?))
             }
             Fact::Added => self.where_null(job.created_at.as_ref()?),
+            Fact::Due
+                if self.description.is_never_null(self.l.indexed_due())
+                    && job.created_at.as_ref().is_some_and(|it| self.description.is_never_null(it)) =>
+            {
+                None
+            }
             Fact::Due if !is_running => self.where_null(&self.waits_since(&RowSource::default())),
             // In a library's profile, a null means that the lease doesn't end.
             Fact::LeaseEnd if is_running && self.p.is_hand_written() => self.where_null(&lease.until),

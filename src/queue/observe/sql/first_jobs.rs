@@ -3,6 +3,7 @@
 use super::library::TOOK;
 use crate::model::{JobState, Trouble};
 use crate::queue::plans::{MissingFigures, Part};
+use crate::queue::profile::{FIRST_DUE_TIME, RowSource};
 use crate::queue::sql::LibraryBuilder;
 use crate::queue::statement::parameters::{LIMIT, MARK};
 use crate::queue::statement::{Statement, fill};
@@ -28,6 +29,10 @@ impl LibraryBuilder<'_> {
         self.l.job.waits_since.is_some() && self.p.layout.is_none() && self.p.library.is_some()
     }
 
+    pub(super) fn may_begin_with_zero_times(&self, source: &RowSource) -> bool {
+        self.l.stored_due.is_some() && source.order.is_none()
+    }
+
     /// Reads the index that gives the oldest job, or else the pages that have ready jobs.
     /// In a table without due times, these are the jobs with the lowest ids, and all are due now.
     pub(super) fn first_in_line(&self, missing: &MissingFigures) -> Option<Statement> {
@@ -46,14 +51,19 @@ impl LibraryBuilder<'_> {
                 true => (now.to_string(), self.l.job.id.clone()),
                 false => (self.due(source), source.order.clone().unwrap_or_else(|| self.due(source))),
             };
+            let since = if is_undated { due.clone() } else { self.waits_since(source) };
+            let attempts = Self::whole(self.l.job.attempts.as_ref());
+            let select = format!("select {}, {since}, {attempts} from {}", self.id(), self.rows(source));
+            let mark = format!("{now} - make_interval(secs => date_part('epoch', now()) - {MARK})");
+            let limit = if self.has_moving_due_times() { UNORDERED_JOBS.to_string() } else { LIMIT.to_string() };
+            if is_undated || !self.may_begin_with_zero_times(source) {
+                let due = self.l.unless_zero(&due);
+                return format!("({select}\n   and {due} >= {mark} order by {order} limit {limit})");
+            }
             format!(
-                "(select {id}, {since}, {attempts} from {rows}\n   \
-                 and {due} >= {now} - make_interval(secs => date_part('epoch', now()) - {MARK}) order by {order} limit {limit})",
-                id = self.id(),
- limit = if self.has_moving_due_times() { UNORDERED_JOBS.to_string() } else { LIMIT.to_string() },
-                since = if is_undated { due.clone() } else { self.waits_since(source) },
-                attempts = Self::whole(self.l.job.attempts.as_ref()),
-                rows = self.rows(source)
+                "({select}\n   and {due} >= greatest({mark}, {FIRST_DUE_TIME}) order by {order} limit {limit})\n  union all\n  \
+                 (select * from ({select}\n   and {due} < {FIRST_DUE_TIME} order by {order} limit {UNORDERED_JOBS}) z(id, due, attempts)\n   \
+                 where z.due >= {mark})"
             )
         });
         let sql = fill!("activity/first_jobs.sql", longest_id = LONGEST_ID, now, took = TOOK, sources);

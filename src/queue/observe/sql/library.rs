@@ -7,6 +7,7 @@ use super::first_jobs::UNORDERED_JOBS;
 use super::job_match::Additions;
 use crate::model::JobState;
 use crate::queue::plans::{MissingFigures, Part};
+use crate::queue::profile::FIRST_DUE_TIME;
 use crate::queue::profile::{PausesSql, RowSource};
 use crate::queue::sql::{LibraryBuilder, Statements};
 use crate::queue::statement::Statement;
@@ -87,6 +88,16 @@ impl LibraryBuilder<'_> {
         format!(" and {time} >= to_timestamp({mark})")
     }
 
+    /// A condition for each range of the index that has ready jobs. A zero time is before every mark.
+    pub(super) fn due_since(&self) -> Vec<String> {
+        let due = self.l.indexed_due();
+        let from_mark = self.since_mark(due, MARK);
+        if from_mark.is_empty() || self.l.stored_due.is_none() {
+            return vec![from_mark];
+        }
+        vec![format!("{from_mark} and {due} >= {FIRST_DUE_TIME}"), format!(" and {due} < {FIRST_DUE_TIME}")]
+    }
+
     /// A count up to `LIMIT` for each source. Only its plan is of interest.
     fn count(&self, state: JobState) -> String {
         if self.l.sources(state).is_empty() { "0::int8".to_owned() } else { self.count_if(state, "") }
@@ -143,6 +154,12 @@ impl LibraryBuilder<'_> {
                 String::new()
             };
             let since = self.waits_since(source);
+            if state == JobState::Ready && skips_infinite && self.may_begin_with_zero_times(source) {
+                return format!(
+                    "(select {since} as due from {rows}{from_mark} and {due} >= {FIRST_DUE_TIME} order by {due} limit 1)\nunion all \
+                     (select {since} from {rows} and {due} < {FIRST_DUE_TIME} order by {due} limit {UNORDERED_JOBS})"
+                );
+            }
             let limit =
                 if state == JobState::Ready && self.has_moving_due_times() { UNORDERED_JOBS } else { 1 };
             format!(

@@ -358,7 +358,9 @@ impl Branch<'_> {
             firsts.push("g.first_due".to_owned());
         }
         if let Some(first_id) = self.by_source(|it| is_by_id(it).then(|| id.clone())) {
-            let due = self.by_source(|it| is_by_id(it).then(|| builder.due(it.source))).unwrap_or_default();
+            let due = self
+                .by_source(|it| is_by_id(it).then(|| builder.l.unless_zero(&builder.due(it.source))))
+                .unwrap_or_default();
             levels.add_value("ordered_id", &first_id);
             levels.sums.push("min(r.ordered_id) as first_id".to_owned());
             firsts.push(format!(

@@ -10,7 +10,6 @@ use crate::queue::observe::counts::subcounts::SUBCOUNTS;
 use crate::queue::plans::MissingFigures;
 use crate::queue::profile::PausesSql;
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
-use crate::queue::statement::parameters::MARK;
 use crate::queue::statement::{Statement, fill};
 
 /// With errors, a branch has a row for each [`crate::model::TimeSpan`].
@@ -125,7 +124,7 @@ impl LibraryBuilder<'_> {
                 }
                 let marks = match wanted.state {
                     _ if !of.has_marks || wanted.rows == Rows::OnPages => vec![String::new()],
-                    JobState::Ready => vec![self.since_mark(&self.l.job.run_at, MARK)],
+                    JobState::Ready => self.due_since(),
                     JobState::Running => self.leased_since(),
                     _ => vec![String::new()],
                 };
