@@ -140,6 +140,11 @@ async fn complete_layout(
     match Waiting::of(shape, &layout) {
         Waiting::Known => {}
         Waiting::Assumed(assumption) => completed.ready_assumption = Some(assumption),
+        Waiting::UnlessSet(column) => {
+            completed.ready_assumption =
+                Some(clean(&format!("assuming that every row without {column} waits")));
+            layout.add(Role::DoneAt, &column);
+        }
         Waiting::Open(why) => {
             layout.unknown.extend([JobState::Ready, JobState::Scheduled].map(|state| (state, why.clone())))
         }

@@ -98,6 +98,9 @@ pub struct Layout {
     /// Whether finished rows are deleted, so that the table needs no marker.
     #[serde(default)]
     pub(in crate::queue) every_row_waits: bool,
+    /// A time that might mark finished rows, but that no row had at the guess.
+    #[serde(skip)]
+    pub(in crate::queue) empty_marker: Option<String>,
     #[serde(skip)]
     pub(in crate::queue) doubt: Option<Doubt>,
     /// With this key, pgwake's workers can claim the jobs.

@@ -87,6 +87,7 @@ impl Draft {
             doubt,
         };
         draft.reading.layout.every_row_waits = draft.deletes_done_rows();
+        draft.reading.layout.empty_marker = draft.empty_marker();
         Ok(draft)
     }
 
@@ -239,6 +240,17 @@ impl Draft {
 
     pub(super) fn possible_markers(&self) -> impl Iterator<Item = &Column> {
         waiting::possible_markers(&self.shape, self.layout())
+    }
+
+    /// Whatever such times mean, they mark no row as finished.
+    fn empty_marker(&self) -> Option<String> {
+        let is_empty = |column: &Column| {
+            column.kind.is_time() && self.groups.iter().all(|group| !group.marks.contains(&column.name))
+        };
+        if self.has_marker() || self.groups.is_empty() || !self.possible_markers().all(is_empty) {
+            return None;
+        }
+        self.possible_markers().next().map(|column| column.name.clone())
     }
 
     /// A table that's named like a queue, and has no column for a result, keeps only the rows that wait.

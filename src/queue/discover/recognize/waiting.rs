@@ -9,6 +9,8 @@ pub(in crate::queue) enum Waiting {
     Known,
     /// No column could say more. The text names the assumption.
     Assumed(String),
+    /// Only this time could say more, and no row had it.
+    UnlessSet(String),
     /// A column without a role could say. The text names it.
     Open(String),
 }
@@ -34,6 +36,11 @@ impl Waiting {
             return Self::Known;
         }
         match possible_markers(shape, layout).next() {
+            Some(column)
+                if !layout.every_row_waits && layout.empty_marker.as_ref() == Some(&column.name) =>
+            {
+                Self::UnlessSet(column.name.clone())
+            }
             Some(column) if !layout.every_row_waits => Self::Open(format!(
                 "the column {} may say which rows wait; answer with e in the dashboard",
                 clean(&sql_name(&column.name))
