@@ -72,7 +72,8 @@ pub fn libraries() -> String {
          | library | `--profile` | tested with | release | retry | give up | run now | search | schedules | claim success | times of ended jobs | errors | workers |\n\
          |---|---|---|---|---|---|---|---|---|---|---|---|---|\n\
          {table}\n\
-         * **Tested with**: a version means that the tests run the library's own client and workers.\n\
+         * **Tested with**: a version means that the tests run the library's own client and workers. \"Once\" was a single trial. \
+         Oban is tested only in its Python port.\n\
          * **Actions**: \"yes\" means that a test runs the action on the real library, and compares the rows with those of the \
          library's own operation, if it has one. \"From its source\" means that it was only compared with the library's code. \
          After a \"no\", pgwake says why if you try.\n\
@@ -121,7 +122,7 @@ fn table_row(p: &Profile, l: &Library) -> String {
         "| {} | `{}` | {} | {} | {} | {} | {claims} | {ended} | {} | {workers} |\n",
         l.library,
         p.name,
-        l.version.as_deref().unwrap_or("a copy of its table"),
+        l.version.as_deref().unwrap_or(copy_of(&p.name)),
         [&l.release, &l.retry, &l.give_up, &l.run_now].map(mark).join(" | "),
         search(&p.name),
         if keys["recurring"][0].is_null() || keys["recurring"][0]["only_halted"] == true {
@@ -131,6 +132,16 @@ fn table_row(p: &Profile, l: &Library) -> String {
         },
         if l.job.error.is_some() { "yes" } else { "no" },
     )
+}
+
+fn copy_of(profile: &str) -> &'static str {
+    match profile {
+        "db-scheduler" => "a copy of its table; 16.7 once",
+        "jobrunr" => "a copy of its table; 9.0 once",
+        "quartz" => "a copy of its table; 2.5 once",
+        "spring-modulith" => "a copy of its table; 2.1 once",
+        _ => "a copy of its table",
+    }
 }
 
 /// A profile doesn't say which format its library writes by default.
