@@ -114,14 +114,9 @@ pub(super) async fn statement_counts(session: &Session, queues: &[Queue]) -> Res
     if let Some([why, ..]) = lacks.as_deref() {
         return Ok(Check::pass(CHECK, format!("unknown: {why}")));
     }
-    let sql = "select exists (select from pg_extension where extname = 'pg_stat_statements')
-                      and current_setting('pg_stat_statements.max', true) is not null as is_there";
-    Ok(match crate::postgres::column(&session.query_one(sql, &[]).await?, "is_there")? {
-        true => Check::pass(CHECK, "estimated from pg_stat_statements"),
-        false => Check::pass(
-            CHECK,
-            format!("unknown; for an estimate, {}", crate::model::Clients::HOW_TO_ESTIMATE),
-        ),
+    Ok(match session.steps_to_statement_statistics().await? {
+        None => Check::pass(CHECK, "estimated from pg_stat_statements"),
+        Some(steps) => Check::pass(CHECK, format!("for an estimate, {steps}")),
     })
 }
 

@@ -27,6 +27,7 @@ mod session;
 mod session_settings;
 pub(crate) mod skeleton;
 mod slots;
+mod statement_statistics;
 mod tick;
 mod tls;
 mod wakeup_counts;

@@ -129,6 +129,9 @@ pub struct Clients {
     /// No statement of this library is a claim, so `pg_stat_statements` wouldn't help.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_claims: bool,
+    /// What's left to do before `pg_stat_statements` shows the claims.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub steps_to_estimate: Option<String>,
     /// Read only while jobs wait, or few connections are left.
     pub limits: Reading<Vec<ConnectionLimit>>,
     /// The notification queue was empty in the sample before, so its entries may still be on their way.
@@ -157,8 +160,6 @@ pub struct Clients {
 impl Clients {
     /// Why a table of plain columns has no list of workers.
     pub(crate) const NO_REPORTS: &str = "its workers don't report to pgwake";
-    pub(crate) const HOW_TO_ESTIMATE: &str = "add pg_stat_statements to shared_preload_libraries, restart the server, \
-        run `create extension pg_stat_statements` in this database, and grant pg_read_all_stats to this role";
     pub(crate) const REPORTS_HIDDEN: &str = "no privilege to read pgwake.workers";
 
     /// When a listener came back that was away at this time.

@@ -4,7 +4,7 @@ use super::page::Page;
 use crate::config::keys::Action;
 use crate::diagnosis::{Facts, ReconnectOf, Reconnects};
 use crate::export::reconnect_text;
-use crate::model::{Clients, CountedClaims, Reading, RowLocks, Sample, Screen};
+use crate::model::{CountedClaims, Reading, RowLocks, Sample, Screen};
 use crate::text::{age, ago, count, counted, millis, percent, rate};
 use crate::tui::Role;
 use crate::tui::state::Tile;
@@ -180,8 +180,9 @@ fn claims(page: &mut Page<'_>, facts: Facts<'_>) {
         } else if !clients.claim_success.is_unread()
             && clients.claims.value().is_none()
             && !clients.lacks_claims
+            && let Some(steps) = &clients.steps_to_estimate
         {
-            explain(page, &format!("For an estimate of success, {}.", Clients::HOW_TO_ESTIMATE));
+            explain(page, &format!("For an estimate of success, {steps}."));
         }
     }
     explain(

@@ -180,6 +180,7 @@ impl ClientWatch {
             sample.clients.rollback_rate = self.losses.rollback_rate();
             state.needs_statements = !has_live_report(sample) && !is_standby;
             sample.clients.lacks_claims = queue.lack_of(Fact::Claims).is_some();
+            sample.clients.steps_to_estimate.clone_from(&self.statements.missing_steps);
             sample.clients.claims = match self.statements.rates_of(queue) {
                 _ if has_live_report(sample) => not_applicable("the workers report their claims"),
                 Ok(rates) => Reading::estimate(rates, now),

@@ -86,6 +86,7 @@ struct Gain {
 #[derive(Debug, Default)]
 pub(super) struct Statements {
     function: String,
+    pub missing_steps: Option<String>,
     by_id: HashMap<i64, Statement>,
     /// The schemas in which a shared claim may be another queue's.
     shared_schemas: BTreeSet<String>,
@@ -117,7 +118,10 @@ impl Statements {
     async fn read(&mut self, session: &Session, searches: bool, queues: &[Queue]) -> Result<(), Error> {
         let mut before = std::mem::take(&mut self.by_id);
         if searches {
-            self.function = find_function(session).await?;
+            let (function, steps) =
+                tokio::join!(find_function(session), session.steps_to_statement_statistics());
+            self.missing_steps = steps?;
+            self.function = function?;
             self.shared_schemas = find_shared_schemas(session, queues).await?;
         }
         let sql = fill!("statements.sql", text = raw_text("min(query)", 8000), function = self.function);

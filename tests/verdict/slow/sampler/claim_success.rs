@@ -69,6 +69,8 @@ async fn other_sql_shows_claims_per_second_and_jobs_per_claim() {
     assert!(json["claim_success_rate"]["reason"].to_string().contains("pgwake.claim()"), "{json}");
     assert!(json["claims_per_second"]["reason"].to_string().contains("pg_stat_statements"), "{json}");
     assert!(json["reconnects"]["value"].is_null() && json["workers_alive"]["value"].is_null(), "{json}");
+    let advice = crate::program::run(&["doctor", db.conninfo(), "--profile", "jobs-plain"], &[], "").out;
+    assert!(advice.contains("`create") && !advice.contains("shared_preload_libraries"), "{advice}");
 
     run(&client, "create extension pg_stat_statements").await;
     run(
