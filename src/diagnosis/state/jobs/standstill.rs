@@ -80,7 +80,7 @@ impl<'a> Facts<'a> {
             _ => &self.sample.queue,
         };
         Some(format!(
-            "if workers for {name} start only now and then, set on_demand and oldest_ready under [limits]"
+            "if workers for {name} start only now and then, set on_demand and oldest_ready under [limits.QUEUE]"
         ))
     }
 
