@@ -217,7 +217,7 @@ fn as_text(backlog: &Backlog, lack: Option<&str>, options: &str) -> String {
             format!("{} with no attempt left", Quality::of_list(found.is_cut).counted(at_limit, "job"))
         }
         (0, 0) if found.left_behind() > 0 => {
-            format!("{} left behind with an error", counted(found.left_behind(), "row"))
+            format!("{} stranded with an error", counted(found.left_behind(), "row"))
         }
         (0, 1..) if !found.more => {
             format!("{} to be retried", Quality::of_list(found.is_cut).counted(retrying, "job"))

@@ -107,7 +107,7 @@ pub(in crate::diagnosis) fn with_damage(
         .filter(|cause| row.subject.is_empty() || cause.types == 1 && cause.job_type == row.subject);
     let left_behind: u64 = own.map(|cause| cause.left_behind).sum();
     if left_behind > 0 {
-        parts.push(format!("{} left behind", count(left_behind)));
+        parts.push(format!("{} stranded", count(left_behind)));
     }
     if at_limit.jobs > 0 {
         parts.push(format!("{} with no attempt left", at_limit.quality.count(at_limit.jobs)));

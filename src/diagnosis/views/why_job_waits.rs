@@ -380,7 +380,7 @@ pub fn describe_cause(
     };
     let left_behind = match cause.left_behind {
         0 => String::new(),
-        jobs => format!(", {} left behind", count(jobs)),
+        jobs => format!(", {} stranded", count(jobs)),
     };
     let at_limit = match cause.at_limit {
         0 => String::new(),

@@ -178,7 +178,7 @@ pub(super) fn cause(page: &mut Page<'_>, cause: &Cause) -> String {
     let retrying =
         (cause.retrying > 0).then(|| format!("{} will run again", quality.counted(cause.retrying, "job")));
     let left_behind = (cause.left_behind > 0)
-        .then(|| format!("{} left behind, in no state", quality.counted(cause.left_behind, "row")));
+        .then(|| format!("{} stranded, in no state", quality.counted(cause.left_behind, "row")));
     let retrying =
         retrying.into_iter().chain(left_behind).reduce(|first, second| format!("{first}; {second}"));
     let at_limit = (cause.at_limit > 0)
