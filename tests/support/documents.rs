@@ -47,7 +47,6 @@ pub fn libraries() -> String {
     let mut names: BTreeSet<_> =
         libraries.iter().map(|(_, l)| l.library.trim_end_matches(" inbox")).collect();
     names.remove("awa");
-    let first_new = &all.iter().find(|p| p.is_newly_known).unwrap().name;
     let mut table = String::new();
     let mut sections = String::new();
     for (p, l) in &libraries {
@@ -85,8 +84,7 @@ pub fn libraries() -> String {
          Without a record of workers, it can't prove that one is dead.\n\n\
          An action's preview, or `--dry-run`, says exactly what it does. `pgwake doctor` prints the indexes that make the figures \
          of a [large table](../large-tables.md) exact.\n\n\
-         Commands change the jobs of `{first_new}`, the rows below it and older releases only with `--profile` or `--queue`, if \
-         the database also has a queue from the rows above, or pgwake's own.\n\n\
+         If a database has several kinds of queues, give `--profile` or `--queue` to a command that changes jobs.\n\n\
          ## Each library\n\n\
          **`pgwake profile show NAME` lists what pgwake can't see in a library**, under `limits`. It needs no database.\n\n\
          {sections}{GENERATED}",

@@ -17,9 +17,7 @@ finding! {
     name: "failing",
     title: "jobs fail",
     when_over: "{subject} jobs no longer fail",
-    fires_when: "60 % of the last jobs of a type or of the queue failed, far more fail than before, \
-        a type's last three jobs failed for good, over a third of a type's jobs for 5 minutes, \
-        or a fifth of the last hour's jobs of a type or of the queue",
+    fires_when: "many jobs of a type or of the queue fail, or far more than before",
     gauge: Gauge::None,
     policy: Policy::Warning,
     kind: Kind::Failures,
