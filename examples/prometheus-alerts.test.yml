@@ -242,13 +242,19 @@ tests:
               summary: "jobs: 3 rows that no claim will ever take"
               description: "They have half a lease, or one that never ends. `pgwake status` counts them."
               runbook: pgwake runbook leases-expired
-  - name: a lost listener only matters while the database answers
+  - name: a lost listener only matters while a primary answers
     interval: 1m
     input_series:
       - series: pgwake_listener_up{instance="a"}
         values: "0x20"
       - series: pgwake_up{instance="a"}
         values: "0x7 1x12"
+      - series: pgwake_listener_up{instance="replica"}
+        values: "0x20"
+      - series: pgwake_up{instance="replica"}
+        values: "1x20"
+      - series: pgwake_server_info{instance="replica", role="standby"}
+        values: "1x20"
     alert_rule_test:
       - eval_time: 7m
         alertname: PgwakeNotListening

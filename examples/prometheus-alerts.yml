@@ -72,7 +72,7 @@ groups:
           description: Run `pgwake check`. It names the remedy. Or choose the queues with --queue.
           runbook: docs/many-queues.md
       - alert: PgwakeNotListening
-        expr: pgwake_listener_up == 0 and on (instance) pgwake_up == 1
+        expr: pgwake_listener_up == 0 and on (instance) pgwake_up == 1 unless on (instance) pgwake_server_info{role="standby"}
         for: 5m
         labels:
           severity: warning
