@@ -44,7 +44,7 @@ jobs:
           if-no-files-found: error
 
   release:
-    # A platform that has failed is left out.
+    # A platform that has failed is left out. Running its job again adds it.
     if: ${{ !cancelled() && github.event_name == 'push' }}
     needs: packages
     runs-on: ubuntu-24.04
@@ -64,8 +64,15 @@ jobs:
           mkdir files
           # Each machine has made the package pgwake for npm, so one of them is enough. Without any package, this step fails.
           find target/package -type f -exec cp {} files \;
+          if assets=$(gh release view "$GITHUB_REF_NAME" --json assets --jq '.assets | length'); then
+            # A program that people may have downloaded stays as it is.
+            [ "$assets" = 0 ] || gh release download "$GITHUB_REF_NAME" --dir files --clobber
+          else
+            gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file CHANGELOG.md
+          fi
+          packaging/npm/name-systems files
           (cd files && sha256sum -- pgwake* >SHA256SUMS)
-          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file CHANGELOG.md files/*
+          gh release upload "$GITHUB_REF_NAME" --clobber files/*
         env:
           GH_TOKEN: ${{ github.token }}
 
@@ -89,6 +96,8 @@ jobs:
         run: gh release download "$GITHUB_REF_NAME" --pattern '*.whl' --dir dist
       - if: matrix.registry == 'wheels'
         uses: pypa/gh-action-pypi-publish@release/v1
+        with:
+          skip-existing: true
       - if: matrix.registry == 'npm'
         uses: actions/setup-node@v6
         with:
@@ -100,9 +109,12 @@ jobs:
           gh release download "$GITHUB_REF_NAME" --pattern '*.tgz' --dir dist
           shopt -s nullglob
           for package in dist/pgwake-{linux,darwin}-*.tgz "dist/pgwake-${GITHUB_REF_NAME#v}.tgz"; do
-            npm publish "./$package"
+            name=$(tar -xzOf "$package" package/package.json | jq -r '.name + "@" + .version')
+            [ -n "$(npm view "$name" version 2>/dev/null)" ] || npm publish "./$package"
           done
       - if: matrix.registry == 'crate'
-        run: rustup update stable && cargo publish --locked
+        run: |
+          rustup update stable
+          cargo info --registry crates-io "pgwake@${GITHUB_REF_NAME#v}" || cargo publish --locked
         env:
           CARGO_REGISTRY_TOKEN: ${{ secrets.CARGO_REGISTRY_TOKEN }}
