@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import groupby, pairwise
 
+from .healthy_day import true_findings
 from .judge import Grade, Run
 from .statements import Statement, View
 
@@ -19,8 +20,10 @@ class Tally:
     #: Stretches of false alarms.
     false_criticals: int
     false_warnings: int
+    false_hints: int
     unknown_minutes: float
-    #: Seconds from the fault to the first alarm, and to the first critical one.
+    #: Seconds from the fault to the first true finding, the first alarm, and the first critical one.
+    named_after: float | None
     alarm_after: float | None
     page_after: float | None
     #: How often the level fell while the fault lasted.
@@ -32,7 +35,7 @@ def by_hand(run: Run) -> list[Statement]:
     timeline = []
     for said in run.timelines[View.WATCHER]:
         is_late = run.longest_wait(said.at, said.at) > BY_HAND
-        timeline.append(replace(said, level="critical" if is_late else "ok", names=()))
+        timeline.append(replace(said, level="critical" if is_late else "ok", names=(), pending=()))
     return timeline
 
 
@@ -49,10 +52,14 @@ def tally(run: Run, timeline: Sequence[Statement]) -> Tally:
         if grade is Grade.WRONG:
             false_ranks.append(max(map(rank, stretch)))
     unknown = [after.at - said.at for said, after in pairwise(before) if said.level == "unknown"]
+    true = set(true_findings(run.scenario.library.name))
+    named = [said for said in during if true.intersection(said.names + said.pending)]
     return Tally(
         false_criticals=false_ranks.count(2),
         false_warnings=false_ranks.count(1),
+        false_hints=sum(is_false for is_false, _ in groupby(before, run.is_false_hint)),
         unknown_minutes=sum(unknown) / 60,
+        named_after=named[0].at - fault_at if named else None,
         alarm_after=next((said.at - fault_at for said in during if said.is_alarm), None),
         page_after=next((said.at - fault_at for said in during if said.level == "critical"), None),
         early_ends=sum(rank(after) < rank(said) for said, after in pairwise(during)),
@@ -60,7 +67,11 @@ def tally(run: Run, timeline: Sequence[Statement]) -> Tally:
 
 
 def misses_its_fault(run: Run) -> bool:
+    true = set(true_findings(run.scenario.library.name))
     for view in DAY_VIEWS:
+        for said in run.during_fault(view):
+            if said.level == "critical" and not (said.names and true.issuperset(said.names)):
+                return True
         counts = tally(run, run.timelines[view])
         if counts.early_ends or counts.page_after is None or counts.page_after > PAGES_WITHIN:
             return True
@@ -72,15 +83,16 @@ def seconds(value: float | None) -> str:
 
 
 def day_rows(runs: Sequence[Run]) -> list[list[str]]:
-    heads = ["false criticals", "false warnings", "minutes unknown or waiting", "alarm", "critical", "early ends"]
+    heads = ["false criticals", "false warnings", "false hints", "minutes unknown or waiting"]
+    heads += ["named", "alarm", "critical", "early ends"]
     rows = [["healthy day, then a fault", "view", *heads]]
     for run in runs:
         name = f"{run.scenario.library.name}: {Grade.BROKEN if run.error else run.culprit}"
         timelines = {str(view): run.timelines[view] for view in DAY_VIEWS} | {"by hand": by_hand(run)}
         for view, timeline in timelines.items():
             counts = tally(run, timeline)
-            healthy = [str(counts.false_criticals), str(counts.false_warnings), f"{counts.unknown_minutes:.1f}"]
-            fault = [seconds(counts.alarm_after), seconds(counts.page_after), str(counts.early_ends)]
-            rows.append([name, view, *healthy, *fault])
+            false = map(str, (counts.false_criticals, counts.false_warnings, counts.false_hints))
+            times = map(seconds, (counts.named_after, counts.alarm_after, counts.page_after))
+            rows.append([name, view, *false, f"{counts.unknown_minutes:.1f}", *times, str(counts.early_ends)])
             name = ""
     return rows

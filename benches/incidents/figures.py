@@ -50,13 +50,20 @@ def most_unfinished(ledger: Ledger, at: float) -> int:
 def least_ready(ledger: Ledger, said: Statement, at: float) -> float:
     """A job without an attempt is ready, unless it's scheduled, blocked, or claimed ahead of its run."""
     least: float = ledger.count("added", at - SKEW) - ledger.count("began", at + SKEW) - SPARE_JOBS
-    for name in ("scheduled", "running", "blocked"):
+    for name in ("scheduled", "running", "blocked", "paused"):
         other = said.figures.get(name)
         if other and other.quality == "at_least":
             return 0
         if other:
             least -= other.value
     return max(0, least)
+
+
+def least_age(ledger: Ledger, said: Statement, at: float) -> float:
+    """At best, the ready jobs are the newest ones."""
+    added = ledger.count("added", at - SKEW) - ledger.copies
+    ready = min(int(least_ready(ledger, said, at)), added)
+    return at - SKEW - ledger.times["added"][added - ready] if ready else 0
 
 
 def true_rates(ledger: Ledger, event: str, at: float) -> Range:
@@ -79,7 +86,7 @@ def true_range(name: str, said: Statement, ledger: Ledger) -> Range:
         return true_rates(ledger, RATES[name], at)
     if name == AGE:
         added = ledger.times["added"]
-        return Range(0, at - added[0] + SKEW if added else inf)
+        return Range(least_age(ledger, said, at), at - added[0] + SKEW if added else inf)
     if name == "failed":
         # A run that a kill cut short may count as failed, too.
         return Range(0, ledger.count("began", at + SKEW) - ledger.count("done", at - SKEW) + SPARE_JOBS)

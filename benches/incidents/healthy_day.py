@@ -12,6 +12,7 @@ from dataclasses import replace
 from .libraries import NAMED, PG_BOSS, PGWAKE
 from .scenario import healthy
 from .stage import Stage
+from .symptoms import STALE_LEASE, STANDSTILL
 from .workload import HANGING_JOB, Job, Worker
 
 #: Where a library has queues beside types, the part before the underscore is the queue.
@@ -131,6 +132,15 @@ FAULTS: dict[str, Callable[[Stage], None]] = {
     "oban": one_type_fails,
     "river": workers_stop,
 }
+
+
+def true_findings(library: str) -> tuple[str, ...]:
+    """What may be said about the day's fault."""
+    fault = FAULTS[library]
+    if fault is one_type_fails:
+        return ("failing", "broken")
+    no_work = (*STANDSTILL, *STALE_LEASE, "stopped", "very-late")
+    return no_work if fault is all_slots_hang else (*no_work, "no-worker", "worker-gone")
 
 
 def random_job(dice: random.Random, do_webhooks_fail: bool) -> Job:

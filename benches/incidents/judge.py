@@ -18,10 +18,12 @@ STANDS = 4
 STAYS = 0.75
 #: A statement may lag behind the facts by this many seconds.
 LAG = 3
-#: A healthy workload is vague if a larger share of its statements is "unknown".
+#: A healthy workload is vague if a larger share of its statements is "unknown", or a false hint.
 MOST_UNKNOWN = 0.25
 #: pgwake's default limit for a wait, in seconds. Its alert ends within the same time.
 LATE = 60
+#: From a wait of this many seconds, a hint has a reason.
+WAITS = 5
 
 
 class Grade(StrEnum):
@@ -85,9 +87,14 @@ class Run:
             return set()
         return set(healthy[0].pending).intersection(*(said.pending for said in healthy))
 
+    def is_false_hint(self, said: Statement) -> bool:
+        if said.is_alarm or self.lacked_workers(said.at) or self.longest_wait(said.at - LAG, said.at + LAG) > WAITS:
+            return False
+        return any(not self.is_excused(said, name) for name in said.pending)
+
     def grade_while_healthy(self, said: Statement) -> Grade:
         if not said.is_alarm:
-            return Grade.VAGUE if said.level == "unknown" else Grade.RIGHT
+            return Grade.VAGUE if said.level == "unknown" or self.is_false_hint(said) else Grade.RIGHT
         if self.scenario.is_day and said.level == "warning" and self.had_late_job(said.at):
             return Grade.RIGHT
         names: tuple[str | None, ...] = said.names or (None,)

@@ -15,6 +15,7 @@ class Options:
     only: list[str]
     jobs: int
     day: float
+    seed: int
     markdown: str | None
     record: Path | None
     dashboard: bool
@@ -42,7 +43,8 @@ def parse_options() -> Options:
         metavar="N",
         help=f"runs side by side, beside the healthy day [{jobs}]",
     )
-    add("--day", type=float, default=30, metavar="MINUTES", help="how long the healthy day lasts [30]")
+    add("--day", type=float, default=30, metavar="MINUTES", help="how long the healthy day lasts, on average [30]")
+    add("--seed", type=int, default=1, metavar="N", help="draws when each healthy day ends in its fault [1]")
     add("--markdown", metavar="FILE", help="write the table for a results page; - is standard output")
     add("--record", type=Path, metavar="DIR", help="keep each run's timeline and logs here")
     add("--dashboard", action="store_true", help="with --record, also record a dashboard for `pgwake replay`")

@@ -1,6 +1,7 @@
 """Plays one scenario on a server of its own."""
 
 import json
+import random
 import shutil
 import time
 from dataclasses import asdict
@@ -28,7 +29,8 @@ def play(scenario: Scenario, template: Template, pgwake: Path, options: Options)
     processes = Processes(server, pgwake)
     try:
         recording = folder / "recording.jsonl" if folder and options.dashboard else None
-        stage = Stage(scenario.library, scenario.variant, processes, recording, options.day * 60)
+        day_seconds = options.day * 60 * random.Random(f"{options.seed} {scenario.title}").uniform(0.8, 1.2)
+        stage = Stage(scenario.library, scenario.variant, processes, recording, day_seconds)
         try:
             observe(stage, run)
         except BrokenRun as error:

@@ -127,9 +127,9 @@ class Scorecard:
             none_of("no untrue finding in a fault", faults, has_untrue_finding),
             none_of("no untrue figure", with_ledger, lambda run: bool(run.untrue_figures)),
             none_of("no false alarm", healthy, has_untrue_finding),
-            none_of('no lasting "unknown" in a healthy workload', healthy, is_vague),
+            none_of('no lasting "unknown" or hint in a healthy workload', healthy + self.days, is_vague),
             none_of("no false alarm in the healthy day", self.days, has_untrue_finding),
-            none_of("no late or broken-off page for its fault", self.days, misses_its_fault),
+            none_of("no late, misnamed or broken-off page for its fault", self.days, misses_its_fault),
             share_of(
                 f"the watcher names {NAMED_SHARE:.0%} of the faults within {GOAL} s",
                 faults,

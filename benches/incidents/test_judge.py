@@ -6,12 +6,12 @@ from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 
-from .day_report import by_hand
-from .figures import AGE
+from .day_report import DAY_VIEWS, by_hand
+from .figures import AGE, find_untrue_figures
 from .judge import Grade, Run
 from .ledger import Ledger
 from .libraries import PGWAKE
-from .report import grade_rows
+from .report import Scorecard, grade_rows
 from .scenario import Scenario, Truth
 from .statements import Figure, Statement, View, from_check
 from .titles import names_by_title
@@ -94,6 +94,26 @@ class StupidPrograms(unittest.TestCase):
 
     def test_four_right_seconds_are_not_enough(self) -> None:
         self.assertEqual(scraped(lambda at: OK if at < 8 else ALARM if at <= 12 else UNKNOWN), Grade.VAGUE)
+
+    def test_a_page_by_the_clock_has_the_wrong_name(self) -> None:
+        for name, passes in [("no-worker", True), ("table-missing", False)]:
+            run = Run(Scenario(lambda _stage: None, PGWAKE, None, is_day=True), fault_at=1000)
+            page = replace(OK, level="critical", names=(name,))
+            for view in DAY_VIEWS:
+                run.timelines[view] = [replace(OK if at < 1300 else page, at=at) for at in range(0, 1400, 10)]
+            self.assertEqual(Scorecard([run], {}).meets_goals, passes, name)
+
+    def test_changing_false_hints_fail(self) -> None:
+        other = replace(HINT, pending=("failing",))
+        self.assertEqual(scraped(lambda at: HINT if at % 8 else other, truth=None), Grade.VAGUE)
+
+    def test_an_age_of_zero_is_untrue_while_jobs_wait(self) -> None:
+        with tempfile.TemporaryDirectory() as folder:
+            file = Path(folder, "ledger")
+            file.write_text("".join(f"{second} added job-{second}\n" for second in range(60)))
+            for share, untrue in [(1, 0), (0, 1)]:
+                said = [replace(OK, at=at, figures={AGE: Figure(at * share, "exact", at)}) for at in range(60)]
+                self.assertEqual(len(find_untrue_figures(said, Ledger(file, copies=0))), untrue)
 
     def test_only_the_ledger_makes_a_job_late(self) -> None:
         said = replace(ALARM, at=400, figures={AGE: Figure(400, "exact", 400)})
