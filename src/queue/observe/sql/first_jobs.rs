@@ -1,9 +1,10 @@
 //! Statements that follow the first waiting jobs by their ids.
 
 use super::library::TOOK;
+use super::longest_wait::UNORDERED_JOBS;
 use crate::model::{JobState, Trouble};
 use crate::queue::plans::{MissingFigures, Part};
-use crate::queue::profile::{FIRST_DUE_TIME, RowSource};
+use crate::queue::profile::FIRST_DUE_TIME;
 use crate::queue::sql::LibraryBuilder;
 use crate::queue::statement::parameters::{LIMIT, MARK};
 use crate::queue::statement::{Statement, fill};
@@ -20,19 +21,8 @@ const FOLLOWED: [JobState; 7] = [
 ];
 /// A job with a longer id isn't followed.
 const LONGEST_ID: u32 = 400;
-/// Where the index doesn't have the longest wait first, it's looked for among this many jobs.
-pub(super) const UNORDERED_JOBS: u32 = 1_000;
 
 impl LibraryBuilder<'_> {
-    /// Whether the library puts off the due time of jobs that wait.
-    pub(super) fn has_moving_due_times(&self) -> bool {
-        self.l.job.waits_since.is_some() && self.p.layout.is_none() && self.p.library.is_some()
-    }
-
-    pub(super) fn may_begin_with_zero_times(&self, source: &RowSource) -> bool {
-        self.l.stored_due.is_some() && source.order.is_none()
-    }
-
     /// Reads the index that gives the oldest job, or else the pages that have ready jobs.
     /// In a table without due times, these are the jobs with the lowest ids, and all are due now.
     pub(super) fn first_in_line(&self, missing: &MissingFigures) -> Option<Statement> {

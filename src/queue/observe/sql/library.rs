@@ -3,8 +3,8 @@
 //! Every statement reads a limited number of rows from each `RowSource`. Figures without a suitable index are
 //! [`MissingFigures`]: they read as null, and the lists of their states read only the pages that the sampler names.
 
-use super::first_jobs::UNORDERED_JOBS;
 use super::job_match::Additions;
+use super::longest_wait::UNORDERED_JOBS;
 use crate::model::JobState;
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::profile::FIRST_DUE_TIME;

@@ -10,6 +10,7 @@ mod job_match;
 mod leases;
 mod library;
 mod lockers;
+mod longest_wait;
 mod one_job;
 mod other_states;
 mod pages;
