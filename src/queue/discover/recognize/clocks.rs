@@ -115,6 +115,12 @@ pub(super) fn units_of(value: f64) -> Option<(&'static str, i64)> {
     UNITS.into_iter().find(|(_, units)| (FIRST_EPOCH..FIRST_EPOCH * 1e3).contains(&(value / *units as f64)))
 }
 
+/// Go and .NET write the year 1 for a time that isn't set.
+fn unit_of_zero_time(value: f64) -> Option<&'static str> {
+    const YEAR_ONE_S: f64 = -62_135_596_800.0;
+    UNITS.into_iter().find(|(_, units)| (value / *units as f64).round() == YEAR_ONE_S).map(|(unit, _)| unit)
+}
+
 fn unit(column: &Column, shape: &Shape, layout: &Layout, sample: &Sample) -> Option<Settled> {
     let settled = |value: &str, why| Settled { value: value.to_owned(), why };
     let by_size = |name: &str| {
@@ -123,6 +129,9 @@ fn unit(column: &Column, shape: &Shape, layout: &Layout, sample: &Sample) -> Opt
     };
     if let Some(unit) = by_size(&column.name) {
         return Some(settled(unit, "the size of its values"));
+    }
+    if let Some(unit) = sample.latest(&column.name).and_then(unit_of_zero_time) {
+        return Some(settled(unit, "its value for a time that isn't set"));
     }
     if column.is_number_flag() {
         return None;

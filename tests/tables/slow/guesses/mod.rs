@@ -8,3 +8,4 @@ mod null_times;
 mod own_profiles;
 mod profile;
 mod time_zones;
+mod unset_times;
