@@ -354,19 +354,14 @@ async fn jobs_behind_a_free_key_are_run() {
 }
 
 /// Thirty jobs of Graphile Worker have failed with `error`, after this many of their 25 attempts.
-async fn graphile_jobs_after(attempts: u32, error: &str) -> Scene {
-    let rows = format!(
-        "insert into graphile_worker._private_tasks (identifier) values ('invoice');
-         insert into graphile_worker._private_jobs (task_id, attempts, max_attempts, last_error, run_at)
-         select id, {attempts}, 25, '{error}', now() + exp(8) * interval '1 s'
-         from graphile_worker._private_tasks, generate_series(1, 30) where identifier = 'invoice'"
-    );
-    Scene::of("graphile-worker", &rows).await
-}
-
 #[tokio::test]
 async fn jobs_that_wait_for_their_next_attempt_are_offered_run_now_and_no_retry() {
-    let scene = graphile_jobs_after(8, "no tax rate").await;
+    let db = crate::support::database().await;
+    let scene = Scene { client: db.connect().await, db };
+    run(&scene.client, include_str!("../../suite/schemas/graphile-worker.sql")).await;
+    let rows = "select add_scheduled(30, 'invoice');
+                update graphile_worker._private_jobs set attempts = 8, last_error = 'no tax rate'";
+    run(&scene.client, rows).await;
     let mut screen = scene.dashboard();
     screen.wait_for("invoice");
     screen.press("f");

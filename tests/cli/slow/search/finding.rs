@@ -150,7 +150,8 @@ async fn deleted_failures_and_unread_schedules_are_not_denied() {
         let types = table.run(Whole, &["job", "--types"]);
         assert!(types.out.contains("doesn't record every failed job"), "{name}: {types:?}");
         if !["pgqueuer", "db-scheduler"].contains(&name) {
-            assert!(types.out.contains("doesn't record schedules"), "{name}: {types:?}");
+            let lack = if name == "quartz" { "stores schedules, but" } else { "doesn't record schedules" };
+            assert!(types.out.contains(lack), "{name}: {types:?}");
             assert!(!types.out.contains(" 0 "), "no count of deaths: {name}: {types:?}");
         }
     }
