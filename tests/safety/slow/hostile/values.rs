@@ -54,9 +54,10 @@ async fn infinite_and_bc_times_leave_no_figure_unknown() {
     ] {
         assert_eq!(figure(&status, name), number(&shop.client, &sql).await, "{name}");
     }
-    // The oldest job is the oldest one with a finite due time. Its age is measured with the server's clock.
+    // A due time before 1971 isn't set, so such a job counts from its creation. Its age is measured with the server's clock.
     let oldest = status["oldest_ready_job_age_seconds"]["value"].as_f64().unwrap();
-    let age = "select extract(epoch from now() - '4713-01-01 00:00:00+00 BC'::timestamptz)::bigint";
+    let age =
+        "select extract(epoch from now() - min(made))::bigint from shop.work where due < '1971-01-01'";
     assert!((oldest - number(&shop.client, age).await as f64).abs() < 60.0, "{oldest}");
     assert!(status["next_scheduled_seconds"]["value"].as_f64().unwrap() > 0.0);
 

@@ -1,5 +1,8 @@
 -- db-scheduler: tasks that run once, with Java's serialization. It retries them for ever.
 -- states: ready scheduled running done
+-- changes: Release
+-- writes Release: picked=false picked_by=null last_heartbeat=null execution_time=now last_failure=now
+-- writes Release: consecutive_failures=+1 version=+1
 -- lacks Row: state = 'done'
 -- lacks Payload Error Added: true
 -- lacks Worker LeaseEnd: state <> 'running'

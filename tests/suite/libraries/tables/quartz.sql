@@ -1,5 +1,6 @@
 -- Quartz in a cluster, with triggers that fire once. Whether a job succeeds or throws, its trigger is deleted.
 -- states: ready=WAITING scheduled=WAITING running=COMPLETE done failed
+-- changes: Retry
 -- lacks Row: state in ('done', 'failed')
 -- lacks Attempts Added Error Ended: true
 call pg_temp.never_retry();
