@@ -62,7 +62,10 @@ async fn assert_all_find(db: &Db, expected: &[&'static str]) {
     exporter
         .until("the findings", |page| page.contains("pgwake_up 1") && in_metrics(page) == expected)
         .await;
-    let screen = Screen::start(&["@shop", "--profile", "jobs"], &config.env(), ROOMY);
+    let mut screen = Screen::start(&["@shop", "--profile", "jobs"], &config.env(), ROOMY);
+    screen.wait_for("sampled");
+    // The Overview doesn't list a problem's consequences.
+    screen.press("7");
     screen.wait("the findings", |text| text.contains("sampled") && in_text(text) == expected);
 }
 

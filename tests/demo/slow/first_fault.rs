@@ -14,7 +14,7 @@ fn a_bad_deploy_is_rolled_back_and_retried_until_the_queue_is_healthy() {
         text.lines().take(7).any(|line| parts.iter().all(|part| line.contains(part)))
     };
     screen.wait("jobs that have failed for good", |text| {
-        (10..100).any(|jobs| has_row(text, ["invoice jobs fail", &format!("{jobs} failed for good")]))
+        (20..100).any(|jobs| has_row(text, ["▲ invoice jobs fail", &format!("{jobs} failed for good")]))
     });
     screen.press("F");
     screen.wait_for("roll the deploy back");

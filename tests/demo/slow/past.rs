@@ -2,9 +2,9 @@
 
 use crate::program::Screen;
 
-/// The heights of the bars in the first line with this label, in eighths.
+/// The heights of the bars in the line above this label, in eighths.
 fn bars(screen: &str, label: &str) -> Vec<usize> {
-    let line = screen.lines().find(|line| line.contains(label)).unwrap_or_default();
+    let line = screen.lines().take_while(|line| !line.contains(label)).last().unwrap_or_default();
     line.chars().filter_map(|cell| Some("▁▂▃▄▅▆▇█".chars().position(|bar| bar == cell)? + 1)).collect()
 }
 
@@ -13,7 +13,7 @@ fn the_demo_opens_healthy_on_ten_minutes_with_an_outage_and_failures() {
     crate::support::turns::wait_for_turn();
     let mut screen = Screen::start(&["demo", "--rate", "10"], &[], (160, 50));
     screen.wait("an outage among the done jobs", |text| {
-        let done = bars(text, "│ Done ");
+        let done = bars(text, "│ Queue ");
         let Some(outage) = done.windows(3).position(|bars| bars.iter().all(|bar| *bar <= 2)) else {
             return false;
         };

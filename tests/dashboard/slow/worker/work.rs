@@ -249,7 +249,7 @@ async fn the_worker_serves_the_queue_that_was_shown_when_it_started() {
     screen.press("\r");
     scene.until(1, "the job is done", DONE).await;
     screen.press("p");
-    screen.wait("it names both queues", |t| t.contains("  outbox  ") && t.contains("worker on jobs"));
+    screen.wait("it names both queues", |t| t.contains("  outbox  ") && t.contains("draining jobs"));
     scene.until_serving("jobs").await;
     assert_eq!(scene.number(UNTOUCHED_MESSAGES).await, 1);
 
@@ -258,7 +258,7 @@ async fn the_worker_serves_the_queue_that_was_shown_when_it_started() {
     scene.number("select pgwake.enqueue('mail')").await;
     start_work(&mut screen);
     scene.until(1, "the message is sent", SENT).await;
-    screen.wait_for("worker on outbox");
+    screen.wait_for("draining outbox");
     scene.until_serving("outbox").await;
     assert_eq!(scene.number(READY).await, 1);
 }
