@@ -173,7 +173,9 @@ pub(crate) fn reconnect_text(event: &Reconnected) -> String {
         None if event.seen => ": its listening session ended, and another began".to_owned(),
         None => String::new(),
     };
-    format!("{} reconnected{away}{reason}", event.worker)
+    let worker =
+        event.nameless_on.as_ref().map_or_else(|| event.worker.clone(), |it| format!("a worker on {it}"));
+    format!("{worker} reconnected{away}{reason}")
 }
 
 /// Formats a line such as `jobs: 1,004 jobs found by wake-ups in 2 scans`.

@@ -11,6 +11,9 @@ use crate::model::Reading;
 pub struct Reconnected {
     /// The worker's name. For a seen reconnect, its application and address.
     pub worker: String,
+    /// The address of a client without an application name. `worker` then has its role, which reads like the server.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub nameless_on: Option<String>,
     /// When it was back, by the server's clock.
     pub at: DateTime<Utc>,
     pub away_seconds: Option<f64>,

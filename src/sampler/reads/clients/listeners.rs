@@ -44,11 +44,6 @@ impl Client {
         let name = if self.application.is_empty() { &self.user } else { &self.application };
         format!("{name} on {}", self.address)
     }
-
-    /// A role's name would read as the server's: `postgres on 10.0.0.7 reconnected`.
-    fn worker_name(&self) -> String {
-        if self.application.is_empty() { format!("a worker on {}", self.address) } else { self.name() }
-    }
 }
 
 /// A row of `pg_stat_activity`.
@@ -265,7 +260,8 @@ impl Listeners {
         let signs = [old.claiming.signs.as_slice(), &backend.signs].concat();
         let may_be_script = !old.listens() && signs.is_empty() && back_at - missed_at > RETURNS_WITHIN;
         let event = Reconnected {
-            worker: backend.client.worker_name(),
+            worker: backend.client.name(),
+            nameless_on: backend.client.application.is_empty().then(|| backend.client.address.clone()),
             at: back_at,
             away_seconds: Some((back_at - old.seen_at).as_seconds_f64()),
             away_at_most: true,
