@@ -22,7 +22,7 @@ import threading
 import time
 from collections.abc import Callable
 from contextlib import suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from install import LIBRARIES_HOME, language_of
@@ -123,6 +123,7 @@ STORIES = {
         keys={415: b"w", 420: b"\r", 425: b"\r"},
     ),
 }
+STORIES["watched-drain"] = replace(STORIES["drain"], opens=0, ends=185, keys={140: b"w", 145: b"\r", 150: b"\r"})
 
 
 def jobs_of(second: int, stage: Stage) -> list[dict[str, object]]:

@@ -95,7 +95,9 @@ impl Blamed {
         let mut types = HashSet::new();
         for lease in facts.leases() {
             let is_marked = match judge.standing(lease) {
-                Standing::Long(_) => !do_jobs_wait || !roster.of_lease(lease).is_missing(),
+                Standing::Long(_) => {
+                    !do_jobs_wait || dominant.is_some() || !roster.of_lease(lease).is_in_doubt()
+                }
                 Standing::Orphaned(_) | Standing::Expired => !do_jobs_wait,
                 Standing::Undated | Standing::Normal => false,
             };

@@ -56,7 +56,11 @@ impl<'a> Facts<'a> {
         let mut live = Vec::new();
         for lease in self.leases().iter().filter(|lease| lease.named_queue == *named_queue) {
             listed += 1;
-            if !lease.has_lapsed(now) && !self.is_forgotten(lease) && !roster.of_lease(lease).is_missing() {
+            let status = roster.of_lease(lease);
+            // A session that ended before the jobs began to wait is the likelier cause.
+            let came_first = status.since.is_some_and(|at| self.ago_s(at) + WAITS_S >= waited_s);
+            let is_gone = status.is_missing() || status.is_in_doubt() && came_first;
+            if !lease.has_lapsed(now) && !self.is_forgotten(lease) && !is_gone {
                 live.push(lease);
             }
         }

@@ -51,6 +51,15 @@ fn a_drain_stays_visible_while_another_problem_leads() {
 }
 
 #[test]
+fn a_drain_does_not_turn_a_kill_into_the_fault_of_a_type() {
+    let all = frames("watched-drain", (80, 24));
+    assert!(all.last().unwrap().title().contains("stuck"));
+    for frame in all {
+        assert!(!frame.verdict().concat().contains("invoice"), "\n{frame}");
+    }
+}
+
+#[test]
 fn a_recording_offers_only_keys_that_would_help_in_its_story() {
     let drain = Film { name: "drain", frames: frames("drain", (80, 24)) };
     for film in FILMS.iter().chain([&drain]) {
