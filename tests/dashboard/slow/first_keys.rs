@@ -353,7 +353,15 @@ async fn jobs_behind_a_free_key_are_run() {
     Scene::of("solid-queue", &rows).await.is_helped("jobs are blocked", "u run", "", is_dispatched).await;
 }
 
-/// Thirty jobs of Graphile Worker have failed with `error`, after this many of their 25 attempts.
+#[tokio::test]
+async fn no_success_is_helped_by_retry() {
+    let rows = "delete from qrtz_triggers where trigger_state <> 'ERROR';
+                truncate qrtz_fired_triggers, qrtz_scheduler_state, qrtz_paused_trigger_grps;
+                alter table qrtz_triggers add trigger_type text default 'CRON'";
+    let waits = "trigger_state = 'WAITING' from qrtz_triggers";
+    Scene::of("quartz", rows).await.is_helped("a recurring job has stopped", "a retry", "", waits).await;
+}
+
 #[tokio::test]
 async fn jobs_that_wait_for_their_next_attempt_are_offered_run_now_and_no_retry() {
     let db = crate::support::database().await;
