@@ -140,7 +140,7 @@ def true_findings(library: str) -> tuple[str, ...]:
     if fault is one_type_fails:
         return ("failing", "broken")
     no_work = (*STANDSTILL, *STALE_LEASE, "stopped", "very-late")
-    return no_work if fault is all_slots_hang else (*no_work, "no-worker", "worker-gone")
+    return no_work if fault is all_slots_hang else (*no_work, "no-worker", "worker-gone", "scheduled-overdue")
 
 
 def random_job(dice: random.Random, do_webhooks_fail: bool) -> Job:
