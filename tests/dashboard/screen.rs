@@ -173,8 +173,10 @@ async fn w_starts_a_worker_that_runs_jobs_and_q_releases_its_leases() {
 async fn a_killed_listener_is_shown_with_its_sqlstate_and_comes_back() {
     let db = migrated().await;
     scene(&db, 0).await;
-    let screen = Screen::start(&[db.conninfo()], &[], WIDE);
+    let mut screen = Screen::start(&[db.conninfo()], &[], WIDE);
     screen.wait_for("● listening");
+    // On the Overview, a third event would push the loss out.
+    screen.press("7");
     db.connect()
         .await
         .execute(
