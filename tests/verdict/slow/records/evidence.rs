@@ -222,3 +222,19 @@ async fn a_new_db_scheduler_table_needs_no_further_index() {
     let plan: Value = table.client.query_one(&explain, &[]).await.unwrap().get(0);
     assert!(plan[0]["Plan"]["Plans"][0]["Plan Rows"].as_u64().unwrap() < 20_000, "{plan}");
 }
+
+#[tokio::test]
+async fn a_quartz_cron_trigger_in_error_warns_without_a_grant_on_the_simple_triggers() {
+    let mut table = Table::of("quartz").await;
+    let role = format!("{}_watcher", table.db.name);
+    let rows = format!(
+        "select add_jobs(1, 'billing', 'ERROR', now() + interval '1 day');
+         alter table qrtz_triggers add trigger_type text default 'CRON';
+         create role {role} login in role pg_monitor;
+         grant select on all tables in schema public to {role};
+         create table qrtz_simple_triggers (sched_name text, trigger_name text, trigger_group text, repeat_count bigint)"
+    );
+    table.sql(&rows).await;
+    table.connect_as(&role);
+    assert_check(&table, 1, "billing won't run again");
+}
