@@ -7,6 +7,7 @@
 //! `BEGIN; SET LOCAL …; <statement>; COMMIT`.
 //! Manual: "SET", "Customized Options"; PgBouncer: "SQL feature map for pooling modes".
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -143,7 +144,9 @@ impl Session {
         );
         // The time limit may strike the commit itself, which leaves the transaction open and aborted.
         let is_cancelled = |e: &tokio_postgres::Error| e.code() == Some(&SqlState::QUERY_CANCELED);
-        if ended.as_ref().is_err_and(is_cancelled) && self.prepared.open.lock().is_none() {
+        let has_other_transaction =
+            self.prepared.open.lock().is_some() || self.connection.is_reserved.load(Ordering::Relaxed);
+        if ended.as_ref().is_err_and(is_cancelled) && !has_other_transaction {
             // The first poll sends it.
             let _ = self.client.batch_execute("rollback").now_or_never();
         }
