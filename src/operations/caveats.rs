@@ -7,7 +7,8 @@ use crate::queue::profile::{ActionCase, Compared};
 use crate::queue::{Exceptions, Fate, Queue, Spared};
 use crate::text::{clean, counted};
 
-/// Number of jobs that a preview checks against the rules of the profile, unless all of them are left alone. The action itself checks every job.
+/// Number of jobs that a preview checks against the rules of the profile, unless all of them are left alone.
+/// The action itself checks every job.
 const FORESEEN: usize = 1_000;
 /// Cap for counting the jobs that an action leaves alone.
 const MOST_COUNTED: i64 = 10_000;

@@ -1,7 +1,8 @@
 //! What do the sums of one type say?
 //!
 //! 1. Deaths count only from when a success would show, because libraries prune successes first.
-//! 2. The usual run time is the median over the sums before the present backlog, and the present one the mean of the last five runs or more.
+//! 2. The usual run time is the median over the sums before the present backlog.
+//!    The present one is the mean of the last five runs or more.
 //! 3. The usual gap is the median time between the jobs of two sums. A type comes like clockwork if three in four gaps are that long.
 //!
 //! Example: a job ran each hour. Ten succeeded, and the last three have died. So it comes like clockwork, with a gap of

@@ -52,7 +52,8 @@ impl LibraryBuilder<'_> {
             }
             format!(
                 "({select}\n   and {due} >= greatest({mark}, {FIRST_DUE_TIME}) order by {order} limit {limit})\n  union all\n  \
-                 (select * from ({select}\n   and {due} < {FIRST_DUE_TIME} order by {order} limit {UNORDERED_JOBS}) z(id, due, attempts)\n   \
+                 (select * from ({select}\n   and {due} < {FIRST_DUE_TIME} order by {order} limit {UNORDERED_JOBS}) \
+                 z(id, due, attempts)\n   \
                  where z.due >= {mark})"
             )
         });
