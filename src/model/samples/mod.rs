@@ -3,6 +3,7 @@
 pub(super) mod backlog;
 pub(super) mod evidence;
 pub(super) mod missed_read;
+pub(super) mod named_queues;
 pub(super) mod sample;
 pub(super) mod survey;
 pub(super) mod watched;

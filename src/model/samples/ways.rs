@@ -3,7 +3,7 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
-use crate::model::JobAction;
+use crate::model::{JobAction, Served};
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -16,6 +16,9 @@ pub struct Ways {
     pub is_hand_written: bool,
     /// Whether each new job that is due sends a wake-up.
     pub always_wakes: bool,
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Served::is_table")]
+    pub workers_serve: Served,
     pub rescue: Option<Rescue>,
     /// Whether the library inserts a row for each retry.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

@@ -18,7 +18,7 @@ use super::sections::{
     WorkersSql,
 };
 use super::{ActionSql, Partner, UndoSql};
-use crate::model::{Counting, Fencing, JobState, Rescue, Trouble};
+use crate::model::{Counting, Fencing, JobState, Rescue, Served, Trouble};
 use crate::text::{clean, quote_literal};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -153,6 +153,8 @@ pub struct Library {
     /// Whether a failed job may be retried as a new one, with nothing to show that it has failed.
     #[serde(default)]
     pub(in crate::queue) hides_retries: bool,
+    /// `None`: a worker serves a queue if the rows name one, and else the table.
+    pub(in crate::queue) workers_serve: Option<Served>,
     pub pauses: Option<PausesSql>,
     #[serde(default)]
     pub release: ActionSql,

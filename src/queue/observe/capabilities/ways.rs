@@ -19,6 +19,7 @@ impl Queue {
             hides_retries: habits.hides_retries,
             lacks_attempts: self.may_take_failures_for_successes(),
             arrivals_lag: self.arrivals_lag(),
+            workers_serve: habits.workers_serve,
             rescue: habits.rescue.clone(),
             mover: habits.mover.clone(),
             has_job_heartbeats: !lacks(Fact::Heartbeat),

@@ -1,6 +1,6 @@
 //! How a library behaves, by its profile.
 
-use crate::model::{JobAction, Mover, OnFailure, Rescue};
+use crate::model::{JobAction, Mover, OnFailure, Rescue, Served};
 use crate::queue::profile::{ActionCase, Library, Profile};
 use crate::text::clean;
 
@@ -13,6 +13,7 @@ pub(in crate::queue) struct Habits {
     pub hides_retries: bool,
     /// Whether no row of a library shows that an attempt has failed.
     pub has_silent_failures: bool,
+    pub workers_serve: Served,
     pub rescue: Option<Rescue>,
     pub mover: Option<Mover>,
     pub run_now_moves: bool,
@@ -39,11 +40,22 @@ impl Habits {
             retry_adds_row: library.retry_adds_row || on_failure == Some(OnFailure::Replaces),
             hides_retries: library.hides_retries,
             has_silent_failures: is_known_library && job.attempts.is_none() && job.error.is_none(),
+            workers_serve: what_workers_serve(library),
             rescue,
             mover: mover.map(|mover| Mover { name: clean(&mover.name), role: mover.role.clone() }),
             run_now_moves: mover.is_some_and(|mover| mover.run_now_moves),
             refused,
             refuses_running_give_up: !library.case(ActionCase::GiveUpRunning).is_offered(),
         }
+    }
+}
+
+fn what_workers_serve(library: &Library) -> Served {
+    let job = &library.job;
+    match library.workers_serve.unwrap_or(Served::Queue) {
+        Served::Queue if job.queue.is_none() => Served::Table,
+        // The name of the queue then stands in for the type.
+        Served::Queue if job.kind.is_none() || job.kind == job.queue => Served::Type,
+        served => served,
     }
 }
