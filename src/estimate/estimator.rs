@@ -8,6 +8,7 @@ use super::account::{Balance, DoneSources, JobCounts, Rollbacks, Vanished, set_r
 use super::claims;
 use super::history::Sums;
 use super::leases::{MissingWorkers, group_by_holder};
+use super::named_queues::{self, NamedQueues};
 use super::observation::{Counted, Followed};
 use super::other_states::{UnknownRows, doubt_counts, forget_jobs};
 use super::pace::{FromCounters, Progress};
@@ -33,6 +34,7 @@ pub(crate) struct Estimator {
     balance: Balance,
     rollbacks: Rollbacks,
     pace: Progress,
+    named_queues: NamedQueues,
     /// These three are from the first round, for the second.
     counters: FromCounters,
     done: DoneSources,
@@ -60,6 +62,7 @@ impl Estimator {
     pub(crate) fn forget_counts(&mut self) {
         self.balance.clear();
         self.pace.forget_jobs();
+        self.named_queues = NamedQueues::default();
     }
 
     /// The waiting jobs that the second round has to look up.
@@ -215,6 +218,7 @@ impl Estimator {
         }
         let gone = turnover.map(|turnover| turnover.gone as f64);
         self.counters.are_ids_gone = gone.map(|jobs| jobs > 0.0);
+        self.retries.follow(sample);
         if let Some(first_jobs) = &mut read.first_jobs {
             self.counters.do_retried_jobs_wait = self.retries.redate(first_jobs, sample);
             self.runs.add_waiting(&first_jobs.jobs, sample.taken_at);
@@ -231,6 +235,14 @@ impl Estimator {
         self.past.complete(sample, self.ends.oldest_success_s(), gone);
         set_rates(sample, take(&mut self.done), self.ends.recorded_rate.as_ref(), &self.vanished);
         sample.activity.last_jobs = self.ends.last_jobs(sample, &self.vanished);
+        let context = named_queues::Context {
+            ends: &self.ends,
+            inflow: read.inflow.as_ref(),
+            limits,
+            put_back_at: self.retries.put_back_at(),
+            are_jobs_dropped: self.pace.are_jobs_dropped(sample.taken_at),
+        };
+        sample.activity.named_queues = self.named_queues.update(sample, context);
         if let Some(reads) = read.claims.take() {
             claims::add_success(sample, &pace, reads);
         }

@@ -3,6 +3,7 @@
 //! | question | module |
 //! |---|---|
 //! | When was work last done, and what proves it? | `pace`, with `line`, `change` and `proof` |
+//! | The same for each named queue | `named_queues` |
 //! | How long do jobs usually wait for a start? | `pauses` |
 //! | When will the backlog be gone? | `shrinking`, `dropped` |
 //! | How many jobs arrive and get done? | `account`, and `rates` for pgwake's own workers |
@@ -28,6 +29,7 @@ mod history;
 mod holder_starts;
 mod leases;
 mod line;
+mod named_queues;
 mod observation;
 mod other_states;
 mod pace;

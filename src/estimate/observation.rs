@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use super::claims::Calls;
 use super::past::PastRead;
 use crate::model::{Activity, Holder, JobState, LibraryWorker, Limited, Reading, Sample, Trouble, Ways};
-use crate::queue::{Connected, Ends, FirstJob, FoundJob, StoredSchedule};
+use crate::queue::{Connected, Ends, FirstJob, FoundJob, Inflow, StoredSchedule};
 
 /// The first round.
 pub(crate) struct Counted<'a> {
@@ -36,6 +36,8 @@ pub(crate) struct Followed {
     /// If the sessions were read in this pass.
     pub connected: Option<Connected>,
     pub first_jobs: Option<FirstJobs>,
+    /// The read behind `activity.became_due`, if that's current.
+    pub inflow: Option<Inflow>,
     /// The claims that the last reads of `pg_stat_statements` have added. `None` if claim success needs no estimate.
     pub claims: Option<Result<Vec<Calls>, Trouble>>,
     /// If they were asked for in this pass. `Ok(None)`: the table says nothing about them.

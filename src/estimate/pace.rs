@@ -81,6 +81,10 @@ impl Progress {
         self.line.ids()
     }
 
+    pub(super) fn are_jobs_dropped(&self, now: DateTime<Utc>) -> bool {
+        self.dropped.is_recent(now)
+    }
+
     /// The same ids may belong to other jobs now.
     pub(super) fn forget_jobs(&mut self) {
         self.line = LineWatch::default();

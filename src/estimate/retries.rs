@@ -16,10 +16,14 @@ pub(super) struct Retries {
     retry: Option<Retry>,
     /// The reads that may still be the first to show released jobs.
     reads_after_release: u8,
+    /// At the last exact count.
+    failed_jobs: Option<u64>,
+    /// The last sample that may be the first to show retried or released jobs.
+    put_back_at: Option<DateTime<Utc>>,
 }
 
 struct LastRead {
-    failed_jobs: Option<u64>,
+    at: DateTime<Utc>,
     /// All jobs that were due before this time were read.
     whole_before: DateTime<Utc>,
     /// Those of them that weren't retried.
@@ -39,14 +43,26 @@ impl Retries {
         self.reads_after_release = 2;
     }
 
+    /// Call it for each sample, before [`Retries::redate`].
+    pub(super) fn follow(&mut self, sample: &Sample) {
+        let failed_jobs = sample.counts.failed.exact_value().copied();
+        let are_fewer = self.failed_jobs.zip(failed_jobs).is_some_and(|(was, is)| is < was);
+        if self.reads_after_release > 0 || are_fewer {
+            self.put_back_at = Some(sample.taken_at);
+        }
+        self.failed_jobs = failed_jobs;
+        self.reads_after_release = self.reads_after_release.saturating_sub(1);
+    }
+
+    pub(super) fn put_back_at(&self) -> Option<DateTime<Utc>> {
+        self.put_back_at
+    }
+
     /// Makes retried jobs due at their retry. Returns whether there are any.
     pub(super) fn redate(&mut self, read: &mut FirstJobs, sample: &Sample) -> bool {
         let now = sample.taken_at;
-        let failed_jobs = sample.counts.failed.exact_value().copied();
-        let is_after_release = self.reads_after_release > 0;
-        self.reads_after_release = self.reads_after_release.saturating_sub(1);
         if let Some(before) = self.last_read.take()
-            && (is_after_release || before.failed_jobs.zip(failed_jobs).is_some_and(|(was, is)| is < was))
+            && self.put_back_at > Some(before.at)
         {
             // Jobs of an earlier retry that still wait keep their time.
             let still_wait = |earlier: &&Retry| read.jobs.iter().any(|job| earlier.ids.contains(&job.id));
@@ -79,7 +95,7 @@ impl Retries {
             // A due time is worked out anew from each read.
             whole_before = seconds_before(last.due, WAITS_S).unwrap_or(last.due);
         }
-        self.last_read = Some(LastRead { failed_jobs, whole_before, ids });
+        self.last_read = Some(LastRead { at: now, whole_before, ids });
         self.retry.is_some()
     }
 }
@@ -100,6 +116,7 @@ mod tests {
         let jobs =
             due.iter().map(|due| FirstJob { id: due.to_string(), due: at(*due), attempts: None }).collect();
         let mut read = FirstJobs { jobs, skips_forgotten: false, found: None };
+        retries.follow(&sample);
         retries.redate(&mut read, &sample);
         read.jobs.iter().map(|job| (at(second) - job.due).num_seconds()).collect()
     }

@@ -18,7 +18,8 @@ use chrono::{DateTime, TimeDelta, Utc};
 
 use super::history::Sums;
 use crate::model::constants::{FRESH_ATTEMPTS, JUST_NOW_S, SMALLEST_BACKLOG, STOPPED_AFTER_S, WAITS_S};
-use crate::model::{Attempts, Sample};
+use crate::model::{Attempts, Lease, Sample};
+use crate::queue::EndsOfType;
 
 const MINUTE_S: f64 = 60.0;
 /// A look that doubts a trend goes on for longer than this.
@@ -85,6 +86,18 @@ pub(super) struct Front {
     pub due: Option<DateTime<Utc>>,
 }
 
+/// The ready jobs of a table, or of one of its named queues.
+pub(super) struct Backlog {
+    pub at: DateTime<Utc>,
+    /// `None` unless the count is exact.
+    pub ready: Option<u64>,
+    pub oldest_s: Option<f64>,
+    /// Whether one of the first jobs has left since the last count.
+    pub has_any_left: bool,
+    /// Jobs per second that became due lately and are still ready.
+    pub inflow: Option<f64>,
+}
+
 #[derive(Default)]
 pub(super) struct Shrinking {
     /// The last minutes, oldest first.
@@ -100,17 +113,34 @@ impl Shrinking {
         self.peak = None;
     }
 
-    /// Jobs per second by which the backlog shrinks, by its size or by its age. `None` unless the first of them take part.
+    /// Whether the counts go back far enough to show a trend.
+    pub(super) fn has_a_minute(&self, now: DateTime<Utc>) -> bool {
+        self.counts.front().is_some_and(|first| (now - first.at).as_seconds_f64() >= MINUTE_S)
+    }
+
+    /// The rate of the whole table.
     pub(super) fn update(&mut self, sample: &Sample, front: &Front, ends: &Sums) -> Option<f64> {
-        let now = sample.taken_at;
-        if front.has_any_left {
+        let backlog = Backlog {
+            at: sample.taken_at,
+            ready: sample.counts.ready.exact_value().copied(),
+            oldest_s: sample.vitals.oldest_ready.exact_value().copied().flatten(),
+            has_any_left: front.has_any_left,
+            inflow: sample.activity.became_due.current().copied(),
+        };
+        self.add(&backlog, |has_seen_them_go| done_in_turn(sample, front, ends, has_seen_them_go))
+    }
+
+    /// Jobs per second by which the backlog shrinks, by its size or by its age. `None` unless the first of them take part.
+    /// `done_in_turn` is for step 3, and learns whether the first jobs were seen to go.
+    pub(super) fn add(&mut self, backlog: &Backlog, done_in_turn: impl FnOnce(bool) -> f64) -> Option<f64> {
+        let Backlog { at: now, oldest_s, .. } = *backlog;
+        if backlog.has_any_left {
             self.last_departure = Some(now);
         }
-        let Some(&ready) = sample.counts.ready.exact_value().filter(|jobs| **jobs > 0) else {
+        let Some(ready) = backlog.ready.filter(|jobs| *jobs > 0) else {
             self.forget_counts();
             return None;
         };
-        let oldest_s = sample.vitals.oldest_ready.exact_value().copied().flatten();
         self.counts.retain(|count| (0.0..=STOPPED_AFTER_S).contains(&(now - count.at).as_seconds_f64()));
         if self.counts.back().is_none_or(|last| (now - last.at).as_seconds_f64() >= JUST_NOW_S) {
             self.counts.push_back(Count { at: now, ready, oldest_s });
@@ -143,12 +173,12 @@ impl Shrinking {
         // A few arrivals more or fewer decide what the count shows in a short time, or among slow jobs.
         let has_any_left = self.last_departure > Some(first.at);
         if (span_s < MINUTE_S || !has_any_left && ready <= first.ready)
-            && let Some(became_due) = sample.activity.became_due.current()
+            && let Some(became_due) = backlog.inflow
         {
             // One of those may be about to start.
             let inflow = (became_due - 1.0 / Attempts::RATE_SPAN_S).max(0.0);
             let has_seen_them_go = has_any_left && span_s >= FIRST_SAMPLES_S;
-            rate = rate.max(done_in_turn(sample, front, ends, has_seen_them_go) - inflow);
+            rate = rate.max(done_in_turn(has_seen_them_go) - inflow);
         }
         (rate > 0.0).then_some(rate)
     }
@@ -157,27 +187,48 @@ impl Shrinking {
 /// Jobs per second that get done, without those that flow past the first in line.
 fn done_in_turn(sample: &Sample, front: &Front, ends: &Sums, has_seen_them_go: bool) -> f64 {
     let Some(due_by) = front.due.map(|due| due + TimeDelta::seconds(1)) else { return 0.0 };
-    let mut rate: f64 = 0.0;
     if let Some(attempts) = sample.activity.attempts.current().filter(|attempts| attempts.has_successes) {
         let due_by = if front.is_overtaken { due_by } else { sample.taken_at };
-        for seconds in [MINUTE_S, STOPPED_AFTER_S] {
-            let seconds = attempts.reach_s.unwrap_or(seconds).clamp(1.0, seconds);
-            rate = rate.max(ends.succeeded_of_due(seconds, due_by) as f64 / seconds);
-        }
-        return rate;
+        return recorded_rate(attempts, ends, ends.types().iter(), due_by);
     }
-    // On average, a look finds a run halfway through.
-    for lease in sample.leases.current().into_iter().flatten() {
+    let rate = rate_of_runs(sample.leases.current().into_iter().flatten(), due_by, sample.taken_at);
+    let are_in_turn = has_seen_them_go && !front.is_overtaken;
+    if are_in_turn { rate.max(sample.flow.done.current().copied().unwrap_or(0.0)) } else { rate }
+}
+
+/// Successes per second among the jobs of these types that had become due by then.
+pub(super) fn recorded_rate<'a>(
+    attempts: &Attempts,
+    ends: &Sums,
+    types: impl Iterator<Item = &'a EndsOfType> + Clone,
+    due_by: DateTime<Utc>,
+) -> f64 {
+    let mut rate: f64 = 0.0;
+    for seconds in [MINUTE_S, STOPPED_AFTER_S] {
+        let seconds = attempts.reach_s.unwrap_or(seconds).clamp(1.0, seconds);
+        let jobs: u64 = types.clone().map(|of| ends.succeeded_of_due(of, seconds, due_by)).sum();
+        rate = rate.max(jobs as f64 / seconds);
+    }
+    rate
+}
+
+/// The same by the running jobs. On average, a look finds a run halfway through.
+pub(super) fn rate_of_runs<'a>(
+    leases: impl Iterator<Item = &'a Lease>,
+    due_by: DateTime<Utc>,
+    now: DateTime<Utc>,
+) -> f64 {
+    let mut rate = 0.0;
+    for lease in leases {
         if let Some(since) = lease.since
             && lease.run.due.is_some_and(|due| due <= due_by)
             && lease.attempts <= Some(FRESH_ATTEMPTS)
-            && !lease.is_expired(sample.taken_at)
+            && !lease.is_expired(now)
         {
-            rate += 0.5 / (sample.taken_at - since).as_seconds_f64().max(FIRST_SAMPLES_S);
+            rate += 0.5 / (now - since).as_seconds_f64().max(FIRST_SAMPLES_S);
         }
     }
-    let are_in_turn = has_seen_them_go && !front.is_overtaken;
-    if are_in_turn { rate.max(sample.flow.done.current().copied().unwrap_or(0.0)) } else { rate }
+    rate
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use crate::diagnosis::Diagnosis;
 use crate::diagnosis::figures::{Source, TABLE};
 use crate::diagnosis::leases::counts::LeaseCounts;
 use crate::diagnosis::views::remembered::cut_of_schedules;
+use crate::diagnosis::views::work::work_as_json;
 use crate::diagnosis::{Facts, Finding, Phase, Problem, Reconnects, Stage, State, Verdicts, Watch};
 use crate::model::{
     Backlog, Lease, LibraryWorker, NotifyLock, OtherStates, Pause, Quality, Reading, Sample, ScanReason,
@@ -52,7 +53,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Watch) -> Value {
         "problems": rows.iter().filter(|row| !matches!(row.stage, Stage::Pending | Stage::Ignored)).map(|row| problem(row, facts)).collect::<Vec<_>>(),
         "pending": rows.iter().filter(|row| row.stage == Stage::Pending).map(|row| problem(row, facts)).collect::<Vec<_>>(),
         "ignored": rows.iter().filter(|row| row.stage == Stage::Ignored).map(|row| problem(row, facts)).collect::<Vec<_>>(),
-        "work": *assessment.work,
+        "work": work_as_json(&assessment),
         "last_successes": s.activity.successes.dated().map(|(name, at)| json!({ "type": name, "at": at })).collect::<Vec<_>>(),
         "recurring": super::types::recurring(&assessment.schedules),
         "recurring_is_cut": cut_of_schedules(s).is_some(),

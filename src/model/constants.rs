@@ -19,6 +19,8 @@ pub(crate) const MOST_LEFTOVERS: usize = 10;
 pub(crate) const OVERTAKING_IDS: i64 = 5;
 /// Nobody waits for a job or a lease of this age any more.
 pub(crate) const FORGOTTEN_AFTER: TimeDelta = TimeDelta::days(7);
+/// An older read of the waiting jobs by type says nothing about a named queue.
+pub(crate) const TYPES_ARE_OLD_S: f64 = 60.0;
 
 // Progress
 

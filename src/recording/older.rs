@@ -95,6 +95,7 @@ fn add_last_jobs(sample: &mut Sample) {
         return;
     }
     activity.last_jobs = activity.attempts.map(|attempts| LastJobs {
+        named_queues: Default::default(),
         reach_s: None,
         all: failed_jobs(&attempts.all, attempts),
         types: attempts

@@ -100,7 +100,7 @@ impl Health {
                 let has_critical_cause = verdicts.all().any(|(finding, judged)| {
                     finding.level == Level::Critical && !finding.is_harm() && judged.verdict == Verdict::Bad
                 });
-                facts.may_show_work() && !has_critical_cause
+                facts.records().table.may_show_work && !has_critical_cause
             }
         }
     }

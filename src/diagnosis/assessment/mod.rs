@@ -36,8 +36,9 @@ use self::problem::{Problem, Stage};
 use self::problem_log::ProblemLog;
 use self::ranking::rank;
 use self::verdicts::Verdicts;
-use crate::diagnosis::harm::Work;
+use crate::diagnosis::harm::Harms;
 use crate::diagnosis::leases::counts::{StuckLeases, stuck_leases};
+use crate::diagnosis::records::record::Records;
 use crate::diagnosis::rule::finding::{Finding, Judged, Scope};
 use crate::diagnosis::state::jobs::schedules::Schedule;
 
@@ -45,7 +46,8 @@ use crate::diagnosis::state::jobs::schedules::Schedule;
 #[derive(Debug)]
 pub(crate) struct Assessment {
     /// The figures that decide whether the jobs are worth a page.
-    pub work: Arc<Work>,
+    pub records: Arc<Records>,
+    pub harms: Arc<Harms>,
     pub verdicts: Verdicts,
     /// The findings that hold or whose alerts still fire, worst first, each with its final level.
     pub ranked: Vec<(&'static Finding, Judged)>,
@@ -94,7 +96,8 @@ impl Assessment {
             headline.notes.retain(|note| Some(note) != deaths.as_ref());
         }
         Self {
-            work: facts.work(),
+            records: facts.records(),
+            harms: facts.harms(),
             verdicts: verdicts.clone(),
             headline_of_queue: match of_server.is_empty() {
                 true => headline.clone(),

@@ -25,7 +25,7 @@ finding! {
 
 fn judge(facts: Facts<'_>) -> Judged {
     match facts.failures().first() {
-        Some(worst) if facts.work().has(Harm::Broken) => failing::blame(facts, worst),
+        Some(worst) if facts.harms().has(Harm::Broken) => failing::blame(facts, worst),
         Some(worst) if worst.weight == Weight::NearlyBroken => {
             Judged { verdict: Verdict::Near, ..Judged::good("nearly") }
         }

@@ -1,7 +1,8 @@
 //! All or most jobs fail, or those of one type. Occasional failures don't count.
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, finding};
-use crate::diagnosis::harm::{Harm, Weight};
+use crate::diagnosis::harm::Weight;
+use crate::diagnosis::records::record::WorkRecord;
 use crate::diagnosis::rule::culprit::fits_pattern;
 use crate::diagnosis::rule::failed_jobs;
 use crate::diagnosis::rule::finding::StartOf;
@@ -50,9 +51,26 @@ fn judge(facts: Facts<'_>) -> Judged {
     if facts.oldest() > 0.0 {
         judged.detail += &format!(" · {}", facts.waiting());
     }
-    let work = facts.work();
-    let do_all_fail = work.queue.last_failure_s.is_some_and(|seconds| seconds < STOPPED_AFTER_S);
-    super::as_cause_if(work.has(Harm::Stopped) && do_all_fail || are_late_jobs_failing(facts), judged)
+    super::as_cause_if(is_why_work_has_stopped(facts) || are_late_jobs_failing(facts), judged)
+}
+
+/// Failures in another named queue don't explain that.
+fn is_why_work_has_stopped(facts: Facts<'_>) -> bool {
+    let Some(stop) = super::stopped::worst(facts) else { return false };
+    let records = facts.records();
+    let is_recent =
+        |record: &&WorkRecord| record.last_failure_s.is_some_and(|seconds| seconds < STOPPED_AFTER_S);
+    let mut failing = records.all().filter(is_recent);
+    match &stop.named_queue {
+        Some(name) => {
+            let types = facts.types_of_queue(name);
+            failing.any(|it| {
+                it.named_queue == stop.named_queue
+                    || it.job_type.as_deref().is_some_and(|it| types.contains(it))
+            })
+        }
+        None => failing.next().is_some(),
+    }
 }
 
 fn are_late_jobs_failing(facts: Facts<'_>) -> bool {

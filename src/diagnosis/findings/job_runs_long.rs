@@ -87,7 +87,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     if dominant.is_some_and(|found| stuck.iter().any(|lease| lease.job_type == found.job_type)) {
         return super::as_cause_if(true, super::naming_dominant_type(facts, judged));
     }
-    super::as_cause_if(facts.is_held_up_by(&stuck), judged)
+    super::as_cause_if(super::stuck_as_cause::is_held_up_by(facts, &stuck), judged)
 }
 
 /// `job 7 (report) of worker-1`.

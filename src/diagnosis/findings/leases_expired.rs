@@ -47,7 +47,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let earliest = facts.expired_leases().min_by_key(|lease| lease.expires);
     let culprits = earliest.into_iter().flat_map(Culprit::of_lease);
-    let is_cause = facts.is_owed_for(&Vec::from_iter(facts.expired_leases()));
+    let is_cause = super::stuck_as_cause::is_owed_for(facts, &Vec::from_iter(facts.expired_leases()));
     if !is_by_claim {
         let detail = format!("{figure}, the first expired {} · {}", first_expiry(s), facts.about_rescue());
         let judged = Judged::bad(figure).blaming(culprits).because(detail).about_leases(facts);

@@ -95,7 +95,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         set.ids = Some(jobs.iter().map(|job| job.id.clone()).collect());
     }
     // Newer jobs of such a type wait, too, until the next job of another overtakes them.
-    let explains_late_jobs = !facts.work().has(Harm::Stopped)
+    let explains_late_jobs = !facts.harms().has(Harm::Stopped)
         && facts.is_any_late()
         && facts.ready_types().any(|of| facts.is_passed_over_alone(of));
     super::as_cause_if(explains_late_jobs, judged.about(set))

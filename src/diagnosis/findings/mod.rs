@@ -31,6 +31,7 @@ pub(super) mod reconnect_slow;
 pub(super) mod rows_locked;
 pub(super) mod scheduled_overdue;
 pub(super) mod stopped;
+mod stuck_as_cause;
 pub(super) mod table_locked;
 pub(super) mod table_missing;
 pub(super) mod type_waits;
@@ -95,7 +96,7 @@ pub static FINDINGS: &[Finding] = &[
 
 /// The case of a finding that keeps all jobs waiting. It's young until one is late.
 fn case_of_all_waiting(facts: Facts<'_>) -> Case {
-    let work = &facts.work().queue;
+    let work = &facts.records().table;
     let limits = facts.limits;
     let mut case = Case {
         is_young: work.owed_for_s.is_some_and(|seconds| seconds <= work.wait_limit_s),

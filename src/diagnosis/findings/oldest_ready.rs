@@ -1,6 +1,7 @@
 //! A job has been due for longer than the limit.
 
 use super::{Facts, Judged, Verdict, figures, finding};
+use crate::diagnosis::records::late_restart_s;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::text::{age, rate};
 
@@ -31,7 +32,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let oldest = s.vitals.oldest_ready.map(|seconds| seconds.map(|_| facts.oldest()));
     let mut judged = Judged::above(&oldest, facts.thresholds().oldest_ready_s, age);
-    if judged.verdict == Verdict::Good && facts.late_restart_s().is_some() {
+    if judged.verdict == Verdict::Good && late_restart_s(facts, facts.leases()).is_some() {
         judged.verdict = Verdict::Near;
     }
     let known = |mean: Option<f64>, last: &crate::model::Reading<f64>| {

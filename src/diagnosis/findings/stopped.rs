@@ -5,7 +5,7 @@ use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::figures;
 use crate::model::constants::{MANY_HELD, STOPPED_AFTER_S, WAITS_S};
 use crate::model::{JobMatch, JobState, Quality};
-use crate::text::{age, count};
+use crate::text::{age, count, counted};
 
 finding! {
     name: "stopped",
@@ -16,7 +16,7 @@ finding! {
     policy: Policy::Harm(Harm::Stopped),
     kind: Kind::Standstill,
     lasts: Lasts::Fact,
-    began: Began::By(|clues| clues.ago(clues.facts.work().queue.without_success_s())),
+    began: Began::By(|clues| clues.ago(worst(clues.facts)?.seconds)),
     scope: Scope::Queue,
     needs: Needs::WaitingJobs,
     stops_claims: StopsClaims::No,
@@ -27,33 +27,44 @@ finding! {
     remedies: &[],
 }
 
+pub(super) struct Stop {
+    /// `None` if the whole table has stopped.
+    pub named_queue: Option<String>,
+    seconds: f64,
+    jobs: u64,
+}
+
+/// The table, or else the named queue that has stood for longest.
+pub(super) fn worst(facts: Facts<'_>) -> Option<Stop> {
+    let mut worst: Option<Stop> = None;
+    for (record, ruling) in facts.records().all().zip(facts.harms().rulings()) {
+        let Some(seconds) = ruling.stopped_s else { continue };
+        if worst.as_ref().is_none_or(|it| it.named_queue.is_some() && seconds > it.seconds) {
+            let jobs = record.waits.iter().map(|wait| wait.jobs).sum();
+            worst = Some(Stop { named_queue: record.named_queue.clone(), seconds, jobs });
+        }
+    }
+    worst
+}
+
 fn judge(facts: Facts<'_>) -> Judged {
     if let Some(unjudged) = facts.why_lateness_is_unknown() {
         return unjudged;
     }
-    let work = facts.work();
-    if !work.has(Harm::Stopped) {
-        // If the alert ended with the first success, `very-late` might page again for the same backlog.
-        let may_get_very_late = work.queue.stays_later_than(STOPPED_AFTER_S.max(work.queue.wait_limit_s))
-            && !work.has(Harm::VeryLate);
-        // Nor does it end because the waiting jobs have all been taken, and lost.
-        let running = facts.at_work().unwrap_or(0);
-        let lacks_success = work.queue.last_success_s.is_none_or(|seconds| seconds > STOPPED_AFTER_S);
-        let are_lost = lacks_success && (running >= MANY_HELD || running > 0 && facts.oldest() > WAITS_S);
-        let verdict = if may_get_very_late || are_lost { Verdict::Near } else { Verdict::Good };
-        // Work may be owed for overdue jobs or for leases, which a read that failed doesn't show.
-        let failure = facts.sample.activity.overdue.missed().or(facts.sample.leases.failure());
-        if let Some(why) = failure
-            && lacks_success
-        {
-            return Judged::skipped(why.to_string());
+    let Some(stop) = worst(facts) else { return judge_without_stop(facts) };
+    let time = age(stop.seconds);
+    if let Some(name) = &stop.named_queue {
+        let mut evidence = vec![format!("the queue {name} stands")];
+        if stop.jobs > 0 {
+            evidence.push(format!(
+                "{} {}",
+                counted(stop.jobs, "job"),
+                if stop.jobs == 1 { "waits" } else { "wait" }
+            ));
         }
-        return Judged { verdict, ..Judged::good("no") };
+        evidence.push(format!("no sign of work there for {time}"));
+        return super::naming_dominant_type(facts, Judged::bad(time).because(evidence.join(" · ")));
     }
-    if let Some(why) = facts.why_work_may_go_on() {
-        return Judged::skipped(why);
-    }
-    let time = age(work.queue.without_success_s());
     let mut owed = match facts.sample.counts.running.current() {
         Some(running @ 1..) if facts.awaited_ready() == Some(0) => format!("{} running", count(*running)),
         _ => facts.waiting(),
@@ -71,4 +82,28 @@ fn judge(facts: Facts<'_>) -> Judged {
         .because(format!("no sign of work for {time} · {owed} · {}", facts.about_workers(),))
         .advising(facts.on_demand_advice().filter(|_| facts.at_work() <= Some(0)));
     super::naming_dominant_type(facts, judged)
+}
+
+/// An alert ends only once work is known to go on.
+fn judge_without_stop(facts: Facts<'_>) -> Judged {
+    let (records, harms) = (facts.records(), facts.harms());
+    if let Some(why) = harms.rulings().find_map(|ruling| ruling.doubt).or(records.why_unread.as_deref()) {
+        return Judged::skipped(why);
+    }
+    // Work may be owed for overdue jobs or for leases, which a read that failed doesn't show.
+    let failure = facts.sample.activity.overdue.missed().or(facts.sample.leases.failure());
+    let mut is_near = false;
+    for (record, ruling) in records.all().zip(harms.rulings()) {
+        let lacks_success = record.since_success_s() > STOPPED_AFTER_S;
+        if let Some(why) = failure.filter(|_| lacks_success) {
+            return Judged::skipped(why.to_string());
+        }
+        // If the alert ended with the first success, `very-late` might page again for the same backlog.
+        is_near |= ruling.stays_late() && !harms.has(Harm::VeryLate);
+        // Nor does it end because the waiting jobs have all been taken, and lost.
+        let do_jobs_wait = ruling.latest.as_ref().is_some_and(|wait| wait.seconds > WAITS_S);
+        let are_many_lost = record.running >= MANY_HELD && !record.has_usual_long_run;
+        is_near |= lacks_success && (are_many_lost || record.running > 0 && do_jobs_wait);
+    }
+    Judged { verdict: if is_near { Verdict::Near } else { Verdict::Good }, ..Judged::good("no") }
 }

@@ -214,7 +214,7 @@ fn is_running(facts: Facts<'_>, job_type: &str) -> bool {
 /// Whether any job ran lately, and long after those of the waiting type became due.
 fn are_others_done(facts: Facts<'_>, waited: f64) -> bool {
     // A job that starts again and again isn't getting done.
-    facts.work().queue.last_success_s.is_some_and(|ago_s| ago_s < lately_s(facts, waited))
+    facts.records().table.last_success_s.is_some_and(|ago_s| ago_s < lately_s(facts, waited))
 }
 
 /// Once these jobs are late, it stays the better cause through the pauses of the others.

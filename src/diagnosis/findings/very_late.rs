@@ -2,8 +2,10 @@
 
 use super::{Clues, Facts, Judged, Since, finding};
 use crate::diagnosis::harm::Harm;
+use crate::diagnosis::records::record::Wait;
 use crate::diagnosis::rule::figures;
 use crate::diagnosis::rule::remedy::Remedy;
+use crate::model::constants::VERY_LATE;
 use crate::text::age;
 
 finding! {
@@ -32,33 +34,34 @@ fn judge(facts: Facts<'_>) -> Judged {
     if let Some(unjudged) = facts.why_lateness_is_unknown() {
         return unjudged;
     }
-    let work = facts.work();
-    if !work.has(Harm::VeryLate) {
-        // A read that failed doesn't show that scheduled jobs are on time.
-        return match facts.sample.activity.overdue.missed() {
-            Some(why) => Judged::skipped(why.to_string()),
-            None => Judged::good("no"),
+    let Some(wait) = very_late_wait(facts) else {
+        // A read that failed doesn't show that scheduled jobs are on time, or that each backlog shrinks.
+        let doubt = facts.harms().table.doubt.map(str::to_owned).or(facts.records().why_unread.clone());
+        let may_be_very_late = facts.records().table.waits.iter().any(|wait| wait.lateness() > VERY_LATE);
+        return match facts.sample.activity.overdue.missed().map(ToString::to_string) {
+            Some(why) => Judged::skipped(why),
+            None => doubt.filter(|_| may_be_very_late).map_or_else(|| Judged::good("no"), Judged::skipped),
         };
-    }
-    if let Some(seconds) = overdue_s(facts) {
-        return Judged::bad(age(seconds))
+    };
+    if wait.is_overdue {
+        return Judged::bad(age(wait.seconds))
             .about(super::scheduled_overdue::overdue_jobs(facts))
-            .because(format!("scheduled jobs are up to {} overdue", age(seconds)));
+            .because(format!("scheduled jobs are up to {} overdue", age(wait.seconds)));
     }
-    Judged::bad(age(facts.lateness().seconds))
+    Judged::bad(age(wait.seconds))
         .blaming(facts.culprit_of_backlog())
         .about_backlog(facts, facts.late_jobs())
-        .because(format!("{} · limit {}", facts.about_backlog(None), age(work.queue.wait_limit_s)))
+        .because(format!("{} · limit {}", facts.about_backlog(None), age(wait.limit_s)))
 }
 
-/// The wait in the queue's record, if no ready job has it.
-fn overdue_s(facts: Facts<'_>) -> Option<f64> {
-    facts.work().queue.oldest_due_s.filter(|seconds| *seconds > facts.lateness().seconds)
+fn very_late_wait(facts: Facts<'_>) -> Option<Wait> {
+    let harms = facts.harms();
+    harms.table.latest.clone().filter(|_| harms.table.is_very_late())
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
-    match overdue_s(clues.facts) {
-        Some(seconds) => clues.ago(seconds),
+    match very_late_wait(clues.facts).filter(|wait| wait.is_overdue) {
+        Some(wait) => clues.ago(wait.seconds),
         None => clues.backlog_start(),
     }
 }

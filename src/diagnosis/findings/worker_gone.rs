@@ -68,7 +68,10 @@ fn judge(facts: Facts<'_>) -> Judged {
     let culprits = leases.iter().take(1).flat_map(|lease| Culprit::of_lease(lease));
     let detail = format!("{} · {whose} can't run {until}{others}", describe_death(*death, name));
     let judged = Judged::bad(jobs).blaming(culprits).because(detail).about_leases(facts);
-    super::as_cause_if(facts.is_owed_for(&Vec::from_iter(orphans.values().flatten().copied())), judged)
+    super::as_cause_if(
+        super::stuck_as_cause::is_owed_for(facts, &Vec::from_iter(orphans.values().flatten().copied())),
+        judged,
+    )
 }
 
 /// The earliest last sign of life among the dead workers that hold jobs.

@@ -334,7 +334,7 @@ impl Finding {
     pub fn fires_after_s(&self, facts: Facts<'_>) -> f64 {
         match self.lasts {
             // The rows prove how long it has lasted.
-            _ if self.is_harm() && !facts.may_show_work() => 0.0,
+            _ if self.is_harm() && !facts.records().table.may_show_work => 0.0,
             Lasts::Fact => facts.limits.broken_for_s,
             Lasts::ConfirmedFact => facts.limits.broken_for_s - CONFIRMED_FOR_S,
             Lasts::Value => 0.0,

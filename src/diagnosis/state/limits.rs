@@ -51,6 +51,12 @@ impl<'a> Facts<'a> {
         each.into_iter().max_by(|a, b| a.share().total_cmp(&b.share())).unwrap_or(whole)
     }
 
+    /// Whether a job has waited for longer than its limit. Until then, a suspicion about waiting jobs is pending.
+    pub(in crate::diagnosis) fn is_any_late(&self) -> bool {
+        let late = self.lateness();
+        late.seconds > late.limit_s
+    }
+
     pub(in crate::diagnosis) fn longest_wait_limit(&self) -> f64 {
         self.wait_limits().fold(0.0, f64::max)
     }

@@ -6,7 +6,8 @@ use parking_lot::Mutex;
 
 use super::lingering::Lingering;
 use super::series::{Heard, Trend};
-use crate::diagnosis::harm::Work;
+use crate::diagnosis::harm::Harms;
+use crate::diagnosis::records::record::Records;
 use crate::model::{Backlog, Roster, Sample};
 
 /// Tells whether a queue's data is still the same. It keeps the data's address from being used again.
@@ -49,7 +50,8 @@ pub struct Memo {
 struct Known {
     data: Data,
     recent: Option<Recent>,
-    work: Option<Arc<Work>>,
+    records: Option<Arc<Records>>,
+    harms: Option<Arc<Harms>>,
 }
 
 /// A copy has only what earlier samples showed, because the many copies for going back in time are rarely shown.
@@ -73,7 +75,24 @@ impl Memo {
         *known.recent.get_or_insert_with(find)
     }
 
-    pub(in crate::diagnosis) fn work(&self, find: impl FnOnce() -> Arc<Work>) -> Arc<Work> {
-        self.known.lock().work.get_or_insert_with(find).clone()
+    pub(in crate::diagnosis) fn records(&self, make: impl FnOnce() -> Arc<Records>) -> Arc<Records> {
+        self.get_or_make(|known| &mut known.records, make)
+    }
+
+    pub(in crate::diagnosis) fn harms(&self, make: impl FnOnce() -> Arc<Harms>) -> Arc<Harms> {
+        self.get_or_make(|known| &mut known.harms, make)
+    }
+
+    /// A stage asks for earlier ones, so nothing is locked while it runs.
+    fn get_or_make<T: Clone>(
+        &self,
+        place: fn(&mut Known) -> &mut Option<T>,
+        make: impl FnOnce() -> T,
+    ) -> T {
+        if let Some(known) = place(&mut self.known.lock()) {
+            return known.clone();
+        }
+        let made = make();
+        place(&mut self.known.lock()).insert(made).clone()
     }
 }

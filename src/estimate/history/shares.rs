@@ -10,6 +10,8 @@
 //! Example: after many successes, a job has failed every 10 s. After 25 of them, `recent` is 20 of 20, and `lasting` is unknown.
 //! After 31, they span five minutes, and `lasting` is 31 of 31.
 
+use std::collections::BTreeMap;
+
 use super::History;
 use super::in_a_row::{Failure, in_a_row};
 use super::jobs::{JobEnd, JobResult};
@@ -19,7 +21,7 @@ use crate::model::constants::{
     BROKEN_SHARE, DEATHS_IN_A_ROW, FAILING_SHARE, FAILURES_ARE_OLD_S, FEW_FAILED, LAST_JOBS, MISSING_IDS,
     SHARE_MARGIN, STOPPED_AFTER_S,
 };
-use crate::model::{FailedJobs, JobShare, LastJobs, Sample};
+use crate::model::{FailedJobs, JobShare, LastJobs, Sample, Served};
 use crate::queue::LISTED_JOBS;
 
 const MINUTE_S: f64 = 60.0;
@@ -38,6 +40,7 @@ impl History {
             ..LastJobs::default()
         };
         let mut all = Vec::new();
+        let mut named_queues: BTreeMap<&str, Vec<&[JobEnd]>> = BTreeMap::new();
         for (of, jobs) in self.ends.types.iter().zip(each) {
             let mut failed = count(jobs, past);
             if let Some(surge) = &mut failed.surge {
@@ -59,7 +62,15 @@ impl History {
                 sample.pauses.value().into_iter().flatten().any(|pause| pause.covers(&of.job_type));
             if !is_ignored && !is_paused && !is_recurring {
                 all.extend(jobs);
+                if let Some(name) =
+                    of.named_queue.as_deref().filter(|_| sample.ways.workers_serve == Served::Queue)
+                {
+                    named_queues.entry(name).or_default().push(jobs);
+                }
             }
+        }
+        if named_queues.len() > 1 {
+            last.named_queues = shares_of_queues(named_queues, past);
         }
         all.sort_by(|a: &JobEnd, b| a.ago_s.total_cmp(&b.ago_s));
         // Watching shows successes only for the whole queue.
@@ -102,13 +113,18 @@ impl History {
         self.ends.first_id > Some(MISSING_IDS) || self.ends.is_dense == Some(false)
     }
 
-    /// Whether older attempts could show that a type or the queue is failing or broken.
+    /// Whether older attempts could show that a type, a named queue or the table is failing or broken.
     pub(crate) fn may_show_more(&self) -> bool {
-        let mut each: Vec<Vec<JobEnd>> = self.ends.types.iter().map(|of| self.jobs_of(of)).collect();
-        let mut all = each.concat();
-        all.sort_by(|a, b| a.ago_s.total_cmp(&b.ago_s));
-        each.push(all);
-        for jobs in each {
+        let each: Vec<Vec<JobEnd>> = self.ends.types.iter().map(|of| self.jobs_of(of)).collect();
+        let mut wider: BTreeMap<Option<&str>, Vec<&[JobEnd]>> = BTreeMap::new();
+        for (of, jobs) in self.ends.types.iter().zip(&each) {
+            wider.entry(None).or_default().push(jobs);
+            if let Some(name) = &of.named_queue {
+                wider.entry(Some(name)).or_default().push(jobs);
+            }
+        }
+        let wider: Vec<Vec<JobEnd>> = wider.values().map(|types| newest_first(types)).collect();
+        for jobs in each.into_iter().chain(wider) {
             let failed: Vec<&JobEnd> = jobs.iter().filter(|job| job.has_failed()).collect();
             if (failed.len() as u64) < FEW_FAILED || failed[0].ago_s >= FAILURES_ARE_OLD_S {
                 continue;
@@ -122,6 +138,27 @@ impl History {
         }
         false
     }
+}
+
+/// The failures of a single type are in that type's own share.
+fn shares_of_queues(queues: BTreeMap<&str, Vec<&[JobEnd]>>, past: Past) -> BTreeMap<String, FailedJobs> {
+    let mut shares = BTreeMap::new();
+    for (name, types) in queues {
+        if types.iter().filter(|jobs| jobs.iter().any(JobEnd::has_failed)).count() < 2 {
+            continue;
+        }
+        let failed = FailedJobs { surge: None, ..count(&newest_first(&types), past) };
+        if failed.recent.failed >= FEW_FAILED {
+            shares.insert(name.to_owned(), failed);
+        }
+    }
+    shares
+}
+
+fn newest_first(types: &[&[JobEnd]]) -> Vec<JobEnd> {
+    let mut all = types.concat();
+    all.sort_by(|a, b| a.ago_s.total_cmp(&b.ago_s));
+    all
 }
 
 fn with_share(jobs: &[JobEnd]) -> Vec<JobEnd> {
@@ -188,6 +225,7 @@ fn count(jobs: &[JobEnd], past: Past) -> FailedJobs {
         lasting: lasting(&known),
         in_a_row: since_last_success(&known),
         has_success: known.iter().any(|job| !job.has_failed()),
+        without_any_success: None,
         surge: if lacks_share { past.surge(jobs) } else { None },
     }
 }

@@ -7,7 +7,7 @@ use super::{History, NEWEST, time};
 use crate::estimate::account::{RecordedRate, Vanished};
 use crate::estimate::times::seconds_before;
 use crate::model::{Attempts, ByType, LastJobs, Reading, Sample, Trouble};
-use crate::queue::{End, Ends, timings};
+use crate::queue::{End, Ends, EndsOfType, timings};
 
 #[derive(Default)]
 pub(in crate::estimate) struct Sums {
@@ -88,23 +88,33 @@ impl Sums {
         self.history.as_ref()?.oldest_success_s()
     }
 
+    pub(in crate::estimate) fn types(&self) -> &[EndsOfType] {
+        self.history.as_ref().map_or(&[], |history| &history.ends.types)
+    }
+
     /// The jobs that have succeeded within this time of the last read.
     pub(in crate::estimate) fn succeeded_within(&self, seconds: f64) -> u64 {
-        self.successes(seconds).map(End::jobs).sum()
+        self.types().iter().flat_map(|of| self.successes(of, seconds)).map(End::jobs).sum()
     }
 
-    /// Those of them that had become due by then.
-    pub(in crate::estimate) fn succeeded_of_due(&self, within_s: f64, due_by: DateTime<Utc>) -> u64 {
+    /// The same for the jobs of one type that had become due by then.
+    pub(in crate::estimate) fn succeeded_of_due(
+        &self,
+        of: &EndsOfType,
+        within_s: f64,
+        due_by: DateTime<Utc>,
+    ) -> u64 {
         let due_by = due_by.timestamp_millis() as f64 / 1e3;
-        self.successes(within_s).filter(|end| end.due.is_some_and(|due| due <= due_by)).map(End::jobs).sum()
+        self.successes(of, within_s)
+            .filter(|end| end.due.is_some_and(|due| due <= due_by))
+            .map(End::jobs)
+            .sum()
     }
 
-    fn successes(&self, within_s: f64) -> impl Iterator<Item = &End> {
-        let ends = self.history.iter().flat_map(move |history| {
-            let is_new = move |end: &&End| history.ago_s(time(end)) <= within_s;
-            history.ends.types.iter().flat_map(move |of| of.logged.iter().take_while(is_new))
-        });
-        ends.filter(|end| !end.has_failed())
+    fn successes<'a>(&self, of: &'a EndsOfType, within_s: f64) -> impl Iterator<Item = &'a End> {
+        let is_new =
+            move |end: &&End| self.history.as_ref().is_some_and(|it| it.ago_s(time(end)) <= within_s);
+        of.logged.iter().take_while(is_new).filter(|end| !end.has_failed())
     }
 
     /// `sample` has everything else.

@@ -8,7 +8,7 @@ use super::outages::Read;
 use super::steadiness::Steadiness;
 use super::struggling::Struggling;
 use super::truth::Audit;
-use super::world::{Setting, Traffic, Workers};
+use super::world::{Job, Setting, Traffic, Workers};
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::Level;
 use crate::screens::effort::effort;
@@ -20,12 +20,12 @@ const BY_HAND_S: i64 = 5 * MINUTE;
 const PAGES_WITHIN_S: i64 = 6 * MINUTE;
 /// This many failed or stuck jobs aren't chance.
 const MANY: usize = 20;
-/// A usual run of this length excuses the jobs behind it.
+/// A usual run of this length excuses the long jobs behind it, and no quick ones.
 const LONG_RUN_S: i64 = 7 * MINUTE;
 
 pub(super) struct Day {
     pub(super) model: Model,
-    fault: Option<Workers>,
+    pub(super) fault: Option<Workers>,
     audit: Audit,
     /// One watches all day, and one opens during the fault.
     struggling: Vec<Struggling>,
@@ -203,15 +203,20 @@ impl Day {
                 let longest_s = (5 * (world.setting.run_s + world.traffic.rare_extra_s)).max(15);
                 let stuck =
                     lost.nth(MANY - 1).map(|at| at + longest_s).filter(|_| world.setting.records_ends());
-                let owed = due.into_iter().chain(stuck).min()?;
                 let long_runs = world.jobs.iter().filter(|job| world.run_s(job) >= LONG_RUN_S);
                 let excused_until = long_runs.filter_map(|job| Some(job.started? + world.run_s(job))).max();
+                let unexcused_since = |job: &&Job| match excused_until {
+                    Some(until) if world.run_s(job) >= LONG_RUN_S => job.due.max(until),
+                    _ => job.due,
+                };
+                let waits = world.ready().iter().filter(|_| due.is_some()).map(unexcused_since).min();
+                let owed = waits.into_iter().chain(stuck).min()?;
                 // Where successes are deleted, a worker that takes a new job looks the same whether it then crashes or not.
                 let may_have_worked = match fault {
                     Workers::Crash if !world.setting.keeps_done => world.last_first_start,
                     _ => None,
                 };
-                Some(owed.max(world.last_success.max(excused_until).max(may_have_worked).unwrap_or(0)))
+                Some(owed.max(world.last_success.max(may_have_worked).unwrap_or(0)))
             }
         }
     }
@@ -333,7 +338,10 @@ impl Day {
         for _ in 0..20 * MINUTE / STEP_S {
             let verdict = self.step()?;
             let pages = self.model.watcher.pages();
-            if pages && has_ended {
+            // The long jobs of the backlog may take all slots, and they excuse no quick job.
+            let is_held_up =
+                self.model.traffic.rare_extra_s == LONG_RUN_S && self.model.oldest_s() > BY_HAND_S;
+            if pages && has_ended && !is_held_up {
                 return self.fail("it pages a second time", &verdict);
             }
             has_ended |= !pages;

@@ -2,16 +2,17 @@
 
 use std::fmt::Write;
 use std::ops::{Deref, DerefMut};
+use std::sync::Arc;
 
 use super::outages::{Miss, Outages, Read};
 use super::reads::at;
 use super::world::{Setting, World};
 use crate::config::Thresholds;
-use crate::diagnosis::Diagnosis;
 use crate::diagnosis::views::check::{Ranges, check};
+use crate::diagnosis::{Assessment, Diagnosis};
 use crate::diagnosis::{Level, Remedy, Watch};
 use crate::estimate::{Counted, Estimator, Followed};
-use crate::model::{JobState, Reading, Sample, Trouble};
+use crate::model::{JobState, Reading, Sample, Served, Trouble};
 use crate::queue::Ends;
 
 /// The pacer lets no such read rest for longer.
@@ -73,11 +74,14 @@ impl Watcher {
             [Read::Waiting, Read::FirstJobs].iter().all(|read| self.outages.miss(*read, now).is_none());
         let first_jobs = is_line_read.then(|| world.first_jobs(self.estimator.followed_ids()));
         let mut followed = Followed { first_jobs, ..Followed::default() };
-        let is_new = |job: &&&super::world::Job| job.due > world.now - 10;
-        let became_due = world.ready().iter().filter(is_new).count() as f64 / 10.0;
-        followed.activity.became_due = Reading::exact(became_due, at(world.now));
+        let inflow = world.inflow();
+        followed.activity.became_due = Reading::exact(inflow.all, at(world.now));
+        followed.inflow = Some(inflow);
         followed.ways.is_foreign = true;
         followed.ways.may_disconnect = true;
+        if world.named_queues != [None] {
+            followed.ways.workers_serve = Served::Queue;
+        }
         followed.ends = self.read_ends(world);
         followed.may_date_successes = world.setting.keeps_done && !world.setting.lacks_end_times;
         self.estimator.follow(&mut sample, followed, &Thresholds::default());
@@ -170,6 +174,10 @@ impl Watcher {
 
     pub(super) fn marked_types(&self) -> Vec<String> {
         self.watch.assessment(&self.sample).blamed.types.keys().cloned().collect()
+    }
+
+    pub(super) fn assessment(&self) -> Arc<Assessment> {
+        self.watch.assessment(&self.sample)
     }
 
     pub(super) fn check_line(&self) -> String {

@@ -9,7 +9,9 @@ use crate::estimate::FirstJobs;
 use crate::model::{
     ByType, Counters, JobState, Lease, Reading, RunClues, Sample, Surveyed, TypeCount, WorkerRow,
 };
-use crate::queue::{self, Ends, EndsOfType, FirstJob, FoundJob, IdGap, IdGaps, Outcome, Record, Span};
+use crate::queue::{
+    self, Ends, EndsOfType, FirstJob, FoundJob, IdGap, IdGaps, Inflow, Outcome, Record, Span,
+};
 
 const TYPES: [&str; 2] = ["common", "rare"];
 /// The newest rows that are read. It's fewer than pgwake reads, to keep the tests quick.
@@ -21,7 +23,39 @@ pub(super) fn at(second: i64) -> DateTime<Utc> {
     DateTime::UNIX_EPOCH + TimeDelta::days(20_000) + TimeDelta::seconds(second)
 }
 
+/// A type in one of the table's queues.
+#[derive(Clone, Copy, PartialEq)]
+struct Class {
+    named_queue: Option<&'static str>,
+    job_type: &'static str,
+}
+
+impl Class {
+    fn of(job: &Job) -> Self {
+        Self { named_queue: job.named_queue, job_type: job.job_type }
+    }
+
+    fn name(self) -> String {
+        match self.named_queue {
+            Some(queue) => format!("{queue}/{}", self.job_type),
+            None => self.job_type.to_owned(),
+        }
+    }
+
+    fn queue(self) -> Option<String> {
+        self.named_queue.map(str::to_owned)
+    }
+}
+
 impl World {
+    fn classes(&self) -> Vec<Class> {
+        let mut all = Vec::new();
+        for &named_queue in &self.named_queues {
+            all.extend(TYPES.map(|job_type| Class { named_queue, job_type }));
+        }
+        all
+    }
+
     fn newest_ends(&self) -> &[End] {
         &self.ends[self.ends.len().saturating_sub(ROWS)..]
     }
@@ -41,7 +75,8 @@ impl World {
             leases.push(Lease {
                 id: job.id.to_string(),
                 token: job.attempts.to_string(),
-                job_type: job.job_type.to_owned(),
+                job_type: Class::of(job).name(),
+                named_queue: Class::of(job).queue(),
                 attempts: Some(job.attempts),
                 since: job.started.map(at),
                 expires: job.started.zip(self.setting.lease_s).map(|(start, seconds)| at(start + seconds)),
@@ -51,12 +86,13 @@ impl World {
         }
         let ready = self.ready();
         let mut types = Vec::new();
-        for name in TYPES {
-            let jobs: Vec<_> = ready.iter().filter(|job| job.job_type == name).collect();
+        for class in self.classes() {
+            let jobs: Vec<_> = ready.iter().filter(|job| Class::of(job) == class).collect();
             let Some(first) = jobs.first() else { continue };
             types.push(TypeCount {
-                key: name.to_owned(),
-                job_type: name.to_owned(),
+                key: class.name(),
+                job_type: class.name(),
+                named_queue: class.queue(),
                 jobs: jobs.len() as u64,
                 edge: Some(self.ago_s(first.due)),
                 ..TypeCount::default()
@@ -117,6 +153,16 @@ impl World {
         })
     }
 
+    pub(super) fn inflow(&self) -> Inflow {
+        let mut new = self.ready();
+        new.retain(|job| job.due > self.now - 10);
+        let mut inflow = Inflow { all: new.len() as f64 / 10.0, ..Inflow::default() };
+        for job in new {
+            *inflow.by_named_queue.entry(job.named_queue.unwrap_or("").to_owned()).or_default() += 0.1;
+        }
+        inflow
+    }
+
     pub(super) fn first_jobs(&self, followed: Vec<String>) -> FirstJobs {
         let mut found = HashMap::new();
         for id in followed {
@@ -171,11 +217,15 @@ impl World {
     pub(super) fn ends(&self, known_until: Option<i64>) -> Ends {
         let rows = self.newest_ends();
         let mut types = Vec::new();
-        for name in TYPES {
-            let mut of =
-                EndsOfType { job_type: name.to_owned(), key: name.to_owned(), ..EndsOfType::default() };
+        for class in self.classes() {
+            let mut of = EndsOfType {
+                job_type: class.name(),
+                key: class.name(),
+                named_queue: class.queue(),
+                ..EndsOfType::default()
+            };
             let new = rows.iter().rev().take_while(|end| Some(end.at) >= known_until);
-            for end in new.filter(|end| end.job.job_type == name) {
+            for end in new.filter(|end| Class::of(&end.job) == class) {
                 let outcome = if end.has_succeeded { Outcome::Succeeded } else { Outcome::Failed };
                 let at = if self.setting.lacks_end_times { end.job.started.unwrap() } else { end.at };
                 of.logged.push(read_end(&end.job, outcome, at));
@@ -186,11 +236,11 @@ impl World {
             // Only a whole read lists the jobs that have failed for good.
             if known_until.is_none() {
                 let dead = self.ends.iter().rev().filter(|end| !end.has_succeeded).take(queue::LISTED_JOBS);
-                for end in dead.filter(|end| end.job.job_type == name) {
+                for end in dead.filter(|end| Class::of(&end.job) == class) {
                     of.failed.push(read_end(&end.job, Outcome::Failed, end.at));
                 }
             }
-            for job in self.retried().filter(|job| job.job_type == name) {
+            for job in self.retried().filter(|job| Class::of(job) == class) {
                 let outcome =
                     if job.started.is_some() { Outcome::RunsAgain } else { Outcome::WaitsForRetry };
                 of.retried.push(queue::End { due: None, ..read_end(job, outcome, job.failed_at.unwrap()) });

@@ -79,6 +79,8 @@ pub(super) struct Traffic {
 pub(super) struct Job {
     pub(super) id: i64,
     pub(super) job_type: &'static str,
+    /// Only in a table that several worlds share.
+    pub(super) named_queue: Option<&'static str>,
     pub(super) due: i64,
     pub(super) attempts: i64,
     pub(super) started: Option<i64>,
@@ -137,6 +139,8 @@ pub(super) struct World {
     pub(super) log: Log,
     /// The statement for the oldest job runs this late.
     pub(super) delay_s: f64,
+    /// The queues of this table. It has one without a name, unless several worlds share it.
+    pub(super) named_queues: Vec<Option<&'static str>>,
     workers_before: Workers,
     forgotten: usize,
 }
@@ -161,6 +165,7 @@ impl World {
             random: fastrand::Rng::with_seed(seed),
             log: Log::default(),
             delay_s: 0.0,
+            named_queues: vec![None],
             workers_before: Workers::Work,
             forgotten: 0,
         }
@@ -174,9 +179,13 @@ impl World {
     fn insert(&mut self, waited_s: i64, arrives_at: i64) {
         self.last_id += 1;
         self.log.arrivals.push(arrives_at);
+        // Another world may use up ids, too.
+        let number =
+            if self.named_queues == [None] { self.last_id } else { self.log.arrivals.len() as i64 };
         self.jobs.push(Job {
             id: self.last_id,
-            job_type: if self.last_id % self.traffic.rare_one_in == 0 { "rare" } else { "common" },
+            job_type: if number % self.traffic.rare_one_in == 0 { "rare" } else { "common" },
+            named_queue: self.named_queues[0],
             due: self.now - waited_s,
             attempts: 0,
             started: None,

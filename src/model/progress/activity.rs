@@ -54,6 +54,10 @@ pub struct Activity {
     pub sessions: Reading<WorkerSessions>,
     /// `None` in recordings from before pgwake followed it.
     pub pace: Option<Pace>,
+    /// By name. Empty unless the table is known to have several named queues.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub named_queues: Vec<crate::model::QueuePace>,
     /// `None` if the age of the oldest ready job says it all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub line: Option<Line>,

@@ -14,6 +14,9 @@ pub struct LastJobs {
     pub all: FailedJobs,
     /// Only those with several failures.
     pub types: BTreeMap<String, FailedJobs>,
+    /// The same for the named queues in which several types have failed.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub named_queues: BTreeMap<String, FailedJobs>,
     /// Whether the jobs that failed for good were read.
     pub has_failed_jobs: bool,
     /// How far back every failure is known. `None`: all were read.
@@ -43,6 +46,9 @@ pub struct FailedJobs {
     /// The jobs since the last success.
     pub in_a_row: JobShare,
     pub has_success: bool,
+    /// In a table that keeps successes: the last hour's jobs that have failed for good, if none of their type is known to have succeeded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub without_any_success: Option<JobShare>,
     /// Failed jobs whose share isn't known, because the successes of their time aren't.
     pub surge: Option<Surge>,
 }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::model::text_enum::text_enum;
 use crate::model::{
     Counting, FailureTimes, Inconsistent, LockedRows, NotifyTrigger, Obstacle, Percentiles, Quality,
-    Reading, VacuumBlocker,
+    Reading, Served, VacuumBlocker,
 };
 
 text_enum! {
@@ -67,6 +67,13 @@ pub struct TypeCount {
     /// Whether `jobs` comes from a sample of the table, or from an earlier count.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_estimate: bool,
+}
+
+impl TypeCount {
+    /// `None` if the table is judged as one queue.
+    pub(crate) fn served_as(&self, served: Served) -> Option<&str> {
+        served.name(&self.job_type, self.named_queue.as_deref())
+    }
 }
 
 pub(in crate::model) fn is_zero(jobs: &u64) -> bool {

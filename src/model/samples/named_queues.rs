@@ -1,6 +1,9 @@
 //! The parts of a table that have workers of their own.
 
+use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
+
+use crate::model::Proof;
 
 /// What one worker serves: `workers_serve` in a profile. Each such part of a table is a *named queue*.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,4 +29,31 @@ impl Served {
             Self::Type => Some(job_type),
         }
     }
+}
+
+/// How work moves in one named queue that has waiting or running jobs.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct QueuePace {
+    pub name: String,
+    /// No job of this queue has succeeded after this time.
+    pub last_work: DateTime<Utc>,
+    pub proof: Proof,
+    /// Whether the table would show a success that pgwake didn't see.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_recorded: bool,
+    /// While its jobs are late without a break: when the first of them became due.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub late_since: Option<DateTime<Utc>>,
+    /// If its oldest row is a leftover or was retried: since when another job is known to wait.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waits_since: Option<DateTime<Utc>>,
+    /// Whether newer jobs of any queue may have passed its oldest.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_overtaken: bool,
+    /// Jobs per second by which its backlog is worked off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shrinks_by: Option<f64>,
+    /// If not, the backlog may shrink more quickly than `shrinks_by` says.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_pace_known: bool,
 }

@@ -3,6 +3,8 @@
 use chrono::{DateTime, Utc};
 use serde::{Deserialize, Serialize};
 
+use crate::model::Served;
+
 /// Whether a worker that lost its lease can still finish the job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -144,6 +146,11 @@ impl RunClues {
 impl Lease {
     /// A job counts as alive for at least this many seconds after a heartbeat.
     pub(crate) const ALIVE_FOR_S: f64 = 120.0;
+
+    /// `None` if the table is judged as one queue.
+    pub(crate) fn served_as(&self, served: Served) -> Option<&str> {
+        served.name(&self.job_type, self.named_queue.as_deref())
+    }
 
     /// The start, or else since when pgwake has seen the job running.
     pub(crate) fn known_start(&self) -> Option<DateTime<Utc>> {

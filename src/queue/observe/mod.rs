@@ -40,6 +40,7 @@ pub(crate) use counts::subcounts::{SUBCOUNTS, Subcounts};
 pub(crate) use counts::sums::{Share, sum_by_cause, sum_by_type};
 pub(super) use filters::filter_values::FilterValues;
 pub(crate) use jobs::search::{Search, SearchLimits};
+pub(crate) use progress::activity::Inflow;
 pub(crate) use progress::activity_plan::ActivityPlan;
 #[cfg(test)]
 pub(crate) use progress::ends::OpenJob;

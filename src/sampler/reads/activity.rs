@@ -23,7 +23,7 @@ use crate::model::{
     SlowClaims, Subject, Trouble, WorkerSessions,
 };
 use crate::postgres::{Error, Session};
-use crate::queue::{ActivityPlan, Connected, Ends, Queue};
+use crate::queue::{ActivityPlan, Connected, Ends, Inflow, Queue};
 use crate::sampler::pacer::{Pacer, Periodic, Read, SmallRead};
 
 /// Seconds after which a ready job counts as waiting.
@@ -50,6 +50,7 @@ struct Watch {
     overdue: Periodic<Option<Overdue>>,
     other_states: Periodic<Option<OtherStates>>,
     leader: Periodic<Option<Option<String>>>,
+    inflow: Reading<Inflow>,
     ends_reader: EndsReader,
     past_reader: PastReader,
     /// These two are for the next sample.
@@ -244,6 +245,7 @@ impl Watch {
         Followed {
             ways,
             first_jobs,
+            inflow: if last.became_due.is_current() { self.inflow.current().cloned() } else { None },
             last_give_up_s,
             shares_ids: queue.profile().only_queue.is_some(),
             activity: Activity { are_leases_cut: are_leases_cut(sample, context.sampling), missed, ..last },
@@ -327,6 +329,7 @@ impl Watch {
             self.plan = Periodic::default();
         }
         self.ends = Some(ends.map_err(|e| why_unread(&e)));
+        self.inflow = optional(became_due, at);
         Activity {
             held_back: optional(self.held_back.keep(held_back).map(Option::take), at),
             repeats: optional(self.repeats.keep(repeats).map(Option::take), at),
@@ -338,7 +341,7 @@ impl Watch {
             leader: optional(self.leader.keep(leader).map(Option::take), at),
             missed: self.missed_parts(),
             poll: optional(poll, at),
-            became_due: optional(became_due, at),
+            became_due: self.inflow.map(|inflow| inflow.all),
             sessions: match context.is_standby {
                 true => Reading::unknown(standby::only_primary_knows()),
                 false => self.follow(sessions, at),

@@ -143,7 +143,7 @@ pub(super) fn work(page: &mut Page<'_>) {
     }
     let Some(assessment) = page.ui.app.assessment(page.ui.now) else { return };
     page.heading("What decides the level");
-    for line in describe_work(&assessment.work) {
+    for line in describe_work(&assessment) {
         page.text(&line, Role::Text);
     }
 }

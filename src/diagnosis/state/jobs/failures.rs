@@ -2,10 +2,11 @@
 
 use std::cmp::Reverse;
 
-use crate::diagnosis::harm::{Weight, WorkState};
+use crate::diagnosis::harm::Weight;
+use crate::diagnosis::records::record::WorkRecord;
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{
-    DEATHS_IN_A_ROW, FAILING_SHARE, FEW_FAILED, PROBABLE_SHARE, STOPPED_AFTER_S,
+    DEATHS_IN_A_ROW, FAILING_SHARE, FEW_FAILED, LAST_JOBS, PROBABLE_SHARE, STOPPED_AFTER_S,
 };
 use crate::model::{
     Attempts, Deaths, FailedJobs, JobShare, LastJobs, Outcomes, Quality, Surge, Trouble, TypeCount,
@@ -16,6 +17,8 @@ use crate::text::{age, ago, count};
 pub(in crate::diagnosis) struct Failures<'a> {
     /// `None` for the whole queue.
     pub job_type: Option<&'a str>,
+    /// Set if they're those of several types in one named queue.
+    pub named_queue: Option<&'a str>,
     pub weight: Weight,
     pub evidence: String,
     /// Seconds since the first of them, and whether there may be earlier ones.
@@ -29,9 +32,9 @@ pub(in crate::diagnosis) struct Failures<'a> {
 impl<'a> Facts<'a> {
     /// The types to blame, worst first. If nothing succeeds, or no type fails by itself, that's only the queue.
     pub(in crate::diagnosis) fn failures(&self) -> Vec<Failures<'a>> {
-        let work = self.work();
+        let records = self.records();
         let mut types: Vec<Failures<'a>> =
-            work.types.iter().filter_map(|of| self.describe_failures(of)).collect();
+            records.types.iter().filter_map(|of| self.describe_failures(of)).collect();
         types.sort_by_key(|of| {
             (
                 Reverse(of.weight),
@@ -39,10 +42,11 @@ impl<'a> Facts<'a> {
             )
         });
         let worst = types.first().map(|of| of.weight);
-        if let Some(all) = self.describe_failures(&work.queue) {
+        if let Some(all) = self.failures_of(None) {
             let attempts = self.sample.activity.attempts.current();
             let has_types = attempts.is_some_and(|attempts| attempts.types.len() > 1);
             let is_of_all = all.does_none_succeed
+                && all.named_queue.is_none()
                 && has_types
                 && attempts.and_then(Attempts::only_failing_type).is_none();
             if worst < Some(all.weight) || worst == Some(all.weight) && is_of_all {
@@ -53,8 +57,11 @@ impl<'a> Facts<'a> {
         types
     }
 
+    /// `None` stands for the table, or for one of its named queues if that is worse.
     pub(in crate::diagnosis) fn failures_of(&self, job_type: Option<&str>) -> Option<Failures<'a>> {
-        self.describe_failures(self.work().records().find(|work| work.job_type.as_deref() == job_type)?)
+        let records = self.records();
+        let own = records.all().filter(|record| record.job_type.as_deref() == job_type);
+        own.filter_map(|record| self.describe_failures(record)).min_by_key(|of| Reverse(of.weight))
     }
 
     /// Whether most ready jobs of a type have failed, and that warns. In a table without a due time, they keep their age.
@@ -65,15 +72,12 @@ impl<'a> Facts<'a> {
             && (warns(Some(&of.job_type)) || warns(None))
     }
 
-    pub(in crate::diagnosis::state) fn failed_jobs(
-        &self,
-        job_type: Option<&str>,
-    ) -> Option<&'a FailedJobs> {
+    pub(in crate::diagnosis) fn failed_jobs(&self, job_type: Option<&str>) -> Option<&'a FailedJobs> {
         let last = self.sample.activity.last_jobs.current()?;
         job_type.map_or(Some(&last.all), |name| last.types.get(name))
     }
 
-    pub(in crate::diagnosis::state) fn read_ago_s(&self) -> f64 {
+    pub(in crate::diagnosis) fn read_ago_s(&self) -> f64 {
         self.sample.activity.last_jobs.at().map_or(0.0, |at| (self.sample.taken_at - at).as_seconds_f64())
     }
 
@@ -101,10 +105,14 @@ impl<'a> Facts<'a> {
         Some(own.max_by_key(|cause| cause.newest())?.cause.clone())
     }
 
-    fn describe_failures(&self, work: &WorkState) -> Option<Failures<'a>> {
+    fn describe_failures(&self, work: &WorkRecord) -> Option<Failures<'a>> {
         let weight = work.weight_of_failures()?;
-        let of_last_minutes =
-            WorkState { deaths_in_a_row: None, death_share_of_hour: None, ..work.clone() };
+        let of_last_minutes = WorkRecord {
+            deaths_in_a_row: None,
+            death_share_of_hour: None,
+            deaths_without_success: 0,
+            ..work.clone()
+        };
         if of_last_minutes.weight_of_failures().is_none_or(|own| own < weight)
             && let Some(deaths) = self.describe_deaths(work, weight)
         {
@@ -112,11 +120,18 @@ impl<'a> Facts<'a> {
         }
         let work = &of_last_minutes;
         let last = self.sample.activity.last_jobs.current()?;
+        if let Some(name) = &work.named_queue {
+            let (name, of) = last.named_queues.get_key_value(name)?;
+            let mut found = describe_share(None, weight, of, last);
+            found.evidence = format!("in the queue {name}, {}", found.evidence);
+            found.since_s += self.read_ago_s();
+            return Some(Failures { named_queue: Some(name), ..found });
+        }
         let (job_type, of) = match &work.job_type {
             Some(name) => last.types.get_key_value(name).map(|(name, of)| (Some(name.as_str()), of))?,
             None => (None, &last.all),
         };
-        let by_share = WorkState { probable_failed_share: None, ..work.clone() }.weight_of_failures();
+        let by_share = WorkRecord { probable_failed_share: None, ..work.clone() }.weight_of_failures();
         let mut found = match of.surge {
             Some(surge) if by_share < Some(weight) => describe_surge(job_type, weight, surge, last),
             _ => describe_share(job_type, weight, of, last),
@@ -125,10 +140,13 @@ impl<'a> Facts<'a> {
         Some(found)
     }
 
-    fn describe_deaths(&self, work: &WorkState, weight: Weight) -> Option<Failures<'a>> {
+    fn describe_deaths(&self, work: &WorkRecord, weight: Weight) -> Option<Failures<'a>> {
         let Some(name) = &work.job_type else {
             return Some(self.describe_loss(None, self.spread_deaths()?, weight));
         };
+        if work.deaths_without_success >= LAST_JOBS {
+            return self.describe_deaths_without_success(name, weight);
+        }
         let record = self.record_of(name)?;
         let job_type = Some(record.job_type.as_str());
         let Some(deaths) = self.deaths_in_a_row(record).filter(|deaths| deaths.jobs >= DEATHS_IN_A_ROW)
@@ -143,10 +161,30 @@ impl<'a> Facts<'a> {
         Some(Failures { evidence, does_none_succeed: true, ..self.describe_loss(job_type, deaths, weight) })
     }
 
+    fn describe_deaths_without_success(&self, job_type: &str, weight: Weight) -> Option<Failures<'a>> {
+        let (name, of) = self.sample.activity.last_jobs.current()?.types.get_key_value(job_type)?;
+        let JobShare { failed, since_s, .. } = of.without_any_success?;
+        Some(Failures {
+            job_type: Some(name),
+            named_queue: None,
+            weight,
+            evidence: format!(
+                "{} {}jobs failed for good, and none is known to have succeeded",
+                count(failed),
+                kind(Some(name))
+            ),
+            since_s: since_s + self.read_ago_s(),
+            or_earlier: true,
+            does_none_succeed: false,
+            is_by_record: true,
+        })
+    }
+
     fn describe_loss(&self, job_type: Option<&'a str>, deaths: Deaths, weight: Weight) -> Failures<'a> {
         let all = count(deaths.jobs + deaths.successes);
         Failures {
             job_type,
+            named_queue: None,
             weight,
             evidence: format!(
                 "{} of the last {all} {}jobs failed for good",
@@ -237,6 +275,7 @@ fn describe_share<'a>(
     let or_earlier = !is_every || !of.has_success;
     Failures {
         job_type,
+        named_queue: None,
         weight,
         evidence,
         since_s,
@@ -259,6 +298,7 @@ fn describe_surge<'a>(
     };
     Failures {
         job_type,
+        named_queue: None,
         weight,
         evidence,
         since_s: surge.relapse_s.unwrap_or(surge.since_s),

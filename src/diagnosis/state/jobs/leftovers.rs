@@ -28,17 +28,21 @@ impl<'a> Facts<'a> {
     /// The late jobs that later work has overtaken, longest wait first.
     pub(in crate::diagnosis) fn leftover_jobs(&self) -> &'a [OvertakenJob] {
         let Some(line) = &self.sample.activity.line else { return &[] };
-        // Jobs behind a lock or a key have a finding of their own, and a locked row may be running.
-        let held = self.sample.activity.held_back.current();
-        let has_reason = held.is_some_and(|held| held.blocked.iter().any(|group| group.are_ready))
-            || self.own_row_locks() > 0
-            || self.sample.evidence.locked_rows.current().is_some_and(|rows| rows.stuck_by().is_some());
+        let has_reason = self.are_jobs_held_back();
         let is_leftover = |job: &&OvertakenJob| {
             self.is_late(job)
                 && self.sample.locker_of(&job.id).is_none()
                 && (!has_reason || self.sample.taken_at - job.due > FORGOTTEN_AFTER)
         };
         &line.overtaken[..line.overtaken.iter().take_while(is_leftover).count()]
+    }
+
+    /// Jobs behind a lock or a key are no leftovers. They have a finding of their own, and a locked row may be running.
+    pub(in crate::diagnosis) fn are_jobs_held_back(&self) -> bool {
+        let held = self.sample.activity.held_back.current();
+        held.is_some_and(|held| held.blocked.iter().any(|group| group.are_ready))
+            || self.own_row_locks() > 0
+            || self.sample.evidence.locked_rows.current().is_some_and(|rows| rows.stuck_by().is_some())
     }
 
     fn waited_s(&self, job: &OvertakenJob) -> f64 {

@@ -14,4 +14,3 @@ mod silence;
 mod slower_runs;
 pub(in crate::diagnosis) mod standstill;
 mod type_flow;
-mod work;

@@ -55,7 +55,7 @@ impl<'a> Facts<'a> {
     }
 
     /// By the leases that pgwake has watched, for a type whose runs the table doesn't record.
-    pub(super) fn seen_slowdown(&self, job_type: &str) -> Option<Slowed> {
+    pub(in crate::diagnosis) fn seen_slowdown(&self, job_type: &str) -> Option<Slowed> {
         let seen = self.seen_types().iter().find(|seen| seen.job_type == job_type)?;
         let is_recorded = self.record_of(job_type).is_some_and(|record| record.usual_run_s.is_some());
         seen.slowed.filter(|slowed| {

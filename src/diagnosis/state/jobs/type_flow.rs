@@ -139,7 +139,7 @@ impl<'a> Facts<'a> {
             return false;
         }
         let waited_s = self.wait_of(of) - WAITS_S;
-        self.work().queue.last_success_s.is_some_and(|ago_s| ago_s < waited_s)
+        self.records().table.last_success_s.is_some_and(|ago_s| ago_s < waited_s)
             && !self.has_started_within(&of.job_type, waited_s)
             && self
                 .types_that_ran()

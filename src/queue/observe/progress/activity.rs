@@ -1,5 +1,7 @@
 //! Reads which jobs can't start, keep coming back or are overdue. `Ok(None)` means that the queue has no such thing.
 
+use std::collections::HashMap;
+
 use tokio_postgres::Row;
 
 use super::activity_plan::{ActivityPlan, Choice, ROWS};
@@ -10,11 +12,19 @@ use crate::model::{
 use crate::postgres::{Error, Session, clean_column, column, text_column};
 use crate::queue::statement::parameters::{LIMIT, MOST_RESULTS, WANTED_ID};
 use crate::queue::{Queue, shown_id};
+use crate::text::clean;
 use crate::text::error::headline;
 
 const MAX_GROUPS: i64 = 100;
 /// Number of jobs that are named.
 const NAMED: i64 = 5;
+
+/// Jobs per second that became due lately and are still ready.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Inflow {
+    pub all: f64,
+    pub by_named_queue: HashMap<String, f64>,
+}
 
 impl Queue {
     pub(crate) async fn held_back(
@@ -126,11 +136,19 @@ impl Queue {
         Ok(Some(f64::from(poll.seconds)))
     }
 
-    /// Jobs per second that became due lately and are still ready. `None` if there are more than `cap`.
-    pub(crate) async fn became_due(&self, session: &Session, cap: i64) -> Result<Option<f64>, Error> {
+    /// `None` if more than `cap` jobs have become due.
+    pub(crate) async fn became_due(&self, session: &Session, cap: i64) -> Result<Option<Inflow>, Error> {
         let Some(sql) = &self.inner.sql.activity.became_due else { return Ok(None) };
-        let jobs: i64 = column(&sql.row(session, &[LIMIT.is(&cap)]).await?, "jobs")?;
-        Ok((jobs < cap).then(|| jobs as f64 / Attempts::RATE_SPAN_S))
+        let mut inflow = Inflow::default();
+        let mut all = 0;
+        for row in sql.rows(session, &[LIMIT.is(&cap)]).await? {
+            let jobs: i64 = column(&row, "jobs")?;
+            all += jobs;
+            let name = clean(&text_column(&row, "queue")?.unwrap_or_default());
+            *inflow.by_named_queue.entry(name).or_default() += jobs as f64 / Attempts::RATE_SPAN_S;
+        }
+        inflow.all = all as f64 / Attempts::RATE_SPAN_S;
+        Ok((all < cap).then_some(inflow))
     }
 }
 

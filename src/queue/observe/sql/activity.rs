@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use super::ends::{HASH, HistorySource, NUMBER};
 use super::other_states::OtherStatesSource;
-use crate::model::{Attempts, JobState, Repeater};
+use crate::model::{Attempts, JobState, Repeater, Served};
 use crate::queue::plans::{MissingFigures, Part};
 use crate::queue::profile::{BlockedSql, RowSource};
 use crate::queue::sql::{ID, LibraryBuilder, NAME};
@@ -293,7 +293,7 @@ impl LibraryBuilder<'_> {
         )))
     }
 
-    /// Counts the ready jobs that became due within the span of a rate.
+    /// Counts the ready jobs that became due within the span of a rate, by named queue.
     fn became_due(&self, missing: &MissingFigures) -> Option<Statement> {
         // With an order of its own, a source has no index on its due time.
         let has_own_order = self.l.sources(JobState::Ready).iter().any(|source| source.order.is_some());
@@ -301,16 +301,23 @@ impl LibraryBuilder<'_> {
             return None;
         }
         let (now, span) = (self.l.now(), Attempts::RATE_SPAN_S);
-        let counts = self.select_each(JobState::Ready, " + ", |source| {
+        let name = match self.description.habits.workers_serve {
+            Served::Table => "null::text".to_owned(),
+            Served::Queue => self.queue_of_kind(),
+            Served::Type => self.types.excerpt(&self.kind(), NAME),
+        };
+        let jobs = self.select_each(JobState::Ready, "\n  union all\n  ", |source| {
             let (rows, due) = (self.rows(source), self.due(source));
             format!(
-                "(select count(*) from (select from {rows} and {due} > {now} - interval '{span} seconds' limit {LIMIT}) new)"
+                "(select {name} from {rows} and {due} > {now} - interval '{span} seconds' limit {LIMIT})"
             )
         });
-        if counts.is_empty() {
+        if jobs.is_empty() {
             return None;
         }
-        Some(Statement::new(&format!("select {counts} as jobs")))
+        Some(Statement::new(&format!(
+            "select queue, count(*) as jobs from (\n  {jobs}\n) new(queue) group by queue"
+        )))
     }
 
     /// Whether the first `LIMIT` ready jobs of each source all wait for a poll.

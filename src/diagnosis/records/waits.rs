@@ -1,0 +1,160 @@
+//! For how long have the jobs of each type waited?
+//!
+//! A wait counts from when the job became due, was released, was retried or was resumed. That goes for this job, and never for
+//! its neighbours. The oldest row of a type may be a leftover, or may have kept an old due time. The wait of that type's next job
+//! is then unknown, unless it's the first in the table's line, or a watcher saw it join.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use super::long_runs::is_long;
+use super::record::Wait;
+use crate::diagnosis::state::facts::Facts;
+use crate::model::constants::{FORGOTTEN_AFTER, MOST_LEFTOVERS, SAME_AGE_S, STOPPED_AFTER_S, WAITS_S};
+use crate::model::{QueuePace, TypeCount};
+
+/// The types that wait in one named queue, or in a table that is one queue.
+#[derive(Default)]
+pub(super) struct Waiting<'a> {
+    pub types: Vec<&'a TypeCount>,
+    pub pace: Option<&'a QueuePace>,
+    /// Of its record.
+    pub place: Option<usize>,
+}
+
+#[derive(Default)]
+pub(super) struct Waits {
+    /// The one that's furthest beyond its limit comes first.
+    pub all: Vec<Wait>,
+    /// The places of the named queues that have a leftover.
+    pub with_leftovers: Vec<Option<usize>>,
+    /// Whether a job has waited for less than its row says, because it was paused.
+    pub is_any_resumed: bool,
+}
+
+/// A type whose oldest row says nothing about its wait.
+#[derive(Clone, Copy)]
+struct Hidden<'a> {
+    of: &'a TypeCount,
+    queue: &'a Waiting<'a>,
+}
+
+pub(super) fn find(facts: Facts<'_>, queues: &BTreeMap<&str, Waiting<'_>>) -> Waits {
+    let mut waits = Waits::default();
+    if !facts.sample.vitals.oldest_ready.is_current() {
+        return waits;
+    }
+    let first_s = facts.oldest();
+    let read_ago_s = facts.backlog.map_or(0.0, |backlog| facts.ago_s(backlog.taken_at).max(0.0));
+    let has_leftovers = !facts.leftover_jobs().is_empty();
+    let mut is_first_found = false;
+    let mut all_hidden = Vec::new();
+    for queue in queues.values() {
+        let own_first_s = queue.pace.and_then(|pace| pace.waits_since).map(|at| facts.ago_s(at));
+        let has_stood = has_leftovers && has_stood_since_first_job(facts, queue);
+        let longest_s = if has_stood { f64::INFINITY } else { own_first_s.unwrap_or(first_s).min(first_s) };
+        let mut hidden = Vec::new();
+        for of in &queue.types {
+            let Some(waited_s) = of.edge else { continue };
+            // Its oldest job may be the first in the table's line, and has then waited on since it was read.
+            let is_first = (waited_s + read_ago_s - first_s).abs() <= WAITS_S;
+            is_first_found |= is_first;
+            if waited_s > longest_s + SAME_AGE_S {
+                hidden.push(Hidden { of, queue });
+            } else {
+                waits.add(facts, of, queue, if is_first { first_s } else { waited_s });
+            }
+        }
+        if has_leftovers && !hidden.is_empty() {
+            waits.with_leftovers.push(queue.place);
+        }
+        match own_first_s.zip(largest(&hidden)) {
+            Some((seconds, it)) => waits.add(facts, it.of, queue, seconds.min(first_s)),
+            None => all_hidden.extend(hidden),
+        }
+    }
+    if !is_first_found && first_s > 0.0 {
+        match largest(&all_hidden) {
+            Some(it) => waits.add(facts, it.of, it.queue, first_s),
+            None => waits.add_unread(facts, first_s),
+        }
+    }
+    waits.all.extend(overdue(facts));
+    waits.all.sort_by(|a, b| b.lateness().total_cmp(&a.lateness()));
+    waits
+}
+
+fn largest<'a>(hidden: &[Hidden<'a>]) -> Option<Hidden<'a>> {
+    hidden.iter().copied().min_by_key(|it| Reverse(it.of.jobs))
+}
+
+/// The first few jobs of a queue that has stopped are overtaken by those of other queues, one by one. They're no leftovers once
+/// many wait.
+fn has_stood_since_first_job(facts: Facts<'_>, queue: &Waiting<'_>) -> bool {
+    let Some(pace) = queue.pace else { return false };
+    let jobs: u64 = queue.types.iter().map(|of| of.jobs).sum();
+    let oldest_s = queue.types.iter().filter_map(|of| of.edge).fold(0.0, f64::max);
+    let idle_s = facts.ago_s(pace.last_work);
+    jobs > MOST_LEFTOVERS as u64
+        && idle_s > STOPPED_AFTER_S.max(oldest_s - STOPPED_AFTER_S)
+        && oldest_s < FORGOTTEN_AFTER.as_seconds_f64()
+}
+
+impl Waits {
+    fn add(&mut self, facts: Facts<'_>, of: &TypeCount, queue: &Waiting<'_>, seconds: f64) {
+        let limit_s = facts.wait_limit(Some(&of.job_type));
+        let seconds = self.since_resume_s(facts, &of.job_type, seconds);
+        self.all.push(Wait {
+            job_type: Some(of.job_type.clone()),
+            queue: queue.place,
+            jobs: of.jobs,
+            seconds,
+            limit_s,
+            // Looking up the past of thousands of types would be costly, and it matters only behind a long run.
+            is_long: Some(seconds > limit_s.min(STOPPED_AFTER_S) && is_long(facts, &of.job_type)),
+            is_overtaken: queue.pace.is_some_and(|pace| pace.is_overtaken) && !facts.are_jobs_held_back(),
+            is_overdue: false,
+        });
+    }
+
+    /// The first job of the table, whose type may have the longest limit.
+    fn add_unread(&mut self, facts: Facts<'_>, seconds: f64) {
+        let ways = &facts.sample.ways;
+        let has_one_limit = ways.workers_serve.is_table() && !facts.has_type_limits();
+        let is_known = has_one_limit && (ways.unrecorded.types || facts.run_limit("").is_some());
+        let seconds = self.since_resume_s(facts, "", seconds);
+        self.all.push(Wait {
+            jobs: facts.awaited_ready().unwrap_or(0),
+            seconds,
+            limit_s: facts.longest_wait_limit(),
+            is_long: is_known.then(|| is_long(facts, "")),
+            ..Wait::default()
+        });
+    }
+
+    fn since_resume_s(&mut self, facts: Facts<'_>, job_type: &str, seconds: f64) -> f64 {
+        let resumed_s = resumed_s(facts, job_type).unwrap_or(f64::INFINITY);
+        self.is_any_resumed |= resumed_s < seconds;
+        seconds.min(resumed_s)
+    }
+}
+
+/// Seconds since a pause of this type or named queue has ended.
+pub(super) fn resumed_s(facts: Facts<'_>, name: &str) -> Option<f64> {
+    let resumed = facts.sample.activity.resumed.iter().find(|resumed| resumed.pause.covers(name))?;
+    Some(facts.ago_s(resumed.at).max(0.0))
+}
+
+/// The scheduled jobs that are past their time, unless they may be leftovers. Their types may have the longest limit.
+fn overdue(facts: Facts<'_>) -> Option<Wait> {
+    let overdue = facts.sample.activity.overdue.current()?;
+    let wait = Wait {
+        jobs: overdue.jobs,
+        seconds: overdue.longest_s,
+        limit_s: facts.longest_wait_limit(),
+        is_overdue: true,
+        ..Wait::default()
+    };
+    let are_awaited = wait.jobs > MOST_LEFTOVERS as u64 && wait.seconds < FORGOTTEN_AFTER.as_seconds_f64();
+    (are_awaited && wait.is_late()).then_some(wait)
+}

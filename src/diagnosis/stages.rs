@@ -1,0 +1,25 @@
+//! Runs each stage once for a sample, when its answer is first asked for.
+
+use std::sync::Arc;
+
+use super::harm::Harms;
+use super::records::{self, record::Records};
+use super::state::facts::Facts;
+use super::state::memo::Memo;
+
+impl<'a> Facts<'a> {
+    pub(in crate::diagnosis) fn records(&self) -> Arc<Records> {
+        let make = || Arc::new(records::make(*self));
+        self.steady_memo().map_or_else(make, |memo| memo.records(make))
+    }
+
+    pub(in crate::diagnosis) fn harms(&self) -> Arc<Harms> {
+        let make = || Arc::new(Harms::of(&self.records()));
+        self.steady_memo().map_or_else(make, |memo| memo.harms(make))
+    }
+
+    /// The answers for a stale sample change with time.
+    fn steady_memo(&self) -> Option<&'a Memo> {
+        self.memo.filter(|_| self.age_s <= self.longest_pause_s())
+    }
+}

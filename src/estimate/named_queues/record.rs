@@ -1,0 +1,104 @@
+//! What the table's record of ends says about each named queue, and for which time it can be trusted.
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, Utc};
+
+use crate::estimate::history::Sums;
+use crate::estimate::proof::{LastWork, whole_record};
+use crate::estimate::times::{from_epoch_s, latest, seconds_before};
+use crate::model::{Attempts, Proof, Sample};
+use crate::queue::EndsOfType;
+
+pub(super) struct Record<'a> {
+    /// `None` unless the table dates its successes, and the newest of them were read.
+    pub attempts: Option<&'a Attempts>,
+    /// Since when no success of any named queue is missing.
+    pub covers_since: Option<DateTime<Utc>>,
+    queues: BTreeMap<&'a str, QueueEnds<'a>>,
+    dates_successes: bool,
+}
+
+#[derive(Default)]
+pub(super) struct QueueEnds<'a> {
+    pub types: Vec<&'a EndsOfType>,
+    last_success: Option<DateTime<Utc>>,
+    is_dated: bool,
+}
+
+impl QueueEnds<'_> {
+    pub(super) fn last_work(&self) -> Option<LastWork> {
+        let proof = if self.is_dated { Proof::RecordedSuccess } else { Proof::UndatedSuccess };
+        Some(LastWork { at: self.last_success?, proof })
+    }
+}
+
+impl<'a> Record<'a> {
+    pub(super) fn of(sample: &'a Sample, ends: &'a Sums) -> Self {
+        let activity = &sample.activity;
+        let attempts = whole_record(sample);
+        let dates_successes = activity.attempts.value().is_some_and(|all| all.has_successes);
+        let mut record = Self { attempts, covers_since: None, queues: BTreeMap::new(), dates_successes };
+        // The ends of types that were too many to list may be those of any queue.
+        let mut unlisted_until = None;
+        for of in ends.types() {
+            let last_success =
+                of.logged.iter().find(|end| !end.has_failed()).and_then(|end| from_epoch_s(end.at?));
+            if of.is_of_other_types() {
+                unlisted_until = last_success;
+            } else {
+                record.add(sample, &of.job_type, of.named_queue.as_deref(), last_success).types.push(of);
+            }
+        }
+        if let Some(past) = activity.past.value() {
+            for of in &past.types {
+                record.add(
+                    sample,
+                    &of.job_type,
+                    of.named_queue.as_deref(),
+                    of.last_success.or(of.succeeded_after),
+                );
+            }
+            if let Some((attempts, at)) = attempts.zip(activity.attempts.at()).filter(|_| past.is_cut) {
+                unlisted_until =
+                    latest([unlisted_until, attempts.reach_s.and_then(|it| seconds_before(at, it))]);
+            }
+        }
+        if attempts.is_some() && activity.successes.known_since.is_some() {
+            record.covers_since = latest([activity.successes.known_since, unlisted_until]);
+        }
+        record
+    }
+
+    fn add(
+        &mut self,
+        sample: &Sample,
+        job_type: &'a str,
+        named_queue: Option<&'a str>,
+        last_success: Option<DateTime<Utc>>,
+    ) -> &mut QueueEnds<'a> {
+        let name = sample.ways.workers_serve.name(job_type, named_queue).unwrap_or("");
+        let ends = self.queues.entry(name).or_default();
+        ends.last_success = ends.last_success.max(last_success);
+        ends.is_dated = self.dates_successes;
+        ends
+    }
+
+    pub(super) fn names(&self) -> impl Iterator<Item = &'a str> {
+        self.queues.keys().copied()
+    }
+
+    pub(super) fn of_queue(&self, name: &str) -> Option<&QueueEnds<'a>> {
+        self.queues.get(name)
+    }
+
+    /// The workers of one queue may delete their successes, while those of another keep them.
+    pub(super) fn has_successes_of(&self, queue: Option<&QueueEnds<'_>>) -> bool {
+        self.covers_since.is_some() && queue.is_some_and(|ends| ends.last_success.is_some())
+    }
+
+    /// Whether each success of this queue would be read. The newest rows by key miss old jobs that ended just now.
+    pub(super) fn is_complete_for(&self, queue: Option<&QueueEnds<'_>>) -> bool {
+        self.has_successes_of(queue) && self.attempts.is_some_and(|attempts| attempts.is_whole)
+    }
+}

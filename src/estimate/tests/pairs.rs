@@ -1,0 +1,214 @@
+//! A seed plays two days as two named queues of one table: a generated day, and a bystander. Each is also watched alone.
+
+use super::generated::{Day, STEP_S, seeds};
+use super::model::Watcher;
+use super::shared_table::{NAMES, SharedTable};
+use super::world::{Traffic, Workers, World};
+use crate::diagnosis::{Assessment, Diagnosis, Level, find};
+use crate::model::constants::MOST_LEFTOVERS;
+
+const MINUTE: i64 = 60;
+/// The table has this much of a past when pgwake starts.
+const OPENS_AT: i64 = 24 * MINUTE;
+const FAULT_AT: i64 = OPENS_AT + 2 * MINUTE;
+/// A second watcher of the shared table comes this late.
+const LATE_AT: i64 = FAULT_AT + 9 * MINUTE;
+const ENDS_AT: i64 = FAULT_AT + 15 * MINUTE;
+/// A bystander may put off a page by this much.
+const DELAY_S: i64 = 30;
+/// Where the table doesn't record its ends, a watcher knows a queue's own pace after this time.
+const PACE_SHOWS_S: i64 = 90;
+
+#[derive(Clone, Copy, Debug)]
+enum Bystander {
+    Busy,
+    LongReport,
+    Flood,
+    FailuresOver,
+}
+
+impl Bystander {
+    /// It keeps of its jobs what `mail` does, because they share a table.
+    fn world(self, mail: &World, seed: u64) -> World {
+        let mut random = fastrand::Rng::with_seed(!seed);
+        let mut world = World::new(mail.setting, !seed);
+        let (run_s, gap_s, workers) = match self {
+            Self::Busy | Self::FailuresOver => {
+                (random.choice([0, 1, 4]).unwrap(), random.choice([1, 3, 10]).unwrap(), 10)
+            }
+            Self::LongReport => (7 * MINUTE, u32::MAX, 1),
+            Self::Flood => (random.choice([0, 2]).unwrap(), u32::MAX, 1),
+        };
+        world.setting.run_s = run_s;
+        world.traffic = Traffic { gap_s, workers, rare_one_in: i64::MAX, rare_extra_s: 0, tries: 1 };
+        world
+    }
+
+    fn act(self, world: &mut World) {
+        match self {
+            // One report follows the other.
+            Self::LongReport if world.now % world.setting.run_s == 0 => world.add(0),
+            // It takes 25 minutes.
+            Self::Flood if world.now == FAULT_AT - 8 * MINUTE => {
+                for _ in 0..25 * MINUTE / world.setting.run_s.max(1) {
+                    world.add(0);
+                }
+            }
+            Self::FailuresOver if world.now == 4 * MINUTE => world.workers = Workers::FailAll,
+            Self::FailuresOver if world.now == 12 * MINUTE => world.workers = Workers::Work,
+            _ => {}
+        }
+    }
+}
+
+/// A watcher with the start of its page.
+struct Pager {
+    watcher: Watcher,
+    opened_at: i64,
+    pages_since: Option<i64>,
+}
+
+impl Pager {
+    fn open(now: i64) -> Self {
+        let mut watcher = Watcher::new();
+        watcher.interval_s = STEP_S as u64;
+        Self { watcher, opened_at: now, pages_since: None }
+    }
+
+    fn look(&mut self, world: &World) -> Diagnosis {
+        let verdict = self.watcher.look(world);
+        self.pages_since = if self.watcher.pages() { self.pages_since.or(Some(world.now)) } else { None };
+        verdict
+    }
+}
+
+struct Pair {
+    fault: Option<Workers>,
+    bystander: Bystander,
+    /// In the order of [`NAMES`].
+    alone: [World; 2],
+    table: SharedTable,
+}
+
+type Outcome = Result<(), String>;
+
+impl Pair {
+    fn draw(seed: u64) -> Self {
+        use Bystander::*;
+        let day = Day::draw(seed);
+        let bystander = [Busy, LongReport, Flood, FailuresOver][seed as usize % 4];
+        let other = bystander.world(&day.model.world, seed);
+        let alone = [day.model.world, other];
+        Self { fault: day.fault, bystander, table: SharedTable::new(alone.clone()), alone }
+    }
+
+    fn pass_until(&mut self, second: i64) {
+        while self.alone[0].now < second {
+            if let Some(fault) = self.fault.filter(|_| self.alone[0].now == FAULT_AT) {
+                self.alone[0].workers = fault;
+                self.table.queues[0].workers = fault;
+            }
+            self.bystander.act(&mut self.alone[1]);
+            self.table.change(1, |world| self.bystander.act(world));
+            self.alone.iter_mut().for_each(|world| world.pass(1));
+            self.table.pass_second();
+        }
+    }
+
+    /// Alone, the ids show that no job has succeeded beside the failures. A bystander's successes use up ids, too.
+    fn is_fault_provable(&self) -> bool {
+        let only_fails = matches!(self.fault, Some(Workers::FailAll | Workers::Fail(_)));
+        !only_fails || self.alone[0].setting.keeps_done
+    }
+
+    fn play(&mut self) -> Outcome {
+        let mut alone = [Pager::open(OPENS_AT), Pager::open(OPENS_AT)];
+        let mut together = vec![Pager::open(OPENS_AT)];
+        let mut has_paged_alone = false;
+        let mut many_wait_since = None;
+        for now in (OPENS_AT..=ENDS_AT).step_by(STEP_S as usize) {
+            self.pass_until(now);
+            if now == LATE_AT {
+                together.push(Pager::open(now));
+            }
+            for (pager, world) in alone.iter_mut().zip(&self.alone) {
+                has_paged_alone |= pager.look(world).level == Level::Critical;
+            }
+            let do_many_wait = self.alone[0].ready().len() > MOST_LEFTOVERS;
+            many_wait_since = if do_many_wait { many_wait_since.or(Some(now)) } else { None };
+            let rows = self.table.rows();
+            for pager in &mut together {
+                let verdict = pager.look(&rows);
+                let mut wrong = self.find_silence(pager, &verdict);
+                if pager.opened_at == OPENS_AT {
+                    let due_at =
+                        alone[0].pages_since.zip(many_wait_since).map(|(one, other)| one.max(other));
+                    wrong = wrong.or(self.compare(pager, due_at, has_paged_alone));
+                }
+                if let Some(what) = wrong {
+                    let Diagnosis { headline, detail, .. } = verdict;
+                    return Err(format!(
+                        "at {now} s, opened at {} s, {what}: {headline} · {detail}",
+                        pager.opened_at
+                    ));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// `due_at`: since when the fault has paged alone, with over ten jobs waiting.
+    fn compare(&self, together: &Pager, due_at: Option<i64>, has_paged_alone: bool) -> Option<String> {
+        let mail = &self.alone[0];
+        if together.pages_since.is_some() {
+            let is_false = self.fault.is_none() && !has_paged_alone;
+            return is_false.then(|| "two days that don't page alone page together".to_owned());
+        }
+        let delay_s = if mail.setting.records_ends() { DELAY_S } else { DELAY_S + PACE_SHOWS_S };
+        let due_at = due_at.filter(|_| self.is_fault_provable())?;
+        (mail.now > due_at + delay_s)
+            .then(|| format!("no page, though the fault alone has paged since {due_at} s"))
+    }
+
+    /// A named queue that has waited for too long without a page, a doubt or an excuse.
+    fn find_silence(&self, pager: &Pager, verdict: &Diagnosis) -> Option<String> {
+        if verdict.level == Level::Critical {
+            return None;
+        }
+        let assessment = pager.watcher.assessment();
+        let is_unjudged =
+            |name| assessment.verdicts.of(find(name).unwrap().1).verdict.why_unjudged().is_some();
+        if is_unjudged("stopped") || is_unjudged("very-late") {
+            return None;
+        }
+        for (world, name) in self.table.queues.iter().zip(NAMES) {
+            let waited_s = world.oldest_s();
+            let has_stopped = waited_s >= 6 * MINUTE && world.last_success < Some(world.now - 6 * MINUTE);
+            if (has_stopped || waited_s >= 11 * MINUTE) && !is_excused(&assessment, name) {
+                return Some(format!("a job of {name} has waited {waited_s} s, and nothing excuses that"));
+            }
+        }
+        None
+    }
+}
+
+fn is_excused(assessment: &Assessment, name: &str) -> bool {
+    let mut queues = assessment.records.named_queues.iter().zip(&assessment.harms.named_queues);
+    queues.any(|(record, ruling)| record.named_queue.as_deref() == Some(name) && ruling.excuse.is_some())
+}
+
+#[test]
+fn a_bystander_neither_hides_a_fault_nor_pages_and_nothing_is_silent_without_a_reason() {
+    let mut wrong = Vec::new();
+    for seed in seeds() {
+        let mut pair = Pair::draw(seed);
+        if let Err(what) = pair.play() {
+            let Pair { fault, bystander, alone: [mail, _], .. } = &pair;
+            wrong.push(format!(
+                "seed {seed}, {fault:?} beside {bystander:?}, {:?}, {:?}\n    {what}",
+                mail.setting, mail.traffic
+            ));
+        }
+    }
+    assert!(wrong.is_empty(), "{} pairs went wrong:\n{}", wrong.len(), wrong.join("\n"));
+}
