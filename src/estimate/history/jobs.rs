@@ -92,7 +92,8 @@ impl History {
                 jobs: end.jobs(),
             });
         }
-        let kept_s = self.successes_kept_s(of);
+        let first_failure_s = jobs.iter().map(|job| job.ago_s).fold(0.0, f64::max);
+        let kept_s = self.successes_kept_s(of, first_failure_s);
         for job in &mut jobs {
             let are_successes_kept = kept_s.is_some_and(|seconds| job.ago_s <= seconds);
             let is_none_deleted = self.unbroken_from.is_some_and(|id| job.id >= id);
@@ -119,7 +120,8 @@ impl History {
     }
 
     /// How far back a type's successes are known. A library may delete those of one type only, or sooner than the failures.
-    fn successes_kept_s(&self, of: &EndsOfType) -> Option<f64> {
+    /// `first_failure_s` matters only for a type without a success.
+    fn successes_kept_s(&self, of: &EndsOfType, first_failure_s: f64) -> Option<f64> {
         let record = self.ends.record;
         if record.only_last_runs && !of.logged.is_empty() {
             return Some(f64::INFINITY);
@@ -133,7 +135,11 @@ impl History {
         let own_s = oldest_success(of).map(|at| self.ago_s(at));
         let oldest = self.ends.types.iter().filter_map(oldest_success).min_by(f64::total_cmp);
         if self.ends.is_dense != Some(true) {
-            return if record.is_hand_written { oldest.map(|at| self.ago_s(at)) } else { own_s };
+            let of_all_s = oldest.map(|at| self.ago_s(at));
+            // A type whose successes are deleted has had everyday failures for as long as the others have succeeded.
+            let are_failures_new =
+                own_s.is_none() && of_all_s.is_some_and(|seconds| first_failure_s < seconds);
+            return if record.is_hand_written || are_failures_new { of_all_s } else { own_s };
         }
         // Few ids are missing. A few old failures may still have outlived all successes of their time.
         Some(oldest.map_or(f64::INFINITY, |at| self.ago_s(at).max(FAILURES_ARE_OLD_S)))

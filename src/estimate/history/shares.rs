@@ -18,8 +18,8 @@ use super::jobs::{JobEnd, JobResult};
 use super::surge::Past;
 use crate::config::ignore::OF_FAILURES;
 use crate::model::constants::{
-    BROKEN_SHARE, DEATHS_IN_A_ROW, FAILING_SHARE, FAILURES_ARE_OLD_S, FEW_FAILED, LAST_JOBS, MISSING_IDS,
-    SHARE_MARGIN, STOPPED_AFTER_S,
+    BROKEN_IS_OVER_S, BROKEN_SHARE, DEATHS_IN_A_ROW, FAILING_SHARE, FAILURES_ARE_OLD_S, FEW_FAILED,
+    LAST_JOBS, MISSING_IDS, SHARE_MARGIN, STOPPED_AFTER_S,
 };
 use crate::model::{FailedJobs, JobShare, LastJobs, Sample, Served};
 use crate::queue::LISTED_JOBS;
@@ -40,6 +40,8 @@ impl History {
             ..LastJobs::default()
         };
         let mut all = Vec::new();
+        let keeps_successes =
+            self.ends.record.has_successes && !each.iter().flatten().all(JobEnd::has_failed);
         let mut named_queues: BTreeMap<&str, Vec<&[JobEnd]>> = BTreeMap::new();
         for (of, jobs) in self.ends.types.iter().zip(each) {
             let mut failed = count(jobs, past);
@@ -53,7 +55,13 @@ impl History {
             let is_recurring = self.ends.record.only_last_runs && !of.logged.is_empty();
             // Each failed run of a recurring task is a death.
             let keeps_dying = is_recurring && failed.in_a_row.failed >= DEATHS_IN_A_ROW;
-            let has_failures = failed.recent.failed >= FEW_FAILED || failed.surge.is_some() || keeps_dying;
+            if keeps_successes && !sample.activity.successes.by_type.contains_key(&of.job_type) {
+                failed.without_any_success = deaths_without_success(jobs);
+            }
+            let has_failures = failed.recent.failed >= FEW_FAILED
+                || failed.surge.is_some()
+                || failed.without_any_success.is_some()
+                || keeps_dying;
             if has_failures && !of.is_of_other_types() {
                 last.types.insert(of.job_type.clone(), failed);
             }
@@ -153,6 +161,16 @@ fn shares_of_queues(queues: BTreeMap<&str, Vec<&[JobEnd]>>, past: Past) -> BTree
         }
     }
     shares
+}
+
+/// The last hour's, if they're many. Their successes may be deleted, so they have no share.
+fn deaths_without_success(jobs: &[JobEnd]) -> Option<JobShare> {
+    if !jobs.iter().all(JobEnd::has_failed) {
+        return None;
+    }
+    let is_new_death = |job: &JobEnd| job.result == JobResult::Failed && job.ago_s <= BROKEN_IS_OVER_S;
+    let deaths = share(&Vec::from_iter(jobs.iter().copied().filter(is_new_death)));
+    (deaths.failed >= LAST_JOBS).then_some(deaths)
 }
 
 fn newest_first(types: &[&[JobEnd]]) -> Vec<JobEnd> {

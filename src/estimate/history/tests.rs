@@ -3,7 +3,7 @@
 use chrono::DateTime;
 
 use super::{History, last_hour};
-use crate::model::{Attempts, FailedJobs, Rebuilt, Sample};
+use crate::model::{Attempts, FailedJobs, Rebuilt, Sample, Served};
 use crate::queue::{End, Ends, EndsOfType, IdGap, IdGaps, OpenJob, OpenJobs, Outcome, Record, Span};
 
 const NOW: f64 = 1e9;
@@ -356,4 +356,48 @@ fn a_second_incident_is_not_dated_from_the_first() {
     ];
     let found = &hour(&table.concat(), &OpenJobs::default()).failing[0];
     assert_eq!((found.since_s, found.or_earlier), (120.0, false));
+}
+
+#[test]
+fn a_type_without_a_success_has_a_share_only_if_its_failures_are_new() {
+    // The other type's successes go back 900 s.
+    for (failures, has_share) in [(60, true), (120, false)] {
+        let mut read = read(&ends(900, Outcome::Succeeded, 0.0, 1.0), NOW, ROWS * 2, None);
+        let logged = ends(failures, Outcome::Failed, 1.0, 10.0);
+        read.types.push(EndsOfType {
+            job_type: "new".to_owned(),
+            key: "new".to_owned(),
+            logged,
+            ..EndsOfType::default()
+        });
+        let history = History::new(read);
+        let each: Vec<_> = history.ends.types.iter().map(|of| history.jobs_of(of)).collect();
+        let last = history.last_jobs(&each, &Sample::empty("jobs", DateTime::UNIX_EPOCH)).unwrap();
+        assert_eq!(last.types["new"].lasting.is_some_and(|share| share.reaches(0.9, 20)), has_share);
+        assert_eq!(last.types["new"].without_any_success.unwrap().failed, failures as u64);
+    }
+}
+
+#[test]
+fn a_named_queue_has_a_share_although_none_of_its_types_has_enough_failures() {
+    let mut read = read(&ends(900, Outcome::Succeeded, 0.0, 1.0), NOW, ROWS * 2, None);
+    read.types[0].named_queue = Some("default".to_owned());
+    for kind in 0..10 {
+        let name = format!("hooks/{kind}");
+        let logged = ends(4, Outcome::Failed, f64::from(kind * 10), 100.0);
+        read.types.push(EndsOfType {
+            job_type: name.clone(),
+            key: name,
+            named_queue: Some("hooks".to_owned()),
+            logged,
+            ..EndsOfType::default()
+        });
+    }
+    let history = History::new(read);
+    let each: Vec<_> = history.ends.types.iter().map(|of| history.jobs_of(of)).collect();
+    let mut sample = Sample::empty("jobs", DateTime::UNIX_EPOCH);
+    sample.ways.workers_serve = Served::Queue;
+    let last = history.last_jobs(&each, &sample).unwrap();
+    assert!(last.types.is_empty() && last.all.lasting.is_some_and(|share| !share.reaches(0.9, 20)));
+    assert!(last.named_queues["hooks"].lasting.is_some_and(|share| share.reaches(0.9, 20)));
 }
