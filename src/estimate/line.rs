@@ -71,8 +71,14 @@ impl LineWatch {
         self.waiting.iter().map(|it| it.job.id.clone()).collect()
     }
 
-    /// `new_runs` began since the last pass.
-    pub(super) fn update(&mut self, read: &FirstJobs, new_runs: &[&Lease]) -> Departures {
+    /// `new_runs` began since the last pass. Retried jobs with old due times may have pushed the followed ones out of the read.
+    pub(super) fn update(
+        &mut self,
+        read: &FirstJobs,
+        new_runs: &[&Lease],
+        has_retried: bool,
+    ) -> Departures {
+        let may_be_pushed_out = has_retried && read.jobs.len() > MOST_LEFTOVERS;
         let front_moved = new_runs.iter().any(|run| self.is_from_front(run));
         let mut left = Departures { front_moved, ..Departures::default() };
         // A later job that starts without having been among the first was behind them all.
@@ -94,9 +100,14 @@ impl LineWatch {
                 left.restarted |= !is_work;
                 left.first_left |= place == 0;
                 overtaken_before = overtaken_before.max(Some(known.job.due));
-            } else if again.is_some() || state == Some(JobState::Ready) {
-                known.is_replaced |=
-                    again.is_none_or(|job| (job.due - known.job.due).num_milliseconds() > 10);
+            } else if again.is_some()
+                || state == Some(JobState::Ready)
+                || may_be_pushed_out && read.found.is_none()
+            {
+                known.is_replaced |= match again {
+                    Some(job) => (job.due - known.job.due).num_milliseconds() > 10,
+                    None => !may_be_pushed_out,
+                };
                 known.job.due = again.map_or(known.job.due, |job| job.due.min(known.job.due));
                 self.waiting.push(known);
             } else if !matches!(state, Some(JobState::Blocked | JobState::Cancelled)) {
@@ -283,10 +294,34 @@ mod tests {
         let mut line = LineWatch::default();
         line.mark_overtaken(&sample, &pace, Some(5_000), None, &Followed::default());
         let jobs = vec![FirstJob { id: "7".to_owned(), due: now, attempts: Some(0) }];
-        line.update(&FirstJobs { jobs, skips_forgotten: false, found: None }, &[]);
+        line.update(&FirstJobs { jobs, skips_forgotten: false, found: None }, &[], false);
         for (last_id, is_overtaken) in [(5_000, false), (5_100, true)] {
             line.mark_overtaken(&sample, &pace, Some(last_id), None, &Followed::default());
             assert_eq!(line.is_first_overtaken(), is_overtaken, "{last_id}");
+        }
+    }
+
+    #[test]
+    fn jobs_that_retried_ones_push_out_of_the_read_go_on_waiting() {
+        let now = DateTime::UNIX_EPOCH;
+        let job = |id: i64, waited_s| FirstJob {
+            id: id.to_string(),
+            due: now - TimeDelta::seconds(waited_s),
+            attempts: Some(0),
+        };
+        let still_ready = FoundJob { state: Some(JobState::Ready), attempts: Some(0) };
+        for found in [Some(HashMap::from([("99".to_owned(), still_ready)])), None] {
+            let mut line = LineWatch::default();
+            line.update(
+                &FirstJobs { jobs: vec![job(99, 700)], skips_forgotten: false, found: None },
+                &[],
+                false,
+            );
+            let released =
+                FirstJobs { jobs: (1..=11).map(|id| job(id, 0)).collect(), skips_forgotten: false, found };
+            line.update(&released, &[], true);
+            line.accept_due_times(&released);
+            assert_eq!(line.first_wait_s(now), Some(700.0));
         }
     }
 
@@ -300,13 +335,13 @@ mod tests {
         };
         let mut line = LineWatch::default();
         let jobs = vec![job("1", 600), job("2", 20), job("3", 10)];
-        line.update(&FirstJobs { jobs, skips_forgotten: false, found: None }, &[]);
+        line.update(&FirstJobs { jobs, skips_forgotten: false, found: None }, &[], false);
         assert_eq!(line.describe(now), None);
 
         let done = FoundJob { state: Some(JobState::Done), attempts: Some(1) };
         let found = Some(HashMap::from([("2".to_owned(), done)]));
         let jobs = vec![job("1", 600), job("3", 10)];
-        let left = line.update(&FirstJobs { jobs, skips_forgotten: false, found }, &[]);
+        let left = line.update(&FirstJobs { jobs, skips_forgotten: false, found }, &[], false);
         assert!(left.succeeded && !left.first_left);
         let described = line.describe(now).unwrap();
         assert_eq!(Vec::from_iter(described.overtaken.iter().map(|job| job.id.as_str())), ["1"]);

@@ -186,7 +186,10 @@ impl Progress {
         }
         let new_runs: Vec<&Lease> = before.map_or_else(Vec::new, |before| before.new_runs_in(sample));
         let may_be_unknown = counters.may_unknown_rows_grow && !self.is_followed_job_deleted(read);
-        let by_id = read.first_jobs.as_ref().map(|first_jobs| self.line.update(first_jobs, &new_runs));
+        let by_id = read
+            .first_jobs
+            .as_ref()
+            .map(|first_jobs| self.line.update(first_jobs, &new_runs, counters.do_retried_jobs_wait));
         let was_line_read = std::mem::replace(&mut self.was_line_read, by_id.is_some());
         let (Some(before), Some(now)) = (before, &self.before) else { return Change::default() };
         let left = match by_id {
