@@ -54,7 +54,7 @@ fn queue(server: &Server, s: &Sample, tracker: &Watch) -> Value {
         "pending": rows.iter().filter(|row| row.stage == Stage::Pending).map(|row| problem(row, facts)).collect::<Vec<_>>(),
         "ignored": rows.iter().filter(|row| row.stage == Stage::Ignored).map(|row| problem(row, facts)).collect::<Vec<_>>(),
         "work": work_as_json(&assessment),
-        "last_successes": s.activity.successes.dated().map(|(name, at)| json!({ "type": name, "at": at })).collect::<Vec<_>>(),
+        "last_successes": s.last_successes().map(|(name, at)| json!({ "type": name, "at": at })).collect::<Vec<_>>(),
         "recurring": super::types::recurring(&assessment.schedules),
         "recurring_is_cut": cut_of_schedules(s).is_some(),
         "pauses": s.pauses.value(),

@@ -8,6 +8,8 @@ use crate::model::{Attempts, Quality, Reading, Sample};
 
 /// An estimate may be off for this long after a change.
 const SETTLES_S: i64 = 30;
+/// The ends may be read this long ago, and a job may be seen to go one sample later.
+const EXPORT_LAGS_S: i64 = 80;
 
 type Outcome = Result<(), String>;
 
@@ -129,6 +131,15 @@ impl Audit {
     }
 
     fn last_successes(&self, world: &World, sample: &Sample) -> Outcome {
+        for (name, exported) in sample.last_successes() {
+            let truth = world.log.last_successes.get(name.as_str()).copied();
+            if truth > Some(second_of(*exported) + EXPORT_LAGS_S) {
+                return Err(format!(
+                    "the last success of {name} was at {truth:?}, but {} is exported",
+                    second_of(*exported)
+                ));
+            }
+        }
         // A run that's only watched ends with the first sample that lacks it.
         let gap_s = self.moments.windows(2).map(|pair| pair[1].second - pair[0].second).max().unwrap_or(0);
         // The manual names both limits: a success that was pruned unread, and a release by somebody else.

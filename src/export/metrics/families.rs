@@ -164,7 +164,7 @@ const OTHERS: &[Family] = &[
     metric("pgwake_waiting_unknown", QUEUE,
         "1 if pgwake didn't get the number or the age of the waiting jobs, so that a quiet alert proves nothing. pgwake check says why."),
     metric("pgwake_last_success_timestamp_seconds", &["queue", "type"], "When a job of this type last succeeded, \
-        by the server's clock. Missing where that isn't known, and beyond 200 types."),
+        by the server's clock. Missing if a later success may have been missed, and beyond 200 types."),
     metric("pgwake_health_unknown", QUEUE,
         "1 if pgwake didn't get what shows whether jobs start, succeed or end. It includes pgwake_waiting_unknown."),
     metric("pgwake_starts_unknown", QUEUE,

@@ -252,7 +252,7 @@ fn add_alerts(page: &mut Page, watch: &Watch, s: &Sample, is_first: bool) {
     page.put_flag("pgwake_waiting_unknown", &[&s.queue], assessment.health.is_waiting_unknown);
     page.put_flag("pgwake_health_unknown", &[&s.queue], assessment.health.is_unknown());
     page.put_flag("pgwake_starts_unknown", &[&s.queue], assessment.health.awaits_a_start);
-    for (job_type, at) in s.activity.successes.dated() {
+    for (job_type, at) in s.last_successes() {
         page.put(
             "pgwake_last_success_timestamp_seconds",
             &[&s.queue, job_type],

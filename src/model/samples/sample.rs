@@ -1,6 +1,6 @@
 //! Samples: everything that the sampler reads about a queue, roughly once a second.
 
-use chrono::{DateTime, Utc};
+use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
 use crate::model::{
@@ -274,6 +274,22 @@ impl Sample {
         let is_fresh =
             attempts.at().is_some_and(|at| (self.taken_at - at).as_seconds_f64() <= Attempts::RATE_SPAN_S);
         !is_recorded || !is_fresh
+    }
+
+    /// The last success of each type, without those that are only a bound because a later one may have been missed. A success of
+    /// the last minute is close enough.
+    pub(crate) fn last_successes(&self) -> impl Iterator<Item = (&String, &DateTime<Utc>)> {
+        const CLOSE_ENOUGH: TimeDelta = TimeDelta::seconds(60);
+        let successes = &self.activity.successes;
+        let attempts = self.activity.attempts.current();
+        let has_last_runs = attempts.is_some_and(|all| all.only_last_runs);
+        let is_recorded = attempts.is_some_and(|all| all.has_successes);
+        successes.dated().filter(move |(_, at)| {
+            // A job that was only seen to go may have been of any type.
+            let may_be_untyped = !is_recorded && successes.untyped > Some(**at + CLOSE_ENOUGH);
+            let is_covered = successes.known_since.is_some_and(|since| since <= **at + CLOSE_ENOUGH);
+            self.taken_at - **at <= CLOSE_ENOUGH || has_last_runs || is_covered && !may_be_untyped
+        })
     }
 
     /// Whether the leases were read for an earlier sample, so that they show nothing new about their runs.
