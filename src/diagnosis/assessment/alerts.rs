@@ -165,6 +165,12 @@ impl QueueAlerts {
                 verdict = &Verdict::Good;
                 ends = ends.min(FACT_IS_OVER_S);
             }
+            // The rows have shown the harm, and its alert only waits for a sign against it. A read that fails is none.
+            let is_harm_pending = alert.is_harm() && matches!(state.phase, Phase::Pending { .. });
+            if is_harm_pending && judged.is_unchecked() && facts.sample.counts.ready.failure().is_some() {
+                verdict = &Verdict::Bad;
+            }
+            let dt = if is_harm_pending { since.max(0.0) } else { dt };
             if let Some(fired) = state.step(verdict, at, dt, fires, ends) {
                 changes.push(Change {
                     alert,
@@ -350,6 +356,28 @@ mod tests {
             }
             assert!(!outlasts(name, &overdue, &calm("jobs")), "{name}");
         }
+    }
+
+    #[test]
+    fn stopped_work_pages_although_only_one_read_in_a_minute_works() {
+        let mut watch = Watch::new(Thresholds::default(), 30.0);
+        let mut fired_at = None;
+        for second in 0..120 {
+            let mut sample = calm("jobs");
+            let at = DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+            sample.taken_at = at;
+            sample.activity.pace = Some(Pace { known_since: Some(at), ..Pace::default() });
+            sample.counts.ready = Reading::exact(50, at);
+            sample.vitals.oldest_ready = Reading::exact(Some(301.0 + second as f64), at);
+            if second % 60 != 0 {
+                sample.counts.ready = Reading::unknown(Trouble::TimedOut);
+                sample.vitals.oldest_ready = Reading::unknown(Trouble::TimedOut);
+            }
+            if watch.observe(&sample, None).iter().any(|change| change.alert.name == "stopped") {
+                fired_at.get_or_insert(second);
+            }
+        }
+        assert_eq!(fired_at, Some(Thresholds::default().broken_for_s as i64));
     }
 
     #[test]
