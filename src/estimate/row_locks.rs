@@ -24,6 +24,8 @@ const SAME_S: f64 = 0.5;
 pub(super) struct RowLockWatch {
     /// Whether rows were last seen with a word for running, which the profile doesn't list.
     marks_running: bool,
+    /// When a row was last seen to be held.
+    last_lease: Option<DateTime<Utc>>,
     fronts: HashMap<String, Front>,
     /// The first job of each recent holder, by its id.
     taken: HashMap<String, Taken>,
@@ -49,14 +51,18 @@ impl RowLockWatch {
     /// `None` if the table seems to mark its running jobs after all.
     pub(super) fn update(&mut self, sample: &Sample) -> Option<RowLocks> {
         let leases = leases(sample);
+        let has_lease = leases.value().is_some_and(|all| !all.is_empty());
         if sample.counts.running.value() > Some(&0) {
             self.marks_running = true;
-        } else if leases.value().is_some_and(|all| !all.is_empty()) {
+        } else if has_lease {
             self.marks_running = false;
         } else if sample.activity.other_states.value().is_some_and(|others| !others.words.is_empty()) {
             return None;
         }
-        if self.marks_running {
+        self.last_lease = if has_lease { Some(sample.taken_at) } else { self.last_lease };
+        let has_drained =
+            self.last_lease.is_some_and(|at| seconds_between(at, sample.taken_at) < STOPPED_AFTER_S);
+        if self.marks_running || sample.ways.only_drain_locks_rows && !has_drained {
             return None;
         }
         self.follow_fronts(sample);

@@ -115,7 +115,7 @@ fn main_locker<'a>(facts: Facts<'_>, rows: &'a LockedRows) -> Option<&'a RowLock
 
 /// Whether it has held a job for longer than a run may take. pgwake's worker keeps its own time limit.
 fn has_overrun(facts: Facts<'_>, locker: &RowLocker) -> bool {
-    let is_lease = facts.holds_by_lock() && locker.rows > 0 && locker.prepared.is_none();
+    let is_lease = facts.may_be_lease(locker) && locker.rows > 0;
     is_lease && locker.seconds.is_some() && !locker.is_own_job() && !facts.is_in_time(locker)
 }
 

@@ -42,6 +42,10 @@ pub struct Ways {
     /// Whether nothing is known to mark a running job, so that row locks are the leases.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub holds_by_lock: bool,
+    /// Whether that goes only for pgwake's worker. The application marks its jobs, so any other lock is in the way.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub only_drain_locks_rows: bool,
     /// Whether the table doesn't say when a lease ends.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_lease_ends: bool,

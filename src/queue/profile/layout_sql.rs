@@ -68,6 +68,7 @@ impl<'a> LayoutSql<'a> {
             library.states.insert(JobState::Running, vec![none]);
         }
         library.holds_by_lock = self.holds_by_lock();
+        library.only_drain_locks_rows = library.holds_by_lock && self.likely_hold() != Hold::RowLock;
         library.counts_unmarked = library.holds_by_lock
             && self.layout.unknown.is_empty()
             && !library.unknown.contains_key(&JobState::Ready);

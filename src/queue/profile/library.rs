@@ -77,6 +77,9 @@ pub struct Library {
     /// Whether nothing is known to mark a running job, so that row locks are the leases.
     #[serde(skip)]
     pub(in crate::queue) holds_by_lock: bool,
+    /// Whether only pgwake's worker holds jobs by a row lock, because the table has a word or a column for the application's.
+    #[serde(skip)]
+    pub(in crate::queue) only_drain_locks_rows: bool,
     /// The unfinished rows that have an error, and are in no state because nobody knows whether they're tried again. They count
     /// as failures, and as no job.
     #[serde(skip)]

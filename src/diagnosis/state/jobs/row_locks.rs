@@ -12,10 +12,12 @@ pub(in crate::diagnosis) struct AwaitedSession<'a> {
 }
 
 impl<'a> Facts<'a> {
-    /// Where a table has no running state, a worker holds a job by its row lock.
-    pub(in crate::diagnosis) fn holds_by_lock(&self) -> bool {
-        self.sample.row_locks.is_some()
-            || matches!(self.sample.counts.running.trouble(), Some(Trouble::NotApplicable(_)))
+    /// Whether this lock may be a worker's lease, as it is where a table has no running state.
+    pub(in crate::diagnosis) fn may_be_lease(&self, locker: &RowLocker) -> bool {
+        let holds_by_lock = self.sample.row_locks.is_some()
+            || matches!(self.sample.counts.running.trouble(), Some(Trouble::NotApplicable(_)));
+        let is_stranger = self.sample.ways.only_drain_locks_rows && locker.held.is_none();
+        holds_by_lock && !is_stranger && locker.prepared.is_none()
     }
 
     /// How long a worker may keep the lock on a job of this type, or on one of any.
@@ -51,7 +53,7 @@ impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn is_in_time(&self, locker: &RowLocker) -> bool {
         let oldest_s = self.sample.vitals.oldest_ready.current().copied().flatten();
         let held_s = locker.seconds.or(oldest_s).unwrap_or(0.0);
-        self.holds_by_lock() && locker.prepared.is_none() && held_s <= self.lock_limit(locker)
+        self.may_be_lease(locker) && held_s <= self.lock_limit(locker)
     }
 
     /// The ready jobs that only look so, because workers hold them. None count once a holder has overrun or failed.

@@ -25,6 +25,7 @@ impl Queue {
             has_job_heartbeats: !lacks(Fact::Heartbeat),
             doubt: completed.doubt.map(|doubt| doubt.reason().to_owned()),
             holds_by_lock: self.holds_by_lock(),
+            only_drain_locks_rows: self.inner.library.only_drain_locks_rows,
             lacks_lease_ends: lacks(Fact::LeaseEnd),
             lease_assumption: self.profile().lease_assumption(),
             zone_assumption: completed.assumed_zone.unconfirmed_remark(),

@@ -3,7 +3,9 @@
 use tokio_postgres::Row;
 use tokio_postgres::types::Type;
 
-use crate::model::{HeldJob, HeldRows, Inconsistent, JobState, LockedRows, NotifyTrigger, RowLocker};
+use crate::model::{
+    HeldJob, HeldRows, Inconsistent, JobState, LockedRows, NotifyTrigger, RowLocker, worker_of_session,
+};
 use crate::postgres::{Error, Fields, Param, Session, clean_column, column, text_column, texts_column};
 use crate::queue::Queue;
 use crate::queue::plans::Part;
@@ -59,9 +61,16 @@ impl Queue {
                 "this library keeps its ready jobs in more than one table".to_owned(),
             ));
         };
-        read_lockers(
-            &self.query(session, sql, &[LIMIT.is(&limit), MARK.is(&self.read_from.ready.0)]).await?,
-        )
+        let rows = self.query(session, sql, &[LIMIT.is(&limit), MARK.is(&self.read_from.ready.0)]).await?;
+        let mut locked = read_lockers(&rows)?;
+        if self.inner.library.only_drain_locks_rows {
+            for locker in
+                locked.by.iter_mut().filter(|locker| worker_of_session(&locker.application).is_none())
+            {
+                locker.held = None;
+            }
+        }
+        Ok(locked)
     }
 
     pub async fn inconsistent(&self, session: &Session, cap: i64) -> Result<Inconsistent, Error> {
