@@ -58,7 +58,8 @@ impl Retries {
         self.put_back_at
     }
 
-    /// Makes retried jobs due at their retry. Returns whether there are any.
+    /// Makes retried jobs due at their retry. Returns whether the sample's oldest job may be one of them: a worker may have
+    /// taken the last since the jobs were counted.
     pub(super) fn redate(&mut self, read: &mut FirstJobs, sample: &Sample) -> bool {
         let now = sample.taken_at;
         if let Some(before) = self.last_read.take()
@@ -82,6 +83,7 @@ impl Retries {
                 _ => ids.push(job.id.clone()),
             }
         }
+        let may_have_retried = self.retry.is_some();
         if retried.is_empty() {
             self.retry = None;
         }
@@ -96,7 +98,7 @@ impl Retries {
             whole_before = seconds_before(last.due, WAITS_S).unwrap_or(last.due);
         }
         self.last_read = Some(LastRead { at: now, whole_before, ids });
-        self.retry.is_some()
+        may_have_retried
     }
 }
 
@@ -127,6 +129,21 @@ mod tests {
         look(&mut retries, 1000, 9, &[500]);
         assert_eq!(look(&mut retries, 1001, 7, &[10, 20, 500]), [0, 0, 501]);
         assert_eq!(look(&mut retries, 1400, 6, &[10, 20, 500, 1200]), [399, 399, 900, 200]);
+    }
+
+    #[test]
+    fn a_released_job_may_be_counted_and_then_start_before_the_first_jobs_are_read() {
+        let mut retries = Retries::default();
+        look(&mut retries, 1000, 9, &[]);
+        retries.add_release();
+        let mut may_be_oldest = Vec::new();
+        for second in 1001..1005 {
+            let sample = Sample::empty("jobs", DateTime::UNIX_EPOCH + TimeDelta::seconds(second));
+            retries.follow(&sample);
+            let mut none = FirstJobs { jobs: Vec::new(), skips_forgotten: false, found: None };
+            may_be_oldest.push(retries.redate(&mut none, &sample));
+        }
+        assert_eq!(may_be_oldest, [true, true, false, false]);
     }
 
     #[test]
