@@ -81,6 +81,12 @@ async fn the_database_and_the_profile_of_f6593e11_open_whole() {
 }
 
 #[tokio::test]
+async fn the_database_and_the_profile_of_d6536417_open_whole() {
+    assert_pauses_hold(&opens_whole("d6536417").await);
+    open_saved_profile("d6536417").await;
+}
+
+#[tokio::test]
 async fn the_file_that_28309c1e_wrote_undoes_its_give_up() {
     let db = undo_by_values("28309c1e").await;
     assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "17", "18"], "job 19 is scheduled");
@@ -102,6 +108,12 @@ async fn the_file_that_e04fb778_wrote_undoes_its_give_up() {
 async fn the_file_that_f6593e11_wrote_undoes_its_give_up() {
     let db = undo_by_values("f6593e11").await;
     assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "26", "27"], "job 28 is scheduled");
+}
+
+#[tokio::test]
+async fn the_file_that_d6536417_wrote_undoes_its_give_up() {
+    let db = undo_by_values("d6536417").await;
+    assert_eq!(run_due_jobs(&db, "jobs"), ["3", "5", "6", "9", "29", "30"], "job 31 is scheduled");
 }
 
 /// A file of format 2 knows its rows by their values, so the copy gets only the new server and database.

@@ -71,6 +71,11 @@ mod public_items_of_e04fb778;
 #[path = "stored/f6593e11/items.rs"]
 mod public_items_of_f6593e11;
 
+#[allow(unused, clippy::all)]
+#[rustfmt::skip]
+#[path = "stored/d6536417/items.rs"]
+mod public_items_of_d6536417;
+
 // The later commits have the same example, byte for byte.
 #[allow(non_local_definitions, clippy::all)]
 #[rustfmt::skip]

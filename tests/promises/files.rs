@@ -77,9 +77,10 @@ fn the_limits_of_a_queue_and_a_type_keep_their_values() {
           "on_demand": true, "rescue_after_s": 7200.0 },
         { "queue": "oban", "job_type": "reports/App.Monthly", "oldest_ready_s": 3600.0, "longest_run_s": 5400.0 },
     ]);
-    for commit in
-        ["7fc8fe51", "17509d3e", "202ce220", "c9d01924", "28309c1e", "045be9c9", "e04fb778", "f6593e11"]
-    {
+    for commit in [
+        "7fc8fe51", "17509d3e", "202ce220", "c9d01924", "28309c1e", "045be9c9", "e04fb778", "f6593e11",
+        "d6536417",
+    ] {
         if commit == "202ce220" {
             old[0]["zone"] = json!("Europe/Berlin");
             old[0]["ignore"] = json!(["job-repeats"]);

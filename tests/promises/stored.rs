@@ -9,9 +9,9 @@ use crate::program::run;
 use crate::support::{Db, connect, database, database_on};
 
 /// The commits whose files are stored, oldest first.
-pub const COMMITS: [&str; 10] = [
+pub const COMMITS: [&str; 11] = [
     "b877bf0", "bec89912", "7fc8fe51", "17509d3e", "202ce220", "c9d01924", "28309c1e", "045be9c9",
-    "e04fb778", "f6593e11",
+    "e04fb778", "f6593e11", "d6536417",
 ];
 
 /// The commits whose `file` differs from that of the commit before.
