@@ -34,8 +34,14 @@ pub(super) struct Excuses<'a> {
 impl<'a> Excuses<'a> {
     pub(super) fn new(records: &'a Records) -> Self {
         let others = Self { records, are_few_late: false };
-        let late = records.table.waits.iter().filter(|wait| wait.is_late() && others.of(wait).is_none());
-        let jobs: u64 = late.map(|wait| wait.jobs).sum();
+        let mut jobs = 0;
+        for queue in &records.named_queues {
+            let open = Vec::from_iter(queue.waits.iter().filter(|wait| others.of(wait).is_none()));
+            // In a queue that stands, the newer jobs won't start either.
+            let stands =
+                queue.since_success_s() > STOPPED_AFTER_S && open.iter().any(|wait| wait.is_late());
+            jobs += open.iter().filter(|wait| stands || wait.is_late()).map(|wait| wait.jobs).sum::<u64>();
+        }
         Self { records, are_few_late: jobs <= MOST_LEFTOVERS as u64 }
     }
 

@@ -11,7 +11,9 @@ use super::stuck::{Running, late_restart_s, owe_for_leases};
 use super::waits::{self, Waiting, Waits};
 use crate::diagnosis::leases::standing::LeaseJudge;
 use crate::diagnosis::state::facts::Facts;
-use crate::model::constants::{JUST_NOW_S, SMALLEST_BACKLOG, STOPPED_AFTER_S, TYPES_ARE_OLD_S};
+use crate::model::constants::{
+    FRESH_ATTEMPTS, JUST_NOW_S, SMALLEST_BACKLOG, STOPPED_AFTER_S, TYPES_ARE_OLD_S,
+};
 use crate::model::{Deaths, Lease, Proof, QueuePace, Served};
 
 pub(in crate::diagnosis) fn make(facts: Facts<'_>) -> Records {
@@ -213,6 +215,12 @@ fn owe_for_late_jobs(
     }
     record.owe(Owed::LateJobs, late_since.map(|at| facts.ago_s(at)));
     record.owe(Owed::LateJobs, late_restart_s(facts, leases.iter().copied()));
+    // No excuse of the waiting jobs covers a quick job that starts again and again.
+    let is_quick = |lease: &&Lease| {
+        lease.attempts > Some(FRESH_ATTEMPTS) && !long_runs::is_long(facts, &lease.job_type)
+    };
+    let restarted_s = late_restart_s(facts, leases.iter().copied().filter(is_quick)).unwrap_or(0.0);
+    record.owed_beside_waits_s = record.owed_beside_waits_s.max(restarted_s);
 }
 
 fn add_own_pace<'a>(

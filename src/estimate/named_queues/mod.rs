@@ -131,10 +131,10 @@ fn rows_by_queue<'a>(
         rows.first_due = rows.first_due.into_iter().chain(due).min();
         let limit_s =
             ways.limit(Some(&of.job_type), |own| own.oldest_ready_s).unwrap_or(limits.oldest_ready_s);
-        if sample.activity.line.is_some() && waited_s > in_turn_s {
-            rows.has_hidden_front = true;
-        } else if waited_s > limit_s {
-            rows.first_late_due = rows.first_late_due.into_iter().chain(due).min();
+        if waited_s > limit_s {
+            let is_hidden = sample.activity.line.is_some() && waited_s > in_turn_s;
+            let first = if is_hidden { &mut rows.first_hidden_due } else { &mut rows.first_late_due };
+            *first = first.iter().copied().chain(due).min();
         }
     }
     for lease in sample.leases.value().into_iter().flatten() {

@@ -21,8 +21,8 @@ pub(super) struct Rows<'a> {
     pub first_due: Option<DateTime<Utc>>,
     /// The same among the jobs that are late, and that are neither leftovers nor were retried.
     pub first_late_due: Option<DateTime<Utc>>,
-    /// Whether the oldest job of a type is a leftover or was retried, so that the wait of its next is unknown.
-    pub has_hidden_front: bool,
+    /// The same among the late jobs that are. The wait of the next job of their type is unknown.
+    pub first_hidden_due: Option<DateTime<Utc>>,
     pub leases: Vec<&'a Lease>,
 }
 
@@ -126,19 +126,28 @@ impl Watched {
             self.front_before_retry.get_or_insert(self.first_due.unwrap_or(look.at));
         }
         self.front_before_retry.take_if(|before| rows.first_due.is_none_or(|due| due >= *before));
-        self.late_since = match self.front_before_retry {
-            Some(_) => self.late_since,
-            None => rows.first_late_due.map(|due| self.late_since.unwrap_or(due)),
-        };
+        if self.front_before_retry.is_none() {
+            self.follow_late_jobs(rows, has_advanced, has_run_ended || have_jobs_vanished);
+        }
         if has_advanced || has_come_back || self.first_due.is_none() {
             self.first_due = rows.first_due;
         }
         self.remember(rows, look);
     }
 
+    /// The jobs of other queues overtake the first of this one, which then look like leftovers. But leftovers don't advance.
+    fn follow_late_jobs(&mut self, rows: &Rows<'_>, has_advanced: bool, has_any_left: bool) {
+        let first_late = rows.first_late_due.or(rows.first_hidden_due.filter(|_| has_advanced));
+        if first_late.is_some() {
+            self.late_since = self.late_since.or(first_late);
+        } else if rows.first_hidden_due.is_none() || has_any_left {
+            self.late_since = None;
+        }
+    }
+
     /// `None` if the age of its oldest row says it all, or if nothing else is known.
     pub(super) fn waits_since(&self, rows: &Rows<'_>) -> Option<DateTime<Utc>> {
-        self.front_before_retry.or(self.grown_at.filter(|_| rows.has_hidden_front))
+        self.front_before_retry.or(self.grown_at.filter(|_| rows.first_hidden_due.is_some()))
     }
 
     fn has_run(&self, lease: &Lease) -> bool {

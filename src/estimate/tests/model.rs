@@ -8,6 +8,7 @@ use super::outages::{Miss, Outages, Read};
 use super::reads::at;
 use super::world::{Setting, World};
 use crate::config::Thresholds;
+use crate::diagnosis::harm::Harm;
 use crate::diagnosis::views::check::{Ranges, check};
 use crate::diagnosis::{Assessment, Diagnosis};
 use crate::diagnosis::{Level, Remedy, Watch};
@@ -182,6 +183,11 @@ impl Watcher {
 
     pub(super) fn check_line(&self) -> String {
         check(std::slice::from_ref(&self.sample), &self.watch, &Ranges::default()).1
+    }
+
+    pub(super) fn pages_only_for_stop(&self) -> bool {
+        let assessment = self.assessment();
+        !assessment.harms.has(Harm::VeryLate) && !assessment.harms.has(Harm::Broken)
     }
 
     pub(super) fn pages(&self) -> bool {

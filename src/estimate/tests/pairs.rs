@@ -5,7 +5,7 @@ use super::model::Watcher;
 use super::shared_table::{NAMES, SharedTable};
 use super::world::{Traffic, Workers, World};
 use crate::diagnosis::{Assessment, Diagnosis, Level, find};
-use crate::model::constants::MOST_LEFTOVERS;
+use crate::model::constants::{MISSING_IDS, MOST_LEFTOVERS};
 
 const MINUTE: i64 = 60;
 /// The table has this much of a past when pgwake starts.
@@ -134,6 +134,11 @@ impl Pair {
             for (pager, world) in alone.iter_mut().zip(&self.alone) {
                 has_paged_alone |= pager.look(world).level == Level::Critical;
             }
+            // Where quick jobs leave no trace, one alone may seem to have stopped although its jobs succeed.
+            let mail = &self.alone[0];
+            if mail.last_success > Some(now - 5 * MINUTE) && alone[0].watcher.pages_only_for_stop() {
+                alone[0].pages_since = None;
+            }
             let do_many_wait = self.alone[0].ready().len() > MOST_LEFTOVERS;
             many_wait_since = if do_many_wait { many_wait_since.or(Some(now)) } else { None };
             let rows = self.table.rows();
@@ -164,7 +169,14 @@ impl Pair {
             let is_false = self.fault.is_none() && !has_paged_alone;
             return is_false.then(|| "two days that don't page alone page together".to_owned());
         }
-        let delay_s = if mail.setting.records_ends() { DELAY_S } else { DELAY_S + PACE_SHOWS_S };
+        let delay_s = match self.fault {
+            _ if mail.setting.records_ends() => DELAY_S,
+            // Only missing ids show that more than ten jobs are passed over.
+            Some(Workers::Skip(_)) => {
+                DELAY_S + PACE_SHOWS_S.max(MISSING_IDS * i64::from(mail.traffic.gap_s))
+            }
+            _ => DELAY_S + PACE_SHOWS_S,
+        };
         let due_at = due_at.filter(|_| self.is_fault_provable())?;
         (mail.now > due_at + delay_s)
             .then(|| format!("no page, though the fault alone has paged since {due_at} s"))
@@ -184,6 +196,9 @@ impl Pair {
         for (world, name) in self.table.queues.iter().zip(NAMES) {
             let waited_s = world.oldest_s();
             let has_stopped = waited_s >= 6 * MINUTE && world.last_success < Some(world.now - 6 * MINUTE);
+            // Without a record of ends, a job that fails or crashes leaves the line as one does that succeeds.
+            let does_fail = matches!(world.workers, Workers::Crash | Workers::FailAll | Workers::Fail(_));
+            let has_stopped = has_stopped && (world.setting.records_ends() || !does_fail);
             if (has_stopped || waited_s >= 11 * MINUTE) && !is_excused(&assessment, name) {
                 return Some(format!("a job of {name} has waited {waited_s} s, and nothing excuses that"));
             }
