@@ -370,6 +370,42 @@ fn files_dont_import_each_other_in_circles() {
     assert!(wrong.is_empty(), "part of a circle: {}", wrong.join(", "));
 }
 
+/// The stages of `diagnosis` in their order, each with the method of `Facts` that gives its answer.
+const STAGES: &[(&str, &str)] = &[("diagnosis::records", ".records()"), ("diagnosis::harm", ".harms()")];
+/// These come after all stages.
+const WORDS: &[&str] = &["diagnosis::findings", "diagnosis::assessment", "diagnosis::views"];
+
+/// Where a stage uses a later one, or asks for its own answer.
+fn stages_out_of_order(all: &Sources) -> Vec<String> {
+    let mut wrong = Vec::new();
+    for (module, imported) in imports(all) {
+        let Some(place) = STAGES.iter().position(|(stage, _)| is_within(module, stage)) else { continue };
+        let later = STAGES[place + 1..].iter().map(|(stage, _)| stage).chain(WORDS);
+        for stage in later.filter(|stage| imported.iter().any(|to| is_within(to, stage))) {
+            wrong.push(format!("{module} imports {stage}"));
+        }
+        for (_, call) in STAGES[place..].iter().filter(|(_, call)| all[module].contains(call)) {
+            wrong.push(format!("{module} calls {call}"));
+        }
+        if is_within(module, "diagnosis::harm") && all[module].contains("Facts") {
+            wrong.push(format!("{module} reads more than the records"));
+        }
+    }
+    wrong
+}
+
+#[test]
+fn a_stage_of_the_verdict_reads_only_earlier_ones() {
+    let mut all = sources();
+    assert_eq!(stages_out_of_order(&all), [""; 0]);
+    all.insert(
+        "diagnosis::records::a".to_owned(),
+        "use crate::diagnosis::harm::Harm; facts.harms()".to_owned(),
+    );
+    all.insert("diagnosis::harm::b".to_owned(), "fn judge(facts: Facts)".to_owned());
+    assert_eq!(stages_out_of_order(&all).len(), 3);
+}
+
 #[test]
 fn pure_modules_do_no_input_or_output() {
     let all = sources();

@@ -85,6 +85,9 @@ fn describe(name: &str, work: &WorkRecord, excuse: Option<Excuse>) -> String {
     if let Some(seconds) = work.worked_off_in_s {
         parts.push(format!("worked off in about {}", age(seconds)));
     }
+    if work.job_type.is_some() && work.has_usual_long_run {
+        parts.push(format!("a job runs that may take {}", age(work.long_run_s)));
+    }
     if let Some(excuse) = excuse {
         parts.push(format!("excused: {}", excuse.describe()));
     }
