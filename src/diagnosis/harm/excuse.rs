@@ -64,9 +64,12 @@ impl<'a> Excuses<'a> {
 
     fn is_worked_off(&self, wait: &Wait) -> bool {
         let queue = self.records.queue_of(wait);
+        // Overdue scheduled jobs are a part of the backlog only behind older ready ones, where they couldn't have started anyway.
+        let is_in_line = !wait.is_overdue
+            || queue.waits.iter().any(|ready| !ready.is_overdue && ready.seconds >= wait.seconds);
         queue.worked_off_in_s.is_some_and(|seconds| seconds <= WORKED_OFF_WITHIN_S)
             && queue.without_success_s() <= STOPPED_AFTER_S
-            && !wait.is_overdue
+            && is_in_line
     }
 
     fn is_behind_long_run(&self, wait: &Wait) -> bool {

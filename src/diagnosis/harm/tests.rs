@@ -64,6 +64,14 @@ fn a_job_is_very_late_unless_the_backlog_ends_within_an_hour() {
 }
 
 #[test]
+fn a_backlog_covers_only_the_overdue_jobs_that_are_behind_it() {
+    for (overdue_s, pages) in [(650.0, false), (750.0, true)] {
+        let waits = [mail(700.0), Wait { is_overdue: true, ..mail(overdue_s) }];
+        assert_eq!(WorkRecord { worked_off_in_s: Some(600.0), ..busy(&waits) }.has(Harm::VeryLate), pages);
+    }
+}
+
+#[test]
 fn the_example() {
     assert!(behind_an_hour_long_run(&[report(2_000.0), mail(360.0)]).has(Harm::Stopped));
     assert!(!behind_an_hour_long_run(&[report(2_000.0), mail(290.0)]).has(Harm::Stopped));
