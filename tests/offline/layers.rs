@@ -440,6 +440,8 @@ fn sources_named(all: &Sources) -> Vec<String> {
     for (module, code) in all.iter().filter(|(module, _)| module.starts_with("diagnosis::findings::")) {
         // That one only adds a remark to a text.
         let code = code.replace(char::is_whitespace, "").replace(".ways.with_lease_assumption", "");
+        // The records of the first stage have chosen among the sources already.
+        let code = code.replace(".records()", "");
         found.extend(
             EVIDENCE.iter().filter(|word| code.contains(*word)).map(|word| format!("{module}: {word}")),
         );

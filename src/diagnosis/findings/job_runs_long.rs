@@ -1,6 +1,7 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::leases::as_cause;
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
@@ -87,7 +88,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     if dominant.is_some_and(|found| stuck.iter().any(|lease| lease.job_type == found.job_type)) {
         return super::as_cause_if(true, super::naming_dominant_type(facts, judged));
     }
-    super::as_cause_if(super::stuck_as_cause::is_held_up_by(facts, &stuck), judged)
+    super::as_cause_if(as_cause::is_held_up_by(facts, &stuck), judged)
 }
 
 /// `job 7 (report) of worker-1`.

@@ -31,7 +31,6 @@ pub(super) mod reconnect_slow;
 pub(super) mod rows_locked;
 pub(super) mod scheduled_overdue;
 pub(super) mod stopped;
-mod stuck_as_cause;
 pub(super) mod table_locked;
 pub(super) mod table_missing;
 pub(super) mod type_waits;

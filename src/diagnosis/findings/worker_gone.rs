@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use crate::diagnosis::leases::as_cause;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::state::workers::words::describe_death;
 
@@ -69,7 +70,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let detail = format!("{} · {whose} can't run {until}{others}", describe_death(*death, name));
     let judged = Judged::bad(jobs).blaming(culprits).because(detail).about_leases(facts);
     super::as_cause_if(
-        super::stuck_as_cause::is_owed_for(facts, &Vec::from_iter(orphans.values().flatten().copied())),
+        as_cause::is_owed_for(facts, &Vec::from_iter(orphans.values().flatten().copied())),
         judged,
     )
 }

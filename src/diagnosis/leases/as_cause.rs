@@ -8,7 +8,7 @@ use crate::model::constants::MANY_STUCK;
 
 /// Whether these abandoned jobs are why work is owed. Their workers are gone, so they fill no worker's place. But
 /// while other jobs succeed, they may fill a limit of their type that the library counts in the table.
-pub(super) fn is_owed_for(facts: Facts<'_>, abandoned: &[&Lease]) -> bool {
+pub(in crate::diagnosis) fn is_owed_for(facts: Facts<'_>, abandoned: &[&Lease]) -> bool {
     let is_nothing_else_owed = facts.harms().has(Harm::Stopped) && !facts.is_any_late();
     let queue = &facts.records().table;
     let do_others_succeed = queue.last_success_s.is_some_and(|seconds| seconds <= queue.wait_limit_s);
@@ -19,7 +19,7 @@ pub(super) fn is_owed_for(facts: Facts<'_>, abandoned: &[&Lease]) -> bool {
 
 /// Whether these long runs are why work is owed. They may fill all places that the latest type has, but only of a worker
 /// that's still there.
-pub(super) fn is_held_up_by(facts: Facts<'_>, long: &[&Lease]) -> bool {
+pub(in crate::diagnosis) fn is_held_up_by(facts: Facts<'_>, long: &[&Lease]) -> bool {
     let are_many = long.len() >= MANY_STUCK;
     let is_nothing_else_owed = are_many && facts.harms().has(Harm::Stopped) && !facts.is_any_late();
     let is_worker_there = facts.has_active_worker() || facts.unusual_pause(facts.oldest_free()).is_none();
