@@ -7,7 +7,9 @@ select count(*) as jobs from (select * from (
 ) a limit $2::int8) capped;
 
 -- became_due
-select (select count(*) from (select from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and (t."run_at") > now() - interval '10 seconds' limit $1::int8) new) as jobs;
+select queue, count(*) as jobs from (
+  (select null::text from "pgwake"."jobs" t where (t."status" = 'ready' and t."run_at" <= now()) and (t."run_at") > now() - interval '10 seconds' limit $1::int8)
+) new(queue) group by queue;
 
 -- claim
 with due as materialized (

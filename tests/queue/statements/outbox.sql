@@ -7,7 +7,9 @@ select count(*) as jobs from (select * from (
 ) a limit $2::int8) capped;
 
 -- became_due
-select (select count(*) from (select from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) and (coalesce(t."next_attempt_at", t."created_at")) > now() - interval '10 seconds' limit $1::int8) new) as jobs;
+select queue, count(*) as jobs from (
+  (select null::text from "pgwake"."outbox" t where (t."status" = 'PENDING' and coalesce(t."next_attempt_at", t."created_at") <= now()) and (coalesce(t."next_attempt_at", t."created_at")) > now() - interval '10 seconds' limit $1::int8)
+) new(queue) group by queue;
 
 -- claim
 with due as materialized (

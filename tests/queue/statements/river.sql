@@ -7,7 +7,9 @@ select count(*) as jobs from (select * from (
 ) a limit $2::int8) capped;
 
 -- became_due
-select (select count(*) from (select from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and (t.scheduled_at) > now() - interval '10 seconds' limit $1::int8) new) as jobs;
+select queue, count(*) as jobs from (
+  (select left((t.queue)::text, 512) from "public"."river_job" t where (t.state = 'available' and t.scheduled_at <= now()) and (t.scheduled_at) > now() - interval '10 seconds' limit $1::int8)
+) new(queue) group by queue;
 
 -- counts
 with pgwake_groups as materialized (
