@@ -1,5 +1,7 @@
 //! Compares a sample's figures with the jobs. Each is true, or old with its date, or unknown.
 
+use std::collections::HashMap;
+
 use chrono::{DateTime, Utc};
 
 use super::reads::{PAGES_WINDOW_S, at};
@@ -29,6 +31,7 @@ struct Moment {
     /// Whether all counts and the reports were read for it.
     is_whole: bool,
     are_ends_missed: bool,
+    last_successes: HashMap<&'static str, i64>,
 }
 
 fn second_of(time: DateTime<Utc>) -> i64 {
@@ -52,6 +55,7 @@ impl Audit {
                 && sample.counts.open().is_some()
                 && sample.workers.is_current(),
             are_ends_missed: sample.activity.attempts.missed().is_some(),
+            last_successes: world.log.last_successes.clone(),
         });
         let (counts, flow, log) = (&sample.counts, &sample.flow, &world.log);
         self.same("ready", &counts.ready, |then| then.ready)?;
@@ -131,8 +135,9 @@ impl Audit {
     }
 
     fn last_successes(&self, world: &World, sample: &Sample) -> Outcome {
+        let a_while_ago = self.moments.iter().rfind(|then| then.second <= world.now - EXPORT_LAGS_S);
         for (name, exported) in sample.last_successes() {
-            let truth = world.log.last_successes.get(name.as_str()).copied();
+            let truth = a_while_ago.and_then(|then| then.last_successes.get(name.as_str()).copied());
             if truth > Some(second_of(*exported) + EXPORT_LAGS_S) {
                 return Err(format!(
                     "the last success of {name} was at {truth:?}, but {} is exported",
