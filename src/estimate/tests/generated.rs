@@ -344,7 +344,7 @@ impl Day {
             if pages && has_ended && !is_held_up {
                 return self.fail("it pages a second time", &verdict);
             }
-            has_ended |= !pages;
+            has_ended = !pages;
             if has_ended && self.model.oldest_s() < MINUTE {
                 return Ok(());
             }
