@@ -1,10 +1,11 @@
 //! Is work getting done, and if not, why? Everything that judges figures is here, and none of it does I/O.
 //!
-//! `state` and `leases` answer questions about a sample. `harm` says whether the jobs are worth a page.
-//! Each of the `findings` is a `rule` that asks some of that. The `assessment` ranks them and sets the level.
-//! `views` and `fleet` show it, and `watch` keeps it all from one sample to the next.
+//! Four stages follow each other: the `records` of each named queue, their `harm`, its `cause`, and the `words` for that. `state` and
+//! `leases` answer questions about a sample. Each of the `findings` is a `rule` that reads some of that. The `assessment` ranks them and
+//! sets the level. `views` and `fleet` show it, and `watch` keeps it all from one sample to the next.
 
 mod assessment;
+mod cause;
 mod findings;
 pub(crate) mod fleet;
 pub(crate) mod harm;
@@ -16,6 +17,7 @@ mod stages;
 mod state;
 pub(crate) mod views;
 mod watch;
+mod words;
 
 pub(crate) use assessment::Assessment;
 pub use assessment::alerts::{Change, Phase, QueueAlerts, State};

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use super::cause::{self, answer::Cause};
 use super::harm::Harms;
 use super::records::{self, record::Records};
 use super::state::facts::Facts;
@@ -16,6 +17,11 @@ impl<'a> Facts<'a> {
     pub(in crate::diagnosis) fn harms(&self) -> Arc<Harms> {
         let make = || Arc::new(Harms::of(&self.records()));
         self.steady_memo().map_or_else(make, |memo| memo.harms(make))
+    }
+
+    pub(in crate::diagnosis) fn causes(&self) -> Arc<[Cause]> {
+        let make = || Arc::from(cause::find(*self));
+        self.steady_memo().map_or_else(make, |memo| memo.causes(make))
     }
 
     /// The answers for a stale sample change with time.

@@ -17,8 +17,10 @@ use std::collections::VecDeque;
 use chrono::{DateTime, TimeDelta, Utc};
 
 use super::history::Sums;
-use crate::model::constants::{FRESH_ATTEMPTS, JUST_NOW_S, SMALLEST_BACKLOG, STOPPED_AFTER_S, WAITS_S};
-use crate::model::{Attempts, Lease, Sample};
+use crate::model::constants::{
+    FRESH_ATTEMPTS, GROWTH_JOBS, GROWTH_SHARE, JUST_NOW_S, SMALLEST_BACKLOG, STOPPED_AFTER_S, WAITS_S,
+};
+use crate::model::{Attempts, InAndOut, Lease, Sample};
 use crate::queue::EndsOfType;
 
 const MINUTE_S: f64 = 60.0;
@@ -29,6 +31,7 @@ struct Count {
     at: DateTime<Utc>,
     ready: u64,
     oldest_s: Option<f64>,
+    inflow: Option<f64>,
 }
 
 /// The highest count of the last minutes.
@@ -118,6 +121,28 @@ impl Shrinking {
         self.counts.front().is_some_and(|first| (now - first.at).as_seconds_f64() >= MINUTE_S)
     }
 
+    /// The jobs that became due in the last minutes, and those of them that the backlog hasn't kept.
+    pub(super) fn rates(&self) -> Option<InAndOut> {
+        let (first, last) = (self.counts.front()?, self.counts.back()?);
+        let span_s = Some((last.at - first.at).as_seconds_f64()).filter(|it| *it >= MINUTE_S / 2.0)?;
+        let inflows: Option<f64> = self.counts.iter().skip(1).map(|count| count.inflow).sum();
+        let arrived = inflows? / (self.counts.len() - 1) as f64;
+        let growth = (last.ready as f64 - first.ready as f64) / span_s;
+        Some(InAndOut { arrived, done: (arrived - growth).max(0.0) })
+    }
+
+    /// Whether the backlog has grown in both halves of the last minutes, although its first jobs leave.
+    pub(super) fn grows_steadily(&self) -> bool {
+        let Some(rates) = self.rates() else { return false };
+        let [first, middle, last] =
+            [0, self.counts.len() / 2, self.counts.len() - 1].map(|at| &self.counts[at]);
+        let has_grown = |from: &Count, to: &Count| to.ready as f64 >= from.ready as f64 + GROWTH_JOBS;
+        has_grown(first, middle)
+            && has_grown(middle, last)
+            && self.last_departure > Some(middle.at)
+            && rates.arrived > rates.done * (1.0 + GROWTH_SHARE)
+    }
+
     /// The rate of the whole table.
     pub(super) fn update(&mut self, sample: &Sample, front: &Front, ends: &Sums) -> Option<f64> {
         let backlog = Backlog {
@@ -143,7 +168,7 @@ impl Shrinking {
         };
         self.counts.retain(|count| (0.0..=STOPPED_AFTER_S).contains(&(now - count.at).as_seconds_f64()));
         if self.counts.back().is_none_or(|last| (now - last.at).as_seconds_f64() >= JUST_NOW_S) {
-            self.counts.push_back(Count { at: now, ready, oldest_s });
+            self.counts.push_back(Count { at: now, ready, oldest_s, inflow: backlog.inflow });
         }
         let first = self.counts.front()?;
         let span_s = (now - first.at).as_seconds_f64();

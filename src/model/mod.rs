@@ -52,7 +52,7 @@ pub(crate) use roster::{
     Death, Roster, RosterChange, RosterEntry, RosterEvent, WorkerEvidence, WorkerState, WorkerStatus,
 };
 pub(crate) use samples::missed_read::{MissedRead, Subject};
-pub(crate) use samples::named_queues::{QueuePace, Served};
+pub(crate) use samples::named_queues::{InAndOut, QueuePace, Served};
 pub use samples::sample::*;
 pub(crate) use samples::watched::{Slowed, UnheardJob};
 pub use samples::ways::*;

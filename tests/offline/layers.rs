@@ -371,9 +371,14 @@ fn files_dont_import_each_other_in_circles() {
 }
 
 /// The stages of `diagnosis` in their order, each with the method of `Facts` that gives its answer.
-const STAGES: &[(&str, &str)] = &[("diagnosis::records", ".records()"), ("diagnosis::harm", ".harms()")];
+const STAGES: &[(&str, &str)] = &[
+    ("diagnosis::records", ".records()"),
+    ("diagnosis::harm", ".harms()"),
+    ("diagnosis::cause", ".causes()"),
+];
 /// These come after all stages.
-const WORDS: &[&str] = &["diagnosis::findings", "diagnosis::assessment", "diagnosis::views"];
+const WORDS: &[&str] =
+    &["diagnosis::words", "diagnosis::findings", "diagnosis::assessment", "diagnosis::views"];
 
 /// Where a stage uses a later one, or asks for its own answer.
 fn stages_out_of_order(all: &Sources) -> Vec<String> {

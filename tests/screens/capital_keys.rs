@@ -32,7 +32,7 @@ fn mails() -> JobMatch {
 
 fn list_of_mails() -> App {
     let mut app = busy();
-    keys(&mut app, "2\n");
+    keys(&mut app, "2j\n");
     send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
     app
 }

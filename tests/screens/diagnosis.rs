@@ -133,7 +133,7 @@ fn a_healthy_queue_shows_its_throughput_and_time_to_empty() {
     expect(&capped, "healthy", Level::Ok, "empty in ≥1m");
     assert!(!diagnose(&with(100.0, 102.0, 0.4)).detail.contains("empty in"), "that is noise");
     expect(&with(401.0, 100.0, 0.4), "healthy", Level::Ok, "");
-    expect(&with(401.0, 100.0, 20.0), "falling-behind", Level::Ok, "growing by 301/s");
+    expect(&with(401.0, 100.0, 20.0), "falling-behind", Level::Ok, "401/s in, 100/s done");
 }
 
 #[test]
@@ -519,7 +519,12 @@ fn the_sentence_of_a_flood_has_its_type_and_its_direction() {
         hold(&mut sample, vec![running], &[]);
         send(&mut app, second as f64, Event::Sample(Box::new(sample)));
     }
-    super::view::assert_shows(&app, (80, 24), &["49,920 ready, mostly letter · catching up"]);
+    // It needs over three hours, so it isn't catching up.
+    super::view::assert_shows(
+        &app,
+        (80, 24),
+        &["49,920 ready, mostly letter · shrinking slowly", "x give up"],
+    );
 }
 
 #[test]

@@ -18,10 +18,10 @@ pub fn keys(app: &mut App, keys: &str) -> Vec<Intent> {
     keys.chars().flat_map(|c| press(app, key(c))).collect()
 }
 
-/// The job list of the first type, with the cursor on job `id`.
+/// The job list of `mail.send`, with the cursor on job `id`.
 fn on_job(id: &str) -> App {
     let mut app = busy();
-    keys(&mut app, "2\n");
+    keys(&mut app, "2j\n");
     send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
     keys(&mut app, "g");
     for _ in 0..9 {
@@ -217,7 +217,7 @@ fn a_failed_job_shows_its_error_once() {
 #[test]
 fn a_wrong_confirmation_says_that_nothing_was_done() {
     let mut app = busy();
-    ask(&mut app, "2x", Some(("the number of jobs", "230")), 230);
+    ask(&mut app, "2jx", Some(("the number of jobs", "230")), 230);
     assert_eq!(keys(&mut app, "23\n"), []);
     assert_shows(&app, (80, 24), &["Nothing was done"]);
     assert!(matches!(keys(&mut app, "0\n")[..], [Intent::Run(_)]));
@@ -226,7 +226,7 @@ fn a_wrong_confirmation_says_that_nothing_was_done() {
 #[test]
 fn a_set_of_jobs_is_narrowed_by_when_they_were_added() {
     let mut app = busy();
-    let mut shown = preview(asked(&keys(&mut app, "2x")), "900 waiting jobs", None, 900);
+    let mut shown = preview(asked(&keys(&mut app, "2jx")), "900 waiting jobs", None, 900);
     shown.facts.push(("added".into(), "21:20:00 to 21:31:00".into()));
     act(&mut app, ActionEvent::Preview(Box::new(shown)));
     assert_eq!(keys(&mut app, "/soon\n"), []);
@@ -245,7 +245,7 @@ fn a_set_of_jobs_is_narrowed_by_when_they_were_added() {
 #[test]
 fn the_result_of_giving_up_shows_the_command_that_undoes_it() {
     let mut app = busy();
-    ask(&mut app, "2x", None, 230);
+    ask(&mut app, "2jx", None, 230);
     keys(&mut app, "\n");
     let ActionEvent::Ended(mut result) = ended(true, "230 jobs given up") else { unreachable!() };
     result.undo = Some("pgwake job undo given-up.undo --yes".into());
@@ -322,8 +322,8 @@ fn job_keys_take_the_jobs_of_the_selected_type_cause_or_worker() {
     let of_worker =
         JobMatch { workers: Some(vec!["mail-worker-7".into()]), live: true, ..JobMatch::default() };
     for (pressed, action, only) in [
-        ("2x", JobAction::GiveUp, of_type.clone()),
-        ("2u", JobAction::RunNow, of_type),
+        ("2jx", JobAction::GiveUp, of_type.clone()),
+        ("2ju", JobAction::RunNow, of_type),
         ("fx", JobAction::GiveUp, of_cause),
         ("4r", JobAction::Release, of_worker),
     ] {

@@ -18,7 +18,7 @@ fn sized(mut app: App, (width, height): (u16, u16)) -> App {
 #[test]
 fn every_list_has_a_pane_when_the_terminal_has_room_and_a_key_when_it_has_not() {
     for (pressed, title, detail) in [
-        ("2", "╭ Job type ─", "p50 200ms"),
+        ("2j", "╭ Job type ─", "p50 200ms"),
         ("f", "╭ Cause ─", "failed      30 jobs"),
         ("3", "╭ Lease of job 4700 ─", "held since"),
         ("4/mail-worker-3\n", "╭ Worker mail-worker-3 ─", "found by"),
@@ -41,7 +41,7 @@ fn every_list_has_a_pane_when_the_terminal_has_room_and_a_key_when_it_has_not() 
 #[test]
 fn the_whole_error_of_the_selected_job_is_read_once_and_can_be_scrolled() {
     let mut app = sized(busy(), WIDE);
-    keys(&mut app, "2\n");
+    keys(&mut app, "2j\n");
     send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
     let asked = keys(&mut app, "G");
     let [Intent::Job { id, payload: false, .. }] = asked.as_slice() else { panic!("{asked:?}") };

@@ -193,10 +193,11 @@ fn events() {
     in_every_state("events", "7");
 }
 
-/// The job list of the first type, after the server has answered.
+/// The job list of `mail.send`, after the server has answered.
 fn looking() -> App {
     let mut app = busy();
     press(&mut app, Key::Char('2'));
+    press(&mut app, Key::Char('j'));
     press(&mut app, Key::Enter);
     send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
     app
@@ -205,7 +206,7 @@ fn looking() -> App {
 #[test]
 fn jobs() {
     pictures("jobs", &looking(), "");
-    picture("jobs_asking", &busy(), "2\n", (80, 24), &dark());
+    picture("jobs_asking", &busy(), "2j\n", (80, 24), &dark());
     let mut app = looking();
     press(&mut app, Key::Enter);
     picture("job_asking", &app, "", (80, 24), &dark());

@@ -76,7 +76,7 @@ fn a_tall_terminal_has_the_latest_jobs_of_the_selected_type() {
     };
     answer(&mut app, JobList { query: query.clone(), ..jobs_of_mail(END) });
     let screen = rows(&app, 140, 42).join("\n");
-    assert!(screen.contains("Latest jobs of mail.send") && screen.contains("ran 3.2s"), "{screen}");
+    assert!(screen.contains("Latest jobs of invoice.render") && screen.contains("ran 3.2s"), "{screen}");
 }
 
 #[test]

@@ -45,7 +45,7 @@ fn enter_on_the_wake_ups_screen_opens_the_job_whose_path_is_shown() {
 #[test]
 fn z_pauses_the_selected_type_and_resumes_a_paused_one() {
     let mut app = busy();
-    keys(&mut app, "2");
+    keys(&mut app, "2j");
     let ask = |on| {
         let (queue, job_type) = ("jobs".to_owned(), "mail.send".to_owned());
         [Intent::Preview(Operation::Pause { queue, job_type, on })]
@@ -440,7 +440,7 @@ fn enter_opens_a_worker_and_a_second_enter_shows_its_leases() {
 #[test]
 fn enter_opens_a_type_and_a_job_and_loads_the_payload_only_on_request() {
     let mut app = busy();
-    keys(&mut app, "2");
+    keys(&mut app, "2j");
     let query = JobQuery::of_type("key of mail.send");
     assert_eq!(press(&mut app, Key::Enter), [Intent::Jobs { queue: "jobs".into(), query }]);
     assert!(app.jobs().is_empty());
@@ -469,7 +469,7 @@ fn enter_opens_a_type_and_a_job_and_loads_the_payload_only_on_request() {
 #[test]
 fn an_id_that_no_row_has_is_searched_even_if_errors_match_it() {
     let mut app = busy();
-    keys(&mut app, "2");
+    keys(&mut app, "2j");
     press(&mut app, Key::Enter);
     send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
     keys(&mut app, "/48");
@@ -491,7 +491,7 @@ fn a_key_that_works_elsewhere_says_where() {
 #[test]
 fn a_late_answer_for_a_closed_job_list_changes_nothing() {
     let mut app = busy();
-    keys(&mut app, "2");
+    keys(&mut app, "2j");
     press(&mut app, Key::Enter);
     press(&mut app, Key::Esc);
     send(&mut app, END as f64, Event::Jobs(Box::new(jobs_of_mail(END))));
@@ -502,7 +502,7 @@ fn a_late_answer_for_a_closed_job_list_changes_nothing() {
 #[test]
 fn an_open_job_list_reloads_with_each_slow_pass() {
     let mut app = busy();
-    keys(&mut app, "2");
+    keys(&mut app, "2j");
     let ask = press(&mut app, Key::Enter);
     let pass = Msg::Event(Box::new(Event::Backlog(Box::new(some_backlog(END)))));
     assert_eq!(update(&mut app, pass.clone(), end()), [], "the first answer is still to come");

@@ -80,7 +80,7 @@ fn workers_that_were_seen_to_go_are_not_said_to_run() {
     for (silent_s, may_disconnect, headline) in [
         (50, false, "probably no worker"),
         (50, true, "the workers have probably gone"),
-        (10, false, "running, but nothing finishes"),
+        (10, false, "jobs are stuck behind one type"),
     ] {
         let mut sample = with_lease(waiting(END, 3, 90.0, 100), RunClues::default());
         sample.ways.may_disconnect = may_disconnect;

@@ -1,5 +1,7 @@
 //! Alerts: findings that have lasted long enough to notify somebody. They end with hysteresis, so they don't flap.
 
+use std::sync::Arc;
+
 use chrono::{DateTime, TimeDelta, Utc};
 use serde::{Deserialize, Serialize};
 
@@ -7,10 +9,10 @@ use super::known_onsets::Onsets;
 use super::leader::Leader;
 use super::open_questions::OpenQuestions;
 use super::verdicts::Verdicts;
-use crate::diagnosis::findings::{FINDINGS, falling_behind, find, numbers_stale, unknown_state};
+use crate::diagnosis::cause::answer::Cause;
+use crate::diagnosis::findings::{FINDINGS, find, numbers_stale, unknown_state};
 use crate::diagnosis::rule::finding::{Finding, Gap, Judged, Needs, Scope, Verdict};
 use crate::diagnosis::state::facts::Facts;
-use crate::diagnosis::state::lingering::Lingering;
 use crate::model::constants::{FACT_IS_OVER_S, JUST_NOW_S};
 use crate::model::{Sample, Trouble};
 
@@ -96,7 +98,9 @@ pub struct QueueAlerts {
     /// Indexed like [`FINDINGS`]. An alert without an entry is ok.
     states: Vec<State>,
     last: Option<DateTime<Utc>>,
-    pub(in crate::diagnosis) lingering: Lingering,
+    /// Those of the newest sample.
+    #[serde(skip)]
+    pub(in crate::diagnosis) causes: Arc<[Cause]>,
     #[serde(skip)]
     pub(super) onsets: Onsets,
     #[serde(skip)]
@@ -147,8 +151,10 @@ impl QueueAlerts {
         let since = self.last.map_or(0.0, |last| (at - last).as_seconds_f64());
         let dt = if (0.0..=facts.longest_pause_s()).contains(&since) { since } else { 0.0 };
         self.last = Some(at);
-        self.lingering.dominant_type = facts.dominant_type();
-        self.lingering.growth = falling_behind::last_growth(facts);
+        // A sample that didn't get the waiting jobs says nothing against their cause.
+        if facts.sample.vitals.oldest_ready.is_current() {
+            self.causes = facts.causes();
+        }
         self.states.resize(FINDINGS.len(), State::default());
         let mut changes = Vec::new();
         for ((alert, judged), state) in verdicts.all().zip(&mut self.states) {

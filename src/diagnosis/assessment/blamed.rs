@@ -3,7 +3,6 @@
 use std::collections::{HashMap, HashSet};
 
 use super::problem::Problem;
-use crate::diagnosis::leases::standing::{LeaseJudge, Standing};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures::{CLAIM_SUCCESS, OLDEST, QUEUE_USAGE};
 use crate::diagnosis::rule::finding::{Finding, Judged, Level, Rows, Verdict};
@@ -67,7 +66,6 @@ impl Blamed {
                 blamed.add(facts, finding, judged);
             }
         }
-        blamed.add_types_of_stuck_jobs(facts);
         for of in facts.ready_types() {
             if of.edge > Some(facts.wait_limit(Some(&of.job_type))) {
                 blamed.late_types.insert(of.job_type.clone());
@@ -84,34 +82,6 @@ impl Blamed {
             }
         }
         blamed
-    }
-
-    /// While jobs wait, a mark reads as their cause. A job whose worker is gone says nothing against its type.
-    fn add_types_of_stuck_jobs(&mut self, facts: Facts<'_>) {
-        let level = self.stuck.unwrap_or(Level::Ok);
-        let (roster, dominant) = (facts.roster(), facts.dominant_type());
-        let do_jobs_wait = facts.is_any_late() || facts.standstill().is_some();
-        let mut judge = LeaseJudge::new(facts);
-        let mut types = HashSet::new();
-        for lease in facts.leases() {
-            let is_marked = match judge.standing(lease) {
-                Standing::Long(_) => {
-                    !do_jobs_wait || dominant.is_some() || !roster.of_lease(lease).is_in_doubt()
-                }
-                Standing::Orphaned(_) | Standing::Expired => !do_jobs_wait,
-                Standing::Undated | Standing::Normal => false,
-            };
-            if is_marked && dominant.as_ref().is_none_or(|found| found.job_type == lease.job_type) {
-                types.insert(&lease.job_type);
-            }
-        }
-        // Stuck jobs of several types point to their workers.
-        if do_jobs_wait && types.len() > 1 {
-            return;
-        }
-        for name in types {
-            raise(&mut self.types, name.clone(), level);
-        }
     }
 
     fn add(&mut self, facts: Facts<'_>, finding: &Finding, judged: &Judged) {

@@ -11,7 +11,8 @@ use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::{Facts, quantity};
 use crate::diagnosis::state::jobs::rare::RareJobs;
 use crate::diagnosis::views::shown_facts::first_facts;
-use crate::model::constants::{LARGE_BACKLOG, WAITS_S};
+use crate::diagnosis::words::backlog::describe_size;
+use crate::model::constants::{LARGE_BACKLOG, WAITS_S, WORKED_OFF_WITHIN_S};
 use crate::model::{ErrorDetails, LinkState, Pause, Reading, Sample, Trouble};
 use crate::text::{age, ago, clean, rate};
 
@@ -194,7 +195,7 @@ pub(super) fn describe(grounds: Grounds<'_>, finding: &Finding, judged: &Judged)
             if finding.policy == Policy::Doubt { Reason::LacksEvidence } else { Reason::Recovering };
         return answer("recovering", reason, "recovering", detail);
     }
-    answer(finding.name, finding.reason_for(judged), finding.title_for(judged), &judged.detail)
+    answer(finding.name, finding.reason_for(judged), finding.headline_for(judged), &judged.detail)
 }
 
 /// The first finding that would hold, if the table were known to be a queue.
@@ -232,7 +233,7 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     let end = if has_backlog { facts.forecast() } else { None };
     let mut parts = Vec::new();
     if has_backlog {
-        parts.extend([rates.clone(), facts.describe_backlog(None, None)]);
+        parts.extend([rates.clone(), describe_size(facts)]);
         parts.extend(end.clone());
     } else if let Some(jobs) = RareJobs::of(s) {
         parts.push(format!("{} done", jobs.rate()));
@@ -259,7 +260,10 @@ fn flow(facts: Facts<'_>, health: &Health) -> Diagnosis {
     } else if health.awaits_a_start {
         (answer("waiting", Reason::TooYoung, "waiting", detail), facts.waiting())
     } else if let Some(end) = end.filter(|_| facts.oldest() > facts.shortest_patience(None)) {
-        let found = answer("catching-up", Reason::NothingFound, "catching up", detail);
+        let found = match facts.empty_in_s() <= Some(WORKED_OFF_WITHIN_S) {
+            true => answer("catching-up", Reason::NothingFound, "catching up", detail),
+            false => answer("healthy", Reason::NothingFound, "healthy", detail),
+        };
         (found, format!("{} · {end}", three_facts(facts)))
     } else {
         (answer("healthy", Reason::NothingFound, "healthy", detail), three_facts(facts))

@@ -46,6 +46,7 @@ pub(crate) struct Problem {
     /// Its level while it's open.
     level: Level,
     acts_as: Option<&'static Finding>,
+    is_elsewhere: bool,
     /// Whether its evidence is weaker than its finding's title.
     is_guess: bool,
     /// Says when it will warn, while it's pending.
@@ -67,6 +68,7 @@ impl Problem {
             stage,
             level: finding.level,
             acts_as: None,
+            is_elsewhere: false,
             is_guess: false,
             warning: None,
             summary,
@@ -115,6 +117,9 @@ impl Problem {
             return other.stage == Stage::Recovering;
         }
         let Folds::Under(is_cause) = other.finding.folds else { return false };
+        if self.is_elsewhere {
+            return false;
+        }
         self.with_consequences().any(|cause| is_cause(cause.finding) || cause.acts_as.is_some_and(is_cause))
     }
 
@@ -181,8 +186,7 @@ fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -
         evidence: said.detail,
         advice: judged.advice,
         culprits: judged.culprits,
-        is_flood: finding.kind.is_about_backlog()
-            && judged.set.as_ref().is_some_and(|set| facts.is_flood(set)),
+        is_flood: judged.is_flood,
         is_shrinking: judged.is_shrinking,
         set: judged.set,
         ..Summary::default()
@@ -200,12 +204,16 @@ fn of_finding(grounds: Grounds<'_>, finding: &'static Finding, judged: Judged) -
     };
     let mut rows = Vec::new();
     for mut summary in summaries {
+        if let Some(title) = judged.title_of_cause {
+            summary.title = title.to_owned();
+        }
         summary.drop_idle_remedies();
         let since = Some(start_of(&summary.culprits));
         let stage = if said.is_pending { Stage::Pending } else { Stage::Open };
         rows.push(Problem {
             level: if summary.is_harmless { said.level.min(finding.level) } else { said.level },
             acts_as: judged.acts_as,
+            is_elsewhere: judged.is_elsewhere,
             is_guess: judged.title.is_some(),
             warning: warning.clone(),
             ..Problem::new(finding, stage, Spell { summary, since, until: None })

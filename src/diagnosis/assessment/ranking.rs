@@ -37,6 +37,12 @@ pub(in crate::diagnosis) fn rank(
     if !causes.is_empty() {
         sort(&mut found, &causes);
     }
+    // The consequences of a cause keep their own titles.
+    let mut titles = Vec::new();
+    for (_, judged) in &mut found {
+        judged.title_of_cause.take_if(|title| titles.contains(title));
+        titles.extend(judged.title_of_cause);
+    }
     found
 }
 
@@ -101,6 +107,7 @@ fn sort(found: &mut [(&'static Finding, Judged)], causes: &[CauseOfHarm]) {
             judged.verdict.why_unjudged().is_some() && !is_harm,
             Reverse(level),
             !holds,
+            judged.is_over,
             is_harm,
             causes.iter().position(|cause| cause.finding == *finding),
         )
@@ -121,7 +128,7 @@ fn sort(found: &mut [(&'static Finding, Judged)], causes: &[CauseOfHarm]) {
 
 /// Moves the finding that has led to the front of its level, unless its own cause stands there.
 fn keep_leader(found: &mut [(&'static Finding, Judged)]) {
-    let Some(at) = found.iter().position(|(_, judged)| judged.has_led) else { return };
+    let Some(at) = found.iter().position(|(_, judged)| judged.has_led && !judged.is_over) else { return };
     let (leader, of_leader) = &found[at];
     let mut first = at;
     for (place, (other, judged)) in found[..at].iter().enumerate().rev() {
@@ -137,7 +144,8 @@ fn keep_leader(found: &mut [(&'static Finding, Judged)]) {
 }
 
 fn is_cause_of(symptom: &Finding, finding: &Finding, judged: &Judged) -> bool {
-    symptom.folds_under(finding) || judged.acts_as.is_some_and(|it| symptom.folds_under(it))
+    let folds = symptom.folds_under(finding) || judged.acts_as.is_some_and(|it| symptom.folds_under(it));
+    folds && !judged.is_elsewhere
 }
 
 #[cfg(test)]

@@ -1,13 +1,15 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::leases::as_cause;
+use crate::diagnosis::cause::answer::{Blame, Cause};
+use crate::diagnosis::cause::stuck;
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::leases::standing::{Basis, DatedBy, LeaseJudge, LongRun, Standing};
 use crate::diagnosis::leases::uncompared::uncompared_runs;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::state::workers::words::{RESTARTED_SINCE, how_likely_gone};
+use crate::diagnosis::words;
 use crate::model::constants::STOPPED_AFTER_S;
 use crate::model::{Holder, Lease};
 use crate::text::age;
@@ -84,11 +86,25 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let detail = format!("{} · {}{others}", evidence.join(" · "), name(lease));
     judged = judged.blaming(Culprit::of_lease(lease)).because(detail);
-    let dominant = facts.dominant_type();
-    if dominant.is_some_and(|found| stuck.iter().any(|lease| lease.job_type == found.job_type)) {
-        return super::as_cause_if(true, super::naming_dominant_type(facts, judged));
+    with_cause(facts, judged, &stuck)
+}
+
+/// Stuck jobs explain the late ones only in their own named queue.
+fn with_cause(facts: Facts<'_>, judged: Judged, long: &[&Lease]) -> Judged {
+    let causes = facts.causes();
+    let is_stuck = |job_type: &str| long.iter().any(|lease| lease.job_type == job_type);
+    for (place, cause) in causes.iter().enumerate() {
+        if matches!(&cause.blame, Blame::InSlots(found) if is_stuck(&found.job_type)) {
+            return super::as_cause_if(place == 0, words::with_words_of(facts, cause, judged));
+        }
     }
-    super::as_cause_if(as_cause::is_held_up_by(facts, &stuck), judged)
+    // Stuck jobs of several types point to their workers, and so do those of a worker that may be gone.
+    let roster = facts.roster();
+    let is_of_type =
+        |lease: &&Lease| lease.job_type == long[0].job_type && !roster.of_lease(lease).is_in_doubt();
+    let is_blamed = long.iter().all(is_of_type) && causes.first().and_then(Cause::blamed_type).is_none();
+    let judged = judged.blaming(is_blamed.then(|| Culprit::Type(long[0].job_type.clone())));
+    super::as_cause_if(stuck::is_held_up_by(facts, causes.first(), long), judged)
 }
 
 /// `job 7 (report) of worker-1`.

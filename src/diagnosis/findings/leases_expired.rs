@@ -1,7 +1,7 @@
 //! Leases have expired, and no worker has claimed their jobs within a fallback interval.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::leases::as_cause;
+use crate::diagnosis::cause::stuck;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::model::{Quality, Rescuer, Sample};
@@ -48,7 +48,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     }
     let earliest = facts.expired_leases().min_by_key(|lease| lease.expires);
     let culprits = earliest.into_iter().flat_map(Culprit::of_lease);
-    let is_cause = as_cause::is_owed_for(facts, &Vec::from_iter(facts.expired_leases()));
+    let is_cause =
+        stuck::is_owed_for(facts, facts.causes().first(), &Vec::from_iter(facts.expired_leases()));
     if !is_by_claim {
         let detail = format!("{figure}, the first expired {} · {}", first_expiry(s), facts.about_rescue());
         let judged = Judged::bad(figure).blaming(culprits).because(detail).about_leases(facts);

@@ -1,6 +1,8 @@
 //! Rows that nobody waits for: late jobs that later work has overtaken, and leases that are older than a week.
 
 use super::{Facts, Judged, finding};
+use crate::diagnosis::cause::answer::Blame;
+use crate::diagnosis::cause::passed_over::{is_passed_over_alone, standing_queue};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::leases::rows::forgotten;
 use crate::diagnosis::rule::culprit::Culprit;
@@ -65,7 +67,7 @@ fn judge(facts: Facts<'_>) -> Judged {
             age((sample.taken_at - first.due).as_seconds_f64())
         ));
         // Beside a type that holds the slots, this one is a victim, unless it has no worker.
-        if title.is_some() || facts.type_in_the_way().is_none() {
+        if title.is_some() || !facts.causes().iter().any(|cause| matches!(cause.blame, Blame::InSlots(_))) {
             culprits.extend(culprit);
         }
     }
@@ -97,7 +99,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     // Newer jobs of such a type wait, too, until the next job of another overtakes them.
     let explains_late_jobs = !facts.harms().has(Harm::Stopped)
         && facts.is_any_late()
-        && facts.ready_types().any(|of| facts.is_passed_over_alone(of));
+        && facts.ready_types().any(|of| is_passed_over_alone(facts, of));
     super::as_cause_if(explains_late_jobs, judged.about(set))
 }
 
@@ -123,7 +125,7 @@ fn why_unserved(facts: Facts<'_>) -> Option<String> {
 /// For workers that don't say what they serve.
 fn why_probably_unserved(facts: Facts<'_>) -> Option<String> {
     for of in types_left_behind(facts) {
-        let Some(queue) = facts.standing_queue(&of.job_type, facts.wait_of(of)) else { continue };
+        let Some(queue) = standing_queue(facts, &of.job_type, facts.wait_of(of)) else { continue };
         let is_served = facts.is_served(&of.job_type)
             || facts.leases().iter().any(|lease| lease.named_queue.as_deref() == Some(queue));
         if !is_served {

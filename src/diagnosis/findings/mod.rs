@@ -123,13 +123,6 @@ fn as_cause_if(is_cause: bool, mut judged: Judged) -> Judged {
     judged
 }
 
-/// Begins the evidence with the type that holds most leases, if there is one.
-fn naming_dominant_type(facts: Facts<'_>, judged: Judged) -> Judged {
-    let Some(found) = facts.dominant_type() else { return judged };
-    let detail = format!("{} · {}", facts.describe_dominant(&found), judged.detail);
-    judged.blaming([Culprit::Type(found.job_type)]).because(detail)
-}
-
 /// Whether a finding is the same for all queues of a database, and so is reported once.
 pub fn is_server_wide(finding: &Finding) -> bool {
     finding.scope != Scope::Queue

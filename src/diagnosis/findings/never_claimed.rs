@@ -1,6 +1,7 @@
 //! Jobs look ready, but the library's claim passes over them.
 
-use super::{Facts, Judged, finding};
+use super::{Culprit, Facts, Judged, finding};
+use crate::diagnosis::cause::answer::Cause;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
 use crate::model::{JobMatch, JobState, Quality};
@@ -36,7 +37,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     let jobs = Quality::of_list(held.more)
         .counted(held.unclaimable.iter().map(|group| group.jobs).sum(), "ready job");
     Judged::bad(jobs.clone())
-        .blaming(facts.latest_type())
+        .blaming(
+            facts.causes().first().and_then(Cause::first_type).map(|name| Culprit::Type(name.to_owned())),
+        )
         .about(JobMatch { is_unclaimable: true, ..JobMatch::in_state(JobState::Ready) })
         .because(format!("{jobs} will never start · job {}: {}", first.example, first.why))
 }

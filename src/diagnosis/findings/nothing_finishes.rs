@@ -6,6 +6,7 @@ use crate::diagnosis::leases::rows;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::state::jobs::standstill::Standstill;
 use crate::diagnosis::state::workers::words::START_WORKERS;
+use crate::diagnosis::words;
 use crate::model::Lease;
 use crate::model::constants::{MANY_HELD, STOPPED_AFTER_S};
 use crate::text::{age, counted};
@@ -65,7 +66,7 @@ fn judge(facts: Facts<'_>) -> Judged {
             age(still.seconds),
             facts.waiting()
         ));
-    super::naming_dominant_type(facts, judged)
+    words::with_cause(facts, judged)
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

@@ -3,7 +3,8 @@
 use super::{Facts, Judged, Verdict, figures, finding};
 use crate::diagnosis::records::late_restart_s;
 use crate::diagnosis::rule::remedy::Remedy;
-use crate::text::{age, rate};
+use crate::diagnosis::words::backlog::with_backlog;
+use crate::text::age;
 
 finding! {
     name: "oldest-ready",
@@ -35,21 +36,9 @@ fn judge(facts: Facts<'_>) -> Judged {
     if judged.verdict == Verdict::Good && late_restart_s(facts, facts.leases()).is_some() {
         judged.verdict = Verdict::Near;
     }
-    let known = |mean: Option<f64>, last: &crate::model::Reading<f64>| {
-        mean.or(last.current().copied()).map_or_else(|| "—".to_owned(), rate)
-    };
     let late = facts.lateness();
     let of_type = late
         .job_type
         .map(|name| format!("{name} has waited {}, limit {}", age(late.seconds), age(late.limit_s)));
-    let backlog = facts.about_backlog(of_type);
-    judged
-        .advising(facts.on_demand_advice())
-        .blaming(facts.culprit_of_backlog())
-        .about_backlog(facts, facts.late_jobs())
-        .because(format!(
-            "{backlog} · {} in, {}",
-            known(facts.trend.now.arrived, &s.flow.arrived),
-            facts.done_text(facts.trend.now.done.or(s.flow.done.current().copied()))
-        ))
+    with_backlog(facts, judged.advising(facts.on_demand_advice()), of_type)
 }

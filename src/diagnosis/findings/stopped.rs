@@ -3,9 +3,10 @@
 use super::{Facts, Judged, Verdict, finding};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::figures;
+use crate::diagnosis::words;
 use crate::model::constants::{MANY_HELD, STOPPED_AFTER_S, WAITS_S};
 use crate::model::{JobMatch, JobState, Quality};
-use crate::text::{age, count, counted};
+use crate::text::{age, count};
 
 finding! {
     name: "stopped",
@@ -31,7 +32,6 @@ pub(super) struct Stop {
     /// `None` if the whole table has stopped.
     pub named_queue: Option<String>,
     seconds: f64,
-    jobs: u64,
 }
 
 /// The table, or else the named queue that has stood for longest.
@@ -40,8 +40,7 @@ pub(super) fn worst(facts: Facts<'_>) -> Option<Stop> {
     for (record, ruling) in facts.records().all().zip(facts.harms().rulings()) {
         let Some(seconds) = ruling.stopped_s else { continue };
         if worst.as_ref().is_none_or(|it| it.named_queue.is_some() && seconds > it.seconds) {
-            let jobs = record.waits.iter().map(|wait| wait.jobs).sum();
-            worst = Some(Stop { named_queue: record.named_queue.clone(), seconds, jobs });
+            worst = Some(Stop { named_queue: record.named_queue.clone(), seconds });
         }
     }
     worst
@@ -54,16 +53,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     let Some(stop) = worst(facts) else { return judge_without_stop(facts) };
     let time = age(stop.seconds);
     if let Some(name) = &stop.named_queue {
-        let mut evidence = vec![format!("the queue {name} stands")];
-        if stop.jobs > 0 {
-            evidence.push(format!(
-                "{} {}",
-                counted(stop.jobs, "job"),
-                if stop.jobs == 1 { "waits" } else { "wait" }
-            ));
-        }
-        evidence.push(format!("no sign of work there for {time}"));
-        return super::naming_dominant_type(facts, Judged::bad(time).because(evidence.join(" · ")));
+        let evidence = format!("no sign of work in {} for {time}", words::describe_queue(name));
+        return words::with_cause(facts, Judged::bad(time).because(evidence));
     }
     let mut owed = match facts.sample.counts.running.current() {
         Some(running @ 1..) if facts.awaited_ready() == Some(0) => format!("{} running", count(*running)),
@@ -81,7 +72,7 @@ fn judge(facts: Facts<'_>) -> Judged {
         .about(JobMatch::in_state(JobState::Ready))
         .because(format!("no sign of work for {time} · {owed} · {}", facts.about_workers(),))
         .advising(facts.on_demand_advice().filter(|_| facts.at_work() <= Some(0)));
-    super::naming_dominant_type(facts, judged)
+    words::with_cause(facts, judged)
 }
 
 /// An alert ends only once work is known to go on.

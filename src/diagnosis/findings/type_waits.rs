@@ -1,11 +1,14 @@
-//! Jobs of one type are waiting, and either other types are getting done or no worker claims this type.
+//! The jobs of one type or of one named queue wait, while others get done or no worker claims them.
 
 use super::{Clues, Culprit, FINDINGS, Facts, Judged, Since, Verdict, finding};
+use crate::diagnosis::cause::answer::Blame;
+use crate::diagnosis::cause::passed_over::{waits_for_worker, why_it_waits};
+use crate::diagnosis::records::record::Wait;
 use crate::diagnosis::rule::finding::StopsClaims;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
-use crate::model::constants::{JUST_NOW_S, SAME_AGE_S, SKIPPED_TYPE};
-use crate::model::{JobMatch, JobState, Quality, TypeCount};
+use crate::diagnosis::words;
+use crate::model::{JobMatch, JobState};
 use crate::text::age;
 
 finding! {
@@ -36,45 +39,29 @@ fn judge(facts: Facts<'_>) -> Judged {
     if !backlog.ready.is_current() {
         return Judged::unread(&backlog.ready);
     }
-    let mut types = waiting_types(facts);
-    // The age of such a type is that of a leftover.
-    if !facts.leftover_jobs().is_empty() {
-        types.retain(|of| oldest(of) <= facts.oldest() + SAME_AGE_S);
+    for (place, cause) in facts.causes().iter().enumerate() {
+        if matches!(cause.blame, Blame::Queue { .. } | Blame::PassedOver { .. }) {
+            let waited = age(cause.waited_s());
+            let name = cause.blamed_type().or(cause.named_queue.as_deref()).unwrap_or_default();
+            let judged = Judged { is_elsewhere: place > 0, ..Judged::bad(format!("{name} for {waited}")) }
+                .pending_until(cause.waits.iter().any(Wait::is_late))
+                .about(words::jobs_of(facts, cause))
+                .because(format!("the oldest for {waited}"));
+            return words::with_words_of(facts, cause, judged);
+        }
     }
-    // Workers do take these jobs.
-    types.retain(|of| !facts.keeps_failing_in_line(of));
-    // These wait for a free slot.
-    if let Some(found) = facts.dominant_type() {
-        types
-            .retain(|of| of.named_queue != found.named_queue || facts.why_unserved(&of.job_type).is_some());
-    }
-    let Some((first, reason)) = types.iter().find_map(|of| Some((of, why_it_waits(facts, of)?))) else {
-        return judge_standstill(facts, &types).pending_until_late(facts);
-    };
-    let waited = age(facts.wait_of(first));
-    let since_read_s = (facts.sample.taken_at - backlog.taken_at).as_seconds_f64().max(0.0);
-    let is_late = oldest(first) + since_read_s > facts.wait_limit(Some(&first.job_type));
-    let culprit = Culprit::Type(first.job_type.clone());
-    let jobs = backlog
-        .ready
-        .value()
-        .map_or(Quality::Exact, |ready| ready.quality_of(&first.key))
-        .count(first.jobs);
-    let verb = if first.jobs == 1 { "job waits" } else { "jobs wait" };
-    Judged::bad(format!("{} for {waited}", first.job_type))
-        .pending_until(is_late)
-        .blaming([culprit])
-        .about(JobMatch::in_state(JobState::Ready).of_type(first))
-        .because(format!("{jobs} {} {verb} · {reason} · the oldest for {waited}", first.job_type))
+    judge_standstill(facts).pending_until_late(facts)
 }
 
 /// No type gets done, and the workers don't say what they serve.
-fn judge_standstill(facts: Facts<'_>, types: &[&TypeCount]) -> Judged {
+fn judge_standstill(facts: Facts<'_>) -> Judged {
     let Some(why) = facts.why_probably_unserved() else { return Judged::good("none") };
     let mut causes = FINDINGS.iter().filter(|finding| finding.stops_claims == StopsClaims::Cause);
     if causes.any(|cause| cause.judge(facts).verdict == Verdict::Bad) {
         return Judged::good("none");
     }
+    let mut types = Vec::from_iter(facts.ready_types().filter(|of| waits_for_worker(facts, of)));
+    types.sort_by(|a, b| b.edge.unwrap_or(0.0).total_cmp(&a.edge.unwrap_or(0.0)));
     let named: Vec<&str> =
         types.iter().map(|of| of.job_type.as_str()).filter(|name| !name.is_empty()).collect();
     let what = match named.as_slice() {
@@ -91,7 +78,7 @@ fn judge_standstill(facts: Facts<'_>, types: &[&TypeCount]) -> Judged {
     }
     Judged { title: Some(title), ..Judged::bad(what.clone()) }
         .blaming(named.iter().map(|name| Culprit::Type((*name).to_owned())))
-        .about(match types {
+        .about(match types[..] {
             [only] => JobMatch::in_state(JobState::Ready).of_type(only),
             _ => JobMatch::in_state(JobState::Ready),
         })
@@ -109,134 +96,16 @@ fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {
-    let [Culprit::Type(job_type), ..] = clues.culprits else { return None };
+    let [Culprit::Type(job_type), ..] = clues.culprits else { return clues.standstill_start() };
     let waiting = clues.facts.ready_types().find(|of| of.job_type == *job_type)?;
     Since::before(clues.facts.backlog?.taken_at, waiting.edge?)
 }
 
 /// The finding for one type.
 pub(in crate::diagnosis) fn of_type(facts: Facts<'_>, job_type: &str) -> Option<String> {
-    let types = waiting_types(facts);
-    let of = types.iter().find(|of| of.job_type == job_type)?;
-    Some(format!(
-        "jobs of type {job_type} have waited for up to {} · {}",
-        age(oldest(of)),
-        why_it_waits(facts, of)?
-    ))
-}
-
-fn oldest(of: &TypeCount) -> f64 {
-    of.edge.unwrap_or(0.0)
-}
-
-/// The longest wait comes first.
-fn waiting_types(facts: Facts<'_>) -> Vec<&TypeCount> {
-    // A type's oldest job may have been claimed since the backlog was read. If so, the sample has no job that old.
-    let since =
-        facts.backlog.map_or(0.0, |backlog| (facts.sample.taken_at - backlog.taken_at).as_seconds_f64());
-    let first = facts.sample.vitals.oldest_ready.current();
-    let still_waits = |t: &&TypeCount| {
-        first.is_none_or(|first| first.is_some_and(|age| age + SAME_AGE_S >= oldest(t) + since))
-    };
-    let mut types: Vec<&TypeCount> = facts.ready_types().filter(still_waits).collect();
-    types.sort_by(|a, b| oldest(b).total_cmp(&oldest(a)));
-    types
-}
-
-fn why_it_waits(facts: Facts<'_>, of: &TypeCount) -> Option<String> {
-    let job_type = of.job_type.as_str();
-    let waited = facts.wait_of(of);
-    if waited <= facts.shortest_patience(Some(job_type)) || is_running(facts, job_type) {
-        return None;
-    }
-    // A timer may start the workers of this type. Its jobs have then waited as long before.
-    let flow = facts.flow_of(job_type);
-    if waited > facts.patience(Some(job_type), flow.longest_wait_s.or(Some(0.0)))
-        && flow.ran_ago_s.is_none_or(|ago| ago > JUST_NOW_S)
-        && let Some(why) = facts.why_unserved(job_type)
-    {
-        return Some(why);
-    }
-    if facts.may_all_work_be_of(job_type) {
-        return None;
-    }
-    let patience = patience(facts, job_type).max(facts.poll_patience(Some(job_type)));
-    let is_passed_over = waited > facts.wait_limit(None) && facts.is_passed_over_alone(of);
-    // A long run that has just ended may have started before these jobs came. Later work that passes them shows that.
-    let is_overtaken = is_passed_over
-        && are_others_done(facts, waited)
-        && facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.is_first_overtaken);
-    let has_run = !is_overtaken && flow.ran_ago_s.is_some_and(|ago| ago < patience.min(waited));
-    // In a backlog, the types that get done wait, too.
-    let gets_done = |other: &&TypeCount| {
-        other.job_type != job_type
-            && (facts.flow_of(&other.job_type).ran_ago_s.is_some_and(|ago| ago < patience)
-                || is_running(facts, &other.job_type)
-                || oldest(other) < waited / 2.0)
-    };
-    // That holds for a type whose oldest job has started since the types were read, too: its next may be as old.
-    let next = facts.ready_types().filter(gets_done).map(oldest).fold(0.0, f64::max);
-    // The last runs of workers that have gone end, too. But then no type is left to get done.
-    let stands = |name: &str| facts.ready_types().any(|other| other.job_type == name && !gets_done(&other));
-    let mut known = facts.types_that_ran().peekable();
-    let do_all_stand = known.peek().is_some() && facts.ready_types().count() > 1 && known.all(stands);
-    if waited <= patience || has_run || do_all_stand || next * SKIPPED_TYPE >= waited {
-        return None;
-    }
-    let are_done = are_others_done(facts, waited);
-    if is_passed_over || are_done && has_other_type_run(facts, job_type, lately_s(facts, waited)) {
-        return Some(match facts.standing_queue(job_type, waited) {
-            Some(queue) => format!("the queue {queue} stands, and other queues get done"),
-            None => "other types get done".to_owned(),
-        });
-    }
-    // The jobs that have left may have been of this type, unless they came later.
-    if are_done && facts.sample.activity.pace.as_ref().is_some_and(|pace| pace.is_first_overtaken) {
-        return Some("newer jobs get done".to_owned());
-    }
-    facts.probably_moves().then(|| "newer jobs probably get done".to_owned())
-}
-
-fn has_other_type_run(facts: Facts<'_>, job_type: &str, within_s: f64) -> bool {
-    let has_run = |name: &str| facts.flow_of(name).ran_ago_s.is_some_and(|ago_s| ago_s < within_s);
-    let mut held = facts.sample.shown_leases().current().into_iter().flatten();
-    facts
-        .types_that_ran()
-        .chain(facts.ready_types().map(|of| of.job_type.as_str()))
-        .any(|name| name != job_type && has_run(name))
-        || held.any(|lease| lease.job_type != job_type)
-}
-
-fn is_running(facts: Facts<'_>, job_type: &str) -> bool {
-    facts.leases().iter().any(|lease| lease.job_type == job_type) || facts.runs_under_lock(job_type)
-}
-
-/// Whether any job ran lately, and long after those of the waiting type became due.
-fn are_others_done(facts: Facts<'_>, waited: f64) -> bool {
-    // A job that starts again and again isn't getting done.
-    facts.records().table.last_success_s.is_some_and(|ago_s| ago_s < lately_s(facts, waited))
-}
-
-/// Once these jobs are late, it stays the better cause through the pauses of the others.
-fn lately_s(facts: Facts<'_>, waited: f64) -> f64 {
-    let limit_s = facts.wait_limit(None);
-    (if waited > limit_s { limit_s } else { JUST_NOW_S }).min(waited / 2.0)
-}
-
-/// How long this type may be passed over.
-fn patience(facts: Facts<'_>, job_type: &str) -> f64 {
-    let activity = &facts.sample.activity;
-    let has_blocked =
-        activity.held_back.current().is_some_and(|held| held.blocked.iter().any(|group| group.are_ready));
-    if has_blocked {
-        return facts.wait_limit(Some(job_type));
-    }
-    let usual = facts.usual_pause();
-    match facts.flow_of(job_type).longest_wait_s {
-        Some(longest) => facts.patience(Some(job_type), Some(longest.max(usual.unwrap_or(0.0)))),
-        // A type without a past may have slower workers than the others.
-        None => facts.patience(Some(job_type), usual).max(facts.shortest_patience(Some(job_type)) * 2.0),
-    }
+    let of = facts.ready_types().find(|of| of.job_type == job_type && waits_for_worker(facts, of))?;
+    let why = why_it_waits(facts, of)?;
+    Some(format!("jobs of type {job_type} have waited for up to {} · {why}", age(of.edge?)))
 }
 
 #[cfg(test)]
@@ -246,7 +115,9 @@ mod tests {
     use super::*;
     use crate::config::Thresholds;
     use crate::diagnosis::findings::calm;
-    use crate::model::{Attempts, Backlog, ByType, Lease, Outcomes, Pace, Reading, TypeOutcomes};
+    use crate::model::{
+        Attempts, Backlog, ByType, Lease, Outcomes, Pace, Reading, TypeCount, TypeOutcomes,
+    };
 
     const AT: DateTime<Utc> = DateTime::UNIX_EPOCH;
 

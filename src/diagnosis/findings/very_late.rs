@@ -5,6 +5,7 @@ use crate::diagnosis::harm::Harm;
 use crate::diagnosis::records::record::Wait;
 use crate::diagnosis::rule::figures;
 use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::words::backlog::with_backlog;
 use crate::model::constants::VERY_LATE;
 use crate::text::age;
 
@@ -48,10 +49,9 @@ fn judge(facts: Facts<'_>) -> Judged {
             .about(super::scheduled_overdue::overdue_jobs(facts))
             .because(format!("scheduled jobs are up to {} overdue", age(wait.seconds)));
     }
-    Judged::bad(age(wait.seconds))
-        .blaming(facts.culprit_of_backlog())
-        .about_backlog(facts, facts.late_jobs())
-        .because(format!("{} · limit {}", facts.about_backlog(None), age(wait.limit_s)))
+    let mut judged = with_backlog(facts, Judged::bad(age(wait.seconds)), None);
+    judged.detail += &format!(" · limit {}", age(wait.limit_s));
+    judged
 }
 
 fn very_late_wait(facts: Facts<'_>) -> Option<Wait> {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::leases::as_cause;
+use crate::diagnosis::cause::stuck;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::state::workers::words::describe_death;
 
@@ -70,7 +70,11 @@ fn judge(facts: Facts<'_>) -> Judged {
     let detail = format!("{} · {whose} can't run {until}{others}", describe_death(*death, name));
     let judged = Judged::bad(jobs).blaming(culprits).because(detail).about_leases(facts);
     super::as_cause_if(
-        as_cause::is_owed_for(facts, &Vec::from_iter(orphans.values().flatten().copied())),
+        stuck::is_owed_for(
+            facts,
+            facts.causes().first(),
+            &Vec::from_iter(orphans.values().flatten().copied()),
+        ),
         judged,
     )
 }

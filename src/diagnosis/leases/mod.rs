@@ -1,8 +1,6 @@
 //! The one judgement of a lease, and the counts and rows that follow from it.
 
-pub(super) mod as_cause;
 pub(crate) mod counts;
-pub(super) mod dominant;
 pub(super) mod lost_runs;
 
 pub(super) mod rescue;

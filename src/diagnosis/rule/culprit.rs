@@ -1,7 +1,7 @@
 //! The culprit of a finding: the row that a person should look at, or act on.
 
 use crate::diagnosis::state::facts::Facts;
-use crate::model::{Lease, TypeCount, VacuumBlocker, VacuumBlockerKind, WorkerRow};
+use crate::model::{Lease, VacuumBlocker, VacuumBlockerKind, WorkerRow};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Culprit {
@@ -39,7 +39,7 @@ impl Culprit {
     }
 }
 
-impl<'a> Facts<'a> {
+impl Facts<'_> {
     /// The live worker for which `badness` is highest.
     pub(in crate::diagnosis) fn worst_worker(
         &self,
@@ -47,33 +47,6 @@ impl<'a> Facts<'a> {
     ) -> Option<Culprit> {
         let rated = self.sample.live_reports().filter_map(|worker| Some((worker, badness(worker)?)));
         rated.max_by(|a, b| a.1.total_cmp(&b.1)).map(|(worker, _)| Culprit::Worker(worker.name.clone()))
-    }
-
-    /// The type that a backlog is due to. `None` if several types wait for one reason.
-    pub(in crate::diagnosis) fn culprit_of_backlog(&self) -> Option<Culprit> {
-        if let Some(found) = self.type_in_the_way() {
-            return Some(Culprit::Type(found.job_type));
-        }
-        let lateness = |of: &TypeCount| of.edge.unwrap_or(0.0) / self.wait_limit(Some(&of.job_type));
-        let latest = self.latest_ready_type()?;
-        let is_as_late = |of: &&TypeCount| lateness(of) * 2.0 >= lateness(latest);
-        let name = match (self.flood().filter(is_as_late), self.slower_type()) {
-            (Some(flood), _) => &flood.job_type,
-            (None, Some(slower)) => slower.job_type,
-            (None, None) if self.ready_types().filter(is_as_late).count() == 1 => &latest.job_type,
-            (None, None) => return None,
-        };
-        Some(Culprit::Type(name.to_owned()))
-    }
-
-    /// The type whose oldest ready job is closest to its limit, or furthest beyond it.
-    pub(super) fn latest_ready_type(&self) -> Option<&'a TypeCount> {
-        let lateness = |of: &TypeCount| of.edge.unwrap_or(0.0) / self.wait_limit(Some(&of.job_type));
-        self.ready_types().max_by(|a, b| lateness(a).total_cmp(&lateness(b)))
-    }
-
-    pub(in crate::diagnosis) fn latest_type(&self) -> Option<Culprit> {
-        self.latest_ready_type().map(|of| Culprit::Type(of.job_type.clone()))
     }
 }
 

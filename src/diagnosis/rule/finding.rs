@@ -330,6 +330,11 @@ impl Finding {
         judged.title.unwrap_or(self.title)
     }
 
+    /// The title of a ranked finding in the verdict.
+    pub(crate) fn headline_for(&self, judged: &Judged) -> &'static str {
+        judged.title_of_cause.unwrap_or(self.title_for(judged))
+    }
+
     /// Seconds that the condition must hold before the alert fires.
     pub fn fires_after_s(&self, facts: Facts<'_>) -> f64 {
         match self.lasts {
@@ -387,6 +392,8 @@ pub struct Judged {
     pub(in crate::diagnosis) advice: Option<String>,
     /// Replaces the finding's title, if the evidence is weaker than that.
     pub title: Option<&'static str>,
+    /// Replaces either title in the verdict, so that the title stays while one finding takes over from another.
+    pub(in crate::diagnosis) title_of_cause: Option<&'static str>,
     /// The rows that the evidence points to. Empty unless the verdict is bad.
     pub(crate) culprits: Vec<Culprit>,
     /// The jobs that the problem is about.
@@ -395,7 +402,13 @@ pub struct Judged {
     pub(in crate::diagnosis) case: Case,
     /// A finding whose consequences it explains, too, in this case.
     pub(in crate::diagnosis) acts_as: Option<&'static Finding>,
-    /// Whether its jobs are a backlog that's being worked off.
+    /// Whether it's about another named queue than the worst, and so explains nothing there.
+    pub(in crate::diagnosis) is_elsewhere: bool,
+    /// Whether it only counts what has happened, and that has stopped.
+    pub(in crate::diagnosis) is_over: bool,
+    /// Whether its jobs are most of a very large backlog.
+    pub(in crate::diagnosis) is_flood: bool,
+    /// Whether its jobs are a backlog that will be gone within the hour.
     pub(in crate::diagnosis) is_shrinking: bool,
     /// Whether it has led the verdict of the last sample.
     pub(in crate::diagnosis) has_led: bool,
@@ -432,11 +445,15 @@ impl Judged {
             figure,
             advice: None,
             title: None,
+            title_of_cause: None,
             culprits: Vec::new(),
             set: None,
             gap: None,
             case: Case::default(),
             acts_as: None,
+            is_elsewhere: false,
+            is_over: false,
+            is_flood: false,
             is_shrinking: false,
             has_led: false,
             ignored: None,
@@ -615,12 +632,6 @@ impl Judged {
             self.set = Some(set);
         }
         self
-    }
-
-    /// Names the jobs of a backlog, and notes which way it goes.
-    #[must_use]
-    pub(in crate::diagnosis) fn about_backlog(self, facts: Facts<'_>, set: JobMatch) -> Self {
-        Self { is_shrinking: facts.is_backlog_shrinking(), ..self }.about(set)
     }
 
     #[must_use]

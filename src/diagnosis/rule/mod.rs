@@ -14,4 +14,3 @@ pub(super) mod range;
 pub(super) mod remedy;
 pub(super) mod since;
 pub(super) mod summary;
-mod waiting_jobs;

@@ -1,6 +1,5 @@
 //! The facts by which findings are judged.
 
-use super::lingering::Lingering;
 use super::memo::Memo;
 use super::series::{Heard, Trend};
 use crate::config::Thresholds;
@@ -47,10 +46,6 @@ impl<'a> Facts<'a> {
             trend: Trend::default(),
             memo: None,
         }
-    }
-
-    pub(in crate::diagnosis) fn lingering(&self) -> Lingering {
-        self.memo.map(|memo| memo.lingering.clone()).unwrap_or_default()
     }
 
     /// Seconds without a new sample before the figures count as stale. Grows with the sampling interval.

@@ -4,8 +4,8 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 
-use super::lingering::Lingering;
 use super::series::{Heard, Trend};
+use crate::diagnosis::cause::answer::Cause;
 use crate::diagnosis::harm::Harms;
 use crate::diagnosis::records::record::Records;
 use crate::model::{Backlog, Roster, Sample};
@@ -41,8 +41,8 @@ pub(in crate::diagnosis) struct Recent {
 pub struct Memo {
     /// It also has what earlier samples showed, so it can't be worked out again.
     pub(in crate::diagnosis) roster: Arc<Roster>,
-    /// As of the sample before.
-    pub(in crate::diagnosis) lingering: Lingering,
+    /// Those of the sample before. Some causes stay for a while, so that they don't come and go.
+    pub(in crate::diagnosis) earlier_causes: Arc<[Cause]>,
     known: Mutex<Known>,
 }
 
@@ -52,18 +52,19 @@ struct Known {
     recent: Option<Recent>,
     records: Option<Arc<Records>>,
     harms: Option<Arc<Harms>>,
+    causes: Option<Arc<[Cause]>>,
 }
 
 /// A copy has only what earlier samples showed, because the many copies for going back in time are rarely shown.
 impl Clone for Memo {
     fn clone(&self) -> Self {
-        Self { lingering: self.lingering.clone(), ..Self::with(self.roster.clone()) }
+        Self { earlier_causes: self.earlier_causes.clone(), ..Self::with(self.roster.clone()) }
     }
 }
 
 impl Memo {
     pub(in crate::diagnosis) fn with(roster: Arc<Roster>) -> Self {
-        Self { roster, lingering: Lingering::default(), known: Mutex::default() }
+        Self { roster, earlier_causes: Arc::default(), known: Mutex::default() }
     }
 
     /// Starts anew, unless it's about this data.
@@ -81,6 +82,10 @@ impl Memo {
 
     pub(in crate::diagnosis) fn harms(&self, make: impl FnOnce() -> Arc<Harms>) -> Arc<Harms> {
         self.get_or_make(|known| &mut known.harms, make)
+    }
+
+    pub(in crate::diagnosis) fn causes(&self, make: impl FnOnce() -> Arc<[Cause]>) -> Arc<[Cause]> {
+        self.get_or_make(|known| &mut known.causes, make)
     }
 
     /// A stage asks for earlier ones, so nothing is locked while it runs.

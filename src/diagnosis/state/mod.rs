@@ -7,7 +7,6 @@ pub(super) mod facts;
 mod ignored;
 pub(super) mod jobs;
 pub(super) mod limits;
-pub(super) mod lingering;
 pub(super) mod memo;
 pub(super) mod quantity;
 pub mod series;

@@ -291,7 +291,9 @@ struct SaidCause {
 fn describe_problem(sample: &Sample, finding: &Finding, judged: &Judged, said: &mut Said) -> String {
     // About what a pager shows.
     const CHARACTERS: usize = 200;
-    let mut text = format!("{}: {}", sample.queue, finding.title_for(judged));
+    let is_cause_new = !said.facts.new_in(finding.headline_for(judged)).is_empty();
+    let title = if is_cause_new { finding.headline_for(judged) } else { finding.title_for(judged) };
+    let mut text = format!("{}: {title}", sample.queue);
     for (place, fact) in said.facts.new_in(&judged.detail).into_iter().enumerate() {
         let length = said.characters + text.chars().count() + fact.chars().count();
         if length > CHARACTERS && (place > 0 || said.problems >= 2) {

@@ -5,6 +5,7 @@ use crate::diagnosis::assessment::problem::{Problem, Stage};
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::state::facts::Facts;
+use crate::diagnosis::state::jobs::forecast::direction;
 use crate::model::{Lease, WorkerEvidence};
 use crate::text::{count, rate};
 
@@ -34,7 +35,7 @@ impl Facts<'_> {
 
     /// `draining: 240 ready, empty in ~2m`, unless the verdict's `sentence` says which way the backlog goes.
     pub(crate) fn about_drain(&self, sentence: &str) -> Option<String> {
-        let rest = ShownFacts::of(sentence).rest_of(&self.direction()?);
+        let rest = ShownFacts::of(sentence).rest_of(&direction(*self)?);
         let text = self.forecast().unwrap_or_else(|| rest.clone());
         (!rest.is_empty()).then(|| format!("draining: {}, {text}", self.about_ready()))
     }

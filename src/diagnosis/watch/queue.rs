@@ -135,7 +135,7 @@ impl<V: Default> QueueWatch<V> {
     /// Makes the roster of the sample that becomes the newest. That may be an earlier one.
     pub(crate) fn follow_workers(&mut self, sample: &Sample) {
         self.memo = Memo::with(Arc::new(self.memo.roster.next(sample)));
-        self.memo.lingering = self.alerts.lingering.clone();
+        self.memo.earlier_causes = self.alerts.causes.clone();
     }
 
     /// Judges the newest sample, lets the alerts and the log of problems follow it, and keeps its assessment.

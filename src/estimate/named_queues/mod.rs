@@ -208,5 +208,7 @@ fn describe(
         is_overtaken: record.attempts.is_none() || rows.first_due.is_some_and(is_passed),
         shrinks_by: watched.shrinks_by,
         is_pace_known: watched.is_pace_known,
+        rates: watched.shrinking.rates(),
+        is_overloaded: watched.shrinks_by.is_none() && watched.shrinking.grows_steadily(),
     }
 }

@@ -56,4 +56,17 @@ pub struct QueuePace {
     /// If not, the backlog may shrink more quickly than `shrinks_by` says.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_pace_known: bool,
+    /// Of the last minutes, while it has a backlog.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rates: Option<InAndOut>,
+    /// Whether its backlog has grown steadily in that time, although jobs got done.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_overloaded: bool,
+}
+
+/// Jobs per second.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct InAndOut {
+    pub arrived: f64,
+    pub done: f64,
 }

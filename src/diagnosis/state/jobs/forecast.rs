@@ -2,9 +2,8 @@
 
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::series::Rates;
-use crate::model::constants::{GROWTH_JOBS, LARGE_BACKLOG, RATE_NOISE, SENTENCE_CELLS, SMALLEST_BACKLOG};
-use crate::model::{Quality, TypeCount};
-use crate::text::{ago, width};
+use crate::model::Quality;
+use crate::model::constants::{GROWTH_JOBS, RATE_NOISE, SMALLEST_BACKLOG, WORKED_OFF_WITHIN_S};
 
 impl Facts<'_> {
     /// `empty in ~3m`. `None` unless the backlog shrinks.
@@ -24,28 +23,6 @@ impl Facts<'_> {
         let grows = self.trend.ready_growth >= Some(GROWTH_JOBS);
         self.empty_in_s().is_some()
             || self.backlog_lasts_s().is_some() && !grows && self.standstill().is_none()
-    }
-
-    /// `catching up, empty in ~4m`, or `growing`. `None` for a few jobs without a forecast.
-    pub(in crate::diagnosis) fn direction(&self) -> Option<String> {
-        if let Some(end) = self.forecast() {
-            return Some(format!("catching up, {end}"));
-        }
-        if self.awaited_ready() < Some(SMALLEST_BACKLOG) {
-            return None;
-        }
-        if self.is_backlog_shrinking() || self.trend.has_shrunk && self.standstill().is_none() {
-            return Some("shrinking".to_owned());
-        }
-        let outflow = self.outflow().filter(|_| !self.sample.flow.done.is_bound());
-        let by_rates =
-            self.inflow().zip(outflow).map(|(inflow, outflow)| inflow - outflow * (1.0 + RATE_NOISE));
-        let word = match self.trend.ready_growth.or(by_rates) {
-            Some(growth) if growth > 0.0 => "growing",
-            Some(_) => "not shrinking",
-            None => "trend unknown",
-        };
-        Some(word.to_owned())
     }
 
     /// Seconds until the backlog is gone. A lower bound of the count promises nothing.
@@ -70,63 +47,8 @@ impl Facts<'_> {
         Some(*ready.current()? as f64 / rate)
     }
 
-    /// Whether the backlog will last for longer than a job may wait, at the pace at which jobs get done.
-    pub(in crate::diagnosis) fn has_long_backlog(&self) -> bool {
-        let jobs = self.awaited_ready().unwrap_or(0);
-        let Some(done) = self.trend.now.done.filter(|done| *done > 0.0) else { return false };
-        let mut seconds = jobs as f64 / done;
-        // Many jobs that each wait only a moment are no backlog, however slowly their number falls.
-        if self.oldest() > self.shortest_patience(None) {
-            seconds = seconds.max(self.empty_in_s().unwrap_or(0.0));
-        }
-        let limit_s = self.wait_limit(self.main_type().map(|of| of.job_type.as_str()));
-        jobs >= LARGE_BACKLOG && !self.sample.flow.done.is_bound() && seconds > limit_s
-    }
-
-    /// The type of most ready jobs.
-    fn main_type(&self) -> Option<&TypeCount> {
-        let all: u64 = self.ready_types().map(|of| of.jobs).sum();
-        self.ready_types()
-            .find(|of| of.jobs >= SMALLEST_BACKLOG && of.jobs * 2 > all && !of.job_type.is_empty())
-    }
-
-    /// `50,000 ready, mostly letter · growing · the oldest for 40s`. `late` is a type that's beyond its own limit, in words.
-    pub(in crate::diagnosis) fn about_backlog(&self, late: Option<String>) -> String {
-        self.describe_backlog(late, self.direction())
-    }
-
-    /// The verdict's sentence has room for two facts. So the first says the most about the cause, and the second is the direction.
-    pub(in crate::diagnosis) fn describe_backlog(
-        &self,
-        late: Option<String>,
-        direction: Option<String>,
-    ) -> String {
-        let culprit = self.type_in_the_way();
-        let mut facts = Vec::from_iter(culprit.as_ref().map(|found| self.describe_dominant(found)));
-        facts.extend(self.about_slower_runs());
-        let has_cause = !facts.is_empty();
-        facts.extend(late);
-        match self.main_type().filter(|_| culprit.is_none() || self.largest_line().is_some()) {
-            Some(of) => {
-                facts.push(format!("{}, mostly {}", self.about_ready(), of.job_type));
-                facts.extend(self.about_oldest());
-                // A flood may be younger than the oldest job.
-                if of.edge.is_some() && self.wait_of(of) < self.oldest() / 2.0 {
-                    facts.push(format!("the first {} job is from {}", of.job_type, ago(self.wait_of(of))));
-                }
-            }
-            None => facts.push(self.waiting()),
-        }
-        if let Some(direction) = direction {
-            // Only a cause may push the direction out.
-            let is_too_long = width(&facts[0]) + width(&direction) + " · ".chars().count() > SENTENCE_CELLS;
-            facts.insert(usize::from(has_cause || !is_too_long), direction);
-        }
-        facts.join(" · ")
-    }
-
     /// The rate is one of minutes, so that the page stays steady. A forecast ends as soon as the backlog stands or grows.
-    fn empty_in_s(&self) -> Option<f64> {
+    pub(in crate::diagnosis) fn empty_in_s(&self) -> Option<f64> {
         let is_backlog = self.oldest() > self.shortest_patience(None);
         let stays =
             is_backlog && !self.trend.has_shrunk && self.sample.counts.ready.quality() == Quality::Exact;
@@ -139,6 +61,38 @@ impl Facts<'_> {
         }
         self.backlog_lasts_s()
     }
+}
+
+/// `catching up, empty in ~4m`, or `growing`. `None` for a few jobs without a forecast.
+pub(in crate::diagnosis) fn direction(facts: Facts<'_>) -> Option<String> {
+    if let Some((seconds, end)) = facts.empty_in_s().zip(facts.forecast()) {
+        return Some(format!("{}, {end}", word_for_shrinking(seconds)));
+    }
+    if facts.awaited_ready() < Some(SMALLEST_BACKLOG) {
+        return None;
+    }
+    if facts.is_backlog_shrinking() || facts.trend.has_shrunk && facts.standstill().is_none() {
+        return Some("shrinking".to_owned());
+    }
+    let outflow = facts.outflow().filter(|_| !facts.sample.flow.done.is_bound());
+    let by_rates =
+        facts.inflow().zip(outflow).map(|(inflow, outflow)| inflow - outflow * (1.0 + RATE_NOISE));
+    let word = match facts.trend.ready_growth.or(by_rates) {
+        Some(growth) if growth > 0.0 => "growing",
+        Some(_) => "not shrinking",
+        None => "trend unknown",
+    };
+    Some(word.to_owned())
+}
+
+/// The direction of a backlog that will be gone after these seconds.
+pub(in crate::diagnosis) fn describe_end(seconds: f64) -> String {
+    format!("{}, empty in {}", word_for_shrinking(seconds), roughly(seconds, true))
+}
+
+/// "Catching up" means that the backlog is gone within the hour.
+fn word_for_shrinking(lasts_s: f64) -> &'static str {
+    if lasts_s <= WORKED_OFF_WITHIN_S { "catching up" } else { "shrinking slowly" }
 }
 
 /// By how many jobs a second more get done than arrive, if that's more than noise.

@@ -11,6 +11,5 @@ mod row_locks;
 pub(in crate::diagnosis) mod run_count;
 pub(in crate::diagnosis) mod schedules;
 mod silence;
-mod slower_runs;
 pub(in crate::diagnosis) mod standstill;
 mod type_flow;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::diagnosis::state::facts::Facts;
-use crate::model::constants::{RECORDED_RUNS, SAME_AGE_S, SEEN_RUNS, WAITS_S};
-use crate::model::{Lease, SeenRuns, TypeCount, TypeOutcomes};
+use crate::model::constants::{RECORDED_RUNS, SAME_AGE_S, SEEN_RUNS, STOPPED_AFTER_S};
+use crate::model::{Lease, SeenRuns, Slowed, TypeCount, TypeOutcomes};
 
 /// All times are in seconds.
 #[derive(Clone, Copy, Debug)]
@@ -19,11 +19,11 @@ pub(in crate::diagnosis) struct TypeFlow {
 }
 
 impl<'a> Facts<'a> {
-    fn recorded_types(&self) -> &'a [TypeOutcomes] {
+    pub(in crate::diagnosis) fn recorded_types(&self) -> &'a [TypeOutcomes] {
         self.sample.activity.attempts.value().map_or(&[], |attempts| &attempts.types)
     }
 
-    pub(in crate::diagnosis::state) fn seen_types(&self) -> &'a [SeenRuns] {
+    pub(in crate::diagnosis) fn seen_types(&self) -> &'a [SeenRuns] {
         self.sample.activity.pace.as_ref().map_or(&[], |pace| &pace.runs)
     }
 
@@ -54,12 +54,12 @@ impl<'a> Facts<'a> {
         }
     }
 
-    /// Whether a job of this type has a row lock that's young enough to be a worker's.
-    pub(in crate::diagnosis) fn runs_under_lock(&self, job_type: &str) -> bool {
-        self.sample.row_lockers().any(|locker| {
-            let mut jobs = locker.held.iter().flat_map(|held| &held.jobs);
-            jobs.any(|job| job.job_type == job_type)
-                && (locker.is_own_job() || locker.seconds.is_none() || self.is_in_time(locker))
+    /// By the leases that pgwake has watched, for a type whose runs the table doesn't record.
+    pub(in crate::diagnosis) fn seen_slowdown(&self, job_type: &str) -> Option<Slowed> {
+        let seen = self.seen_types().iter().find(|seen| seen.job_type == job_type)?;
+        let is_recorded = self.record_of(job_type).is_some_and(|record| record.usual_run_s.is_some());
+        seen.slowed.filter(|slowed| {
+            !is_recorded && self.ago_s(seen.last) <= STOPPED_AFTER_S.max(slowed.run_s * 2.0)
         })
     }
 
@@ -78,35 +78,6 @@ impl<'a> Facts<'a> {
         } else {
             counted_s
         }
-    }
-
-    /// The library's queue of this type, if no job of that queue has run within these seconds, and one of another has.
-    pub(in crate::diagnosis) fn standing_queue<'n>(
-        &self,
-        job_type: &'n str,
-        seconds: f64,
-    ) -> Option<&'n str> {
-        let (queue, _) = job_type.split_once('/')?;
-        let recorded = self.recorded_types().iter().map(|of| of.job_type.as_str());
-        let mut does_other_work = false;
-        for name in recorded.chain(self.seen_types().iter().map(|of| of.job_type.as_str())) {
-            if self.flow_of(name).ran_ago_s.is_none_or(|ago_s| ago_s > seconds / 2.0) {
-                continue;
-            }
-            if name.split_once('/').is_none_or(|(other, _)| other == queue) {
-                return None;
-            }
-            does_other_work = true;
-        }
-        does_other_work.then_some(queue)
-    }
-
-    /// The jobs that were seen to leave may all be of this type: in a large backlog, or where no other type is on record.
-    pub(in crate::diagnosis) fn may_all_work_be_of(&self, job_type: &str) -> bool {
-        let has_successes = self.sample.activity.attempts.value().is_some_and(|all| all.has_successes);
-        (self.sample.survey.is_some() || has_successes && !self.recorded_types().is_empty())
-            && self.recorded_types().iter().all(|of| of.job_type == job_type)
-            && self.seen_types().iter().all(|of| of.job_type == job_type)
     }
 
     /// A type may come twice.
@@ -128,22 +99,6 @@ impl<'a> Facts<'a> {
             name.strip_prefix(queue).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         });
         names
-    }
-
-    /// Whether only this type waits, and only others have started since its first job became due. Then it's no sign of a
-    /// standstill that nothing starts.
-    pub(in crate::diagnosis) fn is_passed_over_alone(&self, of: &TypeCount) -> bool {
-        let patience_s = self.shortest_patience(None);
-        let is_other = |job_type: &str| job_type != of.job_type;
-        if self.ready_types().any(|other| is_other(&other.job_type) && self.wait_of(other) > patience_s) {
-            return false;
-        }
-        let waited_s = self.wait_of(of) - WAITS_S;
-        self.records().table.last_success_s.is_some_and(|ago_s| ago_s < waited_s)
-            && !self.has_started_within(&of.job_type, waited_s)
-            && self
-                .types_that_ran()
-                .any(|other| is_other(other) && self.has_started_within(other, waited_s))
     }
 
     /// A job that has ended in that time may have started before it.

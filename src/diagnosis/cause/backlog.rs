@@ -1,0 +1,122 @@
+//! Work gets done in this queue, so why do its jobs wait?
+//!
+//! A type *floods* the queue with 1,000 jobs that are four fifths of the backlog, unless they came in a steady overload. That's
+//! when more jobs arrive than get done, but not four times as many. An overload grows in fits and starts, so it's over only once
+//! the backlog has shrunk for 30 s, or is gone.
+//!
+//! Example: 3 jobs a second arrive, and 1.5 get done. No type is blamed, although most of the waiting jobs are mails.
+
+use super::answer::{Blame, FLOOD_JOBS, Growth};
+use super::line::Line;
+use super::slower;
+use crate::diagnosis::state::facts::Facts;
+use crate::model::constants::{
+    GROWTH_JOBS, GROWTH_SHARE, LINGERS_S, MOVES_WITHIN_S, SMALLEST_BACKLOG, WAITS_S,
+};
+use crate::model::{Attempts, InAndOut, TypeCount};
+
+const FLOOD_SHARE: f64 = 0.8;
+/// If this many times as many jobs arrive as get done, that's more than an overload.
+const FLOOD_RATE: f64 = 4.0;
+
+pub(super) fn growth(line: &Line<'_>) -> Option<Growth> {
+    let facts = line.facts;
+    let is_only_backlog = line.is_only_backlog();
+    let pace = facts.sample.activity.named_queues.iter().find(|pace| Some(&*pace.name) == line.name());
+    let grows = is_only_backlog && does_table_grow(facts) == Ok(true)
+        || pace.is_some_and(|pace| pace.is_overloaded) && line.waited_s() > facts.shortest_patience(None);
+    let rates = pace.and_then(|pace| pace.rates).or(rates_of_table(facts).filter(|_| is_only_backlog));
+    let now = Growth { rates, jobs: line.jobs(), at: facts.sample.taken_at };
+    if grows {
+        return Some(now);
+    }
+    let last = line.earlier?.growth?;
+    if now.jobs < SMALLEST_BACKLOG || line.waited_s().min(facts.oldest_free()) <= WAITS_S {
+        return None;
+    }
+    let shrinks = match facts.sample.counts.ready.exact_value() {
+        Some(_) => {
+            now.jobs < last.jobs && (!is_only_backlog || facts.trend.ready_growth < Some(GROWTH_JOBS))
+        }
+        None => facts.is_backlog_shrinking(),
+    };
+    if !shrinks {
+        return Some(now);
+    }
+    (facts.ago_s(last.at) < LINGERS_S).then_some(Growth { rates, ..last })
+}
+
+fn rates_of_table(facts: Facts<'_>) -> Option<InAndOut> {
+    let done = facts.trend.now.done.filter(|_| !facts.sample.flow.done.is_bound())?;
+    Some(InAndOut { arrived: facts.inflow()?, done })
+}
+
+/// By the rates of the last seconds. The error says why that can't be told.
+pub(in crate::diagnosis) fn does_table_grow(facts: Facts<'_>) -> Result<bool, &'static str> {
+    let s = facts.sample;
+    let late = facts.lateness();
+    let usual = facts.usual_pause().unwrap_or(0.0);
+    let patience = facts.patience_of_latest(Some(usual)).max(facts.poll_patience(late.job_type));
+    let are_few = s.counts.ready.exact_value().is_some_and(|jobs| *jobs < SMALLEST_BACKLOG);
+    if late.seconds.min(facts.oldest_free()) <= patience || are_few {
+        return Ok(false);
+    }
+    if s.flow.done.is_bound() {
+        return Err("more jobs may get done than were seen");
+    }
+    let InAndOut { arrived, done } = rates_of_table(facts).ok_or("the rates aren't known")?;
+    let ended = facts.outflow().unwrap_or(done);
+    let moves = done > 0.0
+        && facts.quiet_s().map_or(s.flow.done.current() != Some(&0.0), |quiet| quiet < MOVES_WITHIN_S);
+    // The inflow includes the jobs that arrive in a pause, so the ready ones must be seen to grow.
+    let may_only_pause_grow = s.counts.paused.is_some() && facts.trend.ready_growth < Some(GROWTH_JOBS);
+    Ok(moves
+        && !may_only_pause_grow
+        && !facts.trend.has_shrunk
+        && !facts.trend.is_burst
+        && arrived - ended > (GROWTH_SHARE * ended).max(GROWTH_JOBS / Attempts::RATE_SPAN_S))
+}
+
+/// A long line behind a slow type is no flood, and giving it up wouldn't help.
+pub(super) fn slower_type_or_flood(line: &Line<'_>, growth: Option<&Growth>) -> Option<Blame> {
+    let slower = slower::find(line);
+    if let Some(flood) = flood(line, growth)
+        && slower.as_ref().is_none_or(|it| it.job_type == flood.job_type || it.slowed.run_s < WAITS_S)
+    {
+        return Some(Blame::Flood { job_type: flood.job_type.clone() });
+    }
+    let slower = slower?;
+    Some(Blame::Slower { job_type: slower.job_type.to_owned(), slowed: slower.slowed })
+}
+
+fn flood<'a>(line: &Line<'a>, growth: Option<&Growth>) -> Option<&'a TypeCount> {
+    let largest = largest_type(line).filter(|of| of.jobs as f64 >= line.jobs() as f64 * FLOOD_SHARE)?;
+    let is_overload = growth.is_some_and(|growth| {
+        let was_overload = line.earlier.is_some_and(|earlier| {
+            earlier.blame == Blame::Overload && line.jobs() < earlier.jobs + FLOOD_JOBS
+        });
+        was_overload || growth.rates.is_some_and(|rates| rates.arrived < rates.done * FLOOD_RATE)
+    });
+    // A flood that has only just come is no reason why a job is hours late.
+    (!is_overload && is_among_latest(line, largest)).then_some(largest)
+}
+
+/// The type with most jobs of a very large backlog.
+pub(super) fn largest_type<'a>(line: &Line<'a>) -> Option<&'a TypeCount> {
+    let all: u64 = line.types.iter().map(|of| of.jobs).sum();
+    line.types.iter().copied().find(|of| of.jobs >= FLOOD_JOBS && of.jobs * 2 > all)
+}
+
+/// `None` if several types wait, for one reason.
+pub(super) fn only_waiting_type(line: &Line<'_>) -> Option<String> {
+    match Vec::from_iter(line.types.iter().filter(|of| is_among_latest(line, of)))[..] {
+        [only] => Some(only.job_type.clone()),
+        _ => None,
+    }
+}
+
+/// Whether the type is at least half as far towards its limit as the latest one.
+fn is_among_latest(line: &Line<'_>, of: &TypeCount) -> bool {
+    let lateness = of.edge.unwrap_or(0.0) / line.facts.wait_limit(Some(&of.job_type));
+    lateness * 2.0 >= line.waited_s() / line.record.wait_limit_s
+}
