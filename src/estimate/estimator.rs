@@ -14,6 +14,7 @@ use super::other_states::{UnknownRows, doubt_counts, forget_jobs};
 use super::pace::{FromCounters, Progress};
 use super::past::Remembered;
 use super::rates::{WorkerHistory, WorkerRates};
+use super::reclaims::Reclaims;
 use super::releases::{Release, Releases};
 use super::resumes::Resumes;
 use super::retries::Retries;
@@ -50,6 +51,7 @@ pub(crate) struct Estimator {
     resumes: Resumes,
     retries: Retries,
     runs: RunWatch,
+    reclaims: Reclaims,
     row_locks: RowLockWatch,
     sessions: SessionWatch,
     /// For a table that may keep its rows: their last exact number, and whether that has ever fallen.
@@ -227,8 +229,12 @@ impl Estimator {
         if let Some(connected) = &read.connected {
             self.sessions.add(connected, sample.taken_at);
         }
-        self.sessions.complete(sample.activity.sessions.current_mut(), pace.last_progress);
+        let leases = sample.shown_leases().current().into_iter().flatten();
+        let first_lease = leases.map(|lease| lease.since.unwrap_or_default()).min();
+        self.sessions.complete(sample.activity.sessions.current_mut(), pace.last_progress, first_lease);
         self.runs.update(sample);
+        let waiting = read.first_jobs.as_ref().map(|first| first.jobs.as_slice());
+        sample.activity.reclaimed = self.reclaims.update(sample, waiting, self.runs.released_at());
         sample.activity.seen_ends = self.vanished.update(turnover, sample);
         let gone = self.vanished.just_succeeded().or(gone);
         self.past.note_release(self.runs.last_release());

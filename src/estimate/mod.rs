@@ -37,6 +37,7 @@ mod past;
 mod pauses;
 mod proof;
 mod rates;
+mod reclaims;
 mod relapse;
 mod releases;
 mod resumes;

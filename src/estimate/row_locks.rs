@@ -96,7 +96,7 @@ impl RowLockWatch {
             let Some((job, since)) = held.jobs.first().zip(held.since) else { continue };
             let due = held.waited_s.map(|seconds| now - TimeDelta::milliseconds((seconds * 1e3) as i64));
             let (id, job_type) = (job.id.clone(), job.job_type.clone());
-            let first = RetakenJob { id, job_type, times: 1, since, seen_at: now, due };
+            let first = RetakenJob { id, job_type, times: 1, since, seen_at: now, due, has_lease: false };
             let taken = self.taken.entry(job.id.clone()).or_insert(Taken { job: first, last_since: since });
             taken.job.times += u64::from(taken.last_since != since);
             (taken.job.seen_at, taken.job.due, taken.last_since) = (now, due, since);

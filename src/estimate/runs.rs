@@ -231,6 +231,11 @@ impl RunWatch {
         }
     }
 
+    /// When a person last released leases.
+    pub(super) fn released_at(&self) -> Option<DateTime<Utc>> {
+        self.released_at
+    }
+
     /// The last time at which runs may have ended because somebody released them, or their worker crashed.
     pub(super) fn last_release(&self) -> Option<DateTime<Utc>> {
         self.released_at.max(self.put_back_at)
@@ -261,7 +266,7 @@ impl RunWatch {
         for lease in &mut leases {
             self.glimpsed.remove(&lease.id);
             match before.remove(&lease.id).or_else(|| self.lapsed.remove(&lease.id)) {
-                Some(Run { lease: same, .. }) if is_same_run(&same, lease) => {
+                Some(Run { lease: same, .. }) if same.is_same_run(lease) => {
                     lease.run.first_seen = same.run.first_seen;
                     lease.run.is_start_seen = same.run.is_start_seen;
                     lease.run.taken_over_after_s = same.run.taken_over_after_s;
@@ -361,10 +366,6 @@ impl RunWatch {
             );
         }
     }
-}
-
-fn is_same_run(a: &Lease, b: &Lease) -> bool {
-    a.token == b.token && a.holder == b.holder && a.attempts == b.attempts
 }
 
 /// Marks the leases after whose jobs many others have come and gone. `last_id` is the value of the ids' sequence.

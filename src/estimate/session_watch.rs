@@ -7,6 +7,7 @@
 //! 3. A session that began at about that time may be its successor, as in a deploy.
 //! 4. The workers have all left once the last session that was seen to be a worker's has ended, whenever the last job did.
 //! 5. A worker's statement is remembered while its session lasts, because the next COMMIT hides it.
+//! 6. Once a session that polled has left, others count only if they poll, too. An idle one may be a person's, who once read the table.
 //!
 //! Example: sessions 1, 2 and 3 are there after 0, 3 and 6 s, and only session 1 after 9 s. If the last job ended after 7 s, two
 //! workers have left. If jobs went on for a minute, none has.
@@ -22,6 +23,7 @@ use crate::queue::Connected;
 const LASTS: TimeDelta = TimeDelta::seconds(4);
 /// Two things that are at most this far apart happened together.
 const TOGETHER: TimeDelta = TimeDelta::seconds(12);
+const SLOWEST_POLL: TimeDelta = TimeDelta::minutes(2);
 
 struct Followed {
     first_seen: DateTime<Utc>,
@@ -29,7 +31,20 @@ struct Followed {
     was_seen_to_begin: bool,
     /// Whether any read showed a worker's statement.
     is_worker: bool,
+    /// Whether the last read did.
+    shows_statement: bool,
     last_active: Option<DateTime<Utc>>,
+    /// The time between its last two statements that were seen.
+    gap: Option<TimeDelta>,
+}
+
+impl Followed {
+    /// Whether it repeats a worker's statement, and the next one isn't overdue.
+    fn polls(&self, now: DateTime<Utc>) -> bool {
+        self.gap
+            .zip(self.last_active)
+            .is_some_and(|(gap, at)| gap <= SLOWEST_POLL && now - at <= gap * 2 + TOGETHER)
+    }
 }
 
 /// The two reads between which a session ended.
@@ -49,6 +64,8 @@ pub(super) struct SessionWatch {
     ends: Vec<End>,
     /// When a worker's lasting session was last missed.
     worker_missed: Option<DateTime<Utc>>,
+    /// The same for one that polled until then.
+    poller_missed: Option<DateTime<Utc>>,
     last_claim: Option<DateTime<Utc>>,
 }
 
@@ -68,14 +85,27 @@ impl SessionWatch {
                 if session.is_worker {
                     self.worker_missed = Some(at);
                 }
+                if session.polls(before) {
+                    self.poller_missed = Some(at);
+                }
             }
         }
         for pid in &connected.candidates {
             let was_seen_to_begin = before.is_some() && !self.pids.contains(pid);
-            let new = Followed { first_seen: at, was_seen_to_begin, is_worker: false, last_active: None };
+            let new = Followed {
+                first_seen: at,
+                was_seen_to_begin,
+                is_worker: false,
+                shows_statement: false,
+                last_active: None,
+                gap: None,
+            };
             let session = self.followed.entry(*pid).or_insert(new);
-            session.is_worker |= connected.workers.contains(pid);
-            if connected.active == Some(*pid) {
+            session.shows_statement = connected.workers.contains(pid);
+            session.is_worker |= session.shows_statement;
+            if connected.active == Some(*pid) && session.last_active != connected.counts.last_active {
+                session.gap =
+                    connected.counts.last_active.zip(session.last_active).map(|(now, before)| now - before);
                 session.last_active = connected.counts.last_active;
             }
         }
@@ -83,14 +113,22 @@ impl SessionWatch {
         self.pids.clone_from(pids);
     }
 
-    /// Adds what earlier reads have shown.
+    /// Adds what earlier reads have shown. `first_lease` is the start of the oldest lease that's held.
     pub(super) fn complete(
         &mut self,
         sessions: Option<&mut WorkerSessions>,
         last_job: Option<DateTime<Utc>>,
+        first_lease: Option<DateTime<Utc>>,
     ) {
         let ended = self.ended_with(last_job);
         let Some(sessions) = sessions else { return };
+        if self.are_only_idle_sessions_left(sessions, last_job, first_lease) {
+            let ended = ended.map(|ended| EndedSessions { has_successor: false, ..ended });
+            let all_left_at = self.worker_missed;
+            *sessions =
+                WorkerSessions { unclear: sessions.unclear, ended, all_left_at, ..Default::default() };
+            return;
+        }
         sessions.ended = ended;
         sessions.last_claim = sessions.last_claim.max(self.last_claim);
         for session in self.followed.values() {
@@ -103,6 +141,28 @@ impl SessionWatch {
             Some(ended) if ended.has_successor => None,
             _ => self.worker_missed.max(self.ends.last().map(|end| end.missed)),
         };
+    }
+
+    fn are_only_idle_sessions_left(
+        &self,
+        sessions: &WorkerSessions,
+        last_job: Option<DateTime<Utc>>,
+        first_lease: Option<DateTime<Utc>>,
+    ) -> bool {
+        let (Some(left_at), Some(now), Some(last_active)) =
+            (self.poller_missed, self.last_read, sessions.last_active)
+        else {
+            return false;
+        };
+        // A worker sends no statement while its job runs.
+        let may_run_job =
+            last_active < left_at && first_lease.is_some_and(|start| start <= last_active + LASTS);
+        let is_idle = |session: &Followed| session.shows_statement && !session.polls(now);
+        sessions.listeners == 0
+            && sessions.waiting_pid.is_none()
+            && !may_run_job
+            && last_job.is_none_or(|at| at <= left_at + LASTS)
+            && self.followed.values().filter(|session| session.is_worker).all(is_idle)
     }
 
     /// The sessions that ended together with the last job. Forgets the others.
@@ -154,7 +214,7 @@ mod tests {
         let mut read = |connected: Connected, second| {
             let mut sessions = connected.counts;
             watch.add(&connected, at(second));
-            watch.complete(Some(&mut sessions), Some(at(-100)));
+            watch.complete(Some(&mut sessions), Some(at(-100)), None);
             (sessions.last_active, sessions.all_left_at)
         };
         let counts = WorkerSessions { last_active: Some(at(0)), ..WorkerSessions::default() };
@@ -162,6 +222,43 @@ mod tests {
         read(of(&[1, 2, 3]), 6);
         assert_eq!(read(of(&[1, 2]), 9), (Some(at(0)), None));
         assert_eq!(read(of(&[1]), 12), (None, Some(at(12))));
+    }
+
+    /// A relay (2) polls until 30 s. Session 3 runs a worker's statement at these seconds. Are all workers gone at 60 s?
+    fn have_all_left(statements: &[i64], first_lease_s: Option<i64>) -> bool {
+        let at = |second: i64| DateTime::UNIX_EPOCH + TimeDelta::seconds(second);
+        let mut watch = SessionWatch::default();
+        let mut sessions = WorkerSessions::default();
+        for second in (0..=60).step_by(3) {
+            let other = statements.iter().rfind(|at| **at <= second);
+            let mut pids = Vec::from_iter(other.map(|_| 3));
+            pids.extend((second <= 30).then_some(2));
+            let (active, last_s) =
+                if second <= 30 { (Some(2), Some(&second)) } else { (other.map(|_| 3), other) };
+            sessions = WorkerSessions {
+                workers: pids.len() as u64,
+                last_active: last_s.map(|it| at(*it)),
+                ..Default::default()
+            };
+            let connected = Connected {
+                counts: sessions,
+                pids: Some(pids.clone()),
+                candidates: pids.clone(),
+                workers: pids,
+                active,
+            };
+            watch.add(&connected, at(second));
+            watch.complete(Some(&mut sessions), Some(at(second.min(30))), first_lease_s.map(at));
+        }
+        sessions.workers == 0 && sessions.all_left_at.is_some()
+    }
+
+    #[test]
+    fn an_idle_session_that_once_read_the_table_does_not_hide_that_the_workers_left() {
+        assert!(have_all_left(&[0], None));
+        assert!(have_all_left(&[45], None), "somebody has a look after the relay left");
+        assert!(!have_all_left(&[0, 40, 50, 60], None), "it polls");
+        assert!(!have_all_left(&[10], Some(10)), "its job still runs");
     }
 
     #[test]

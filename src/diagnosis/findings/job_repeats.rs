@@ -1,6 +1,7 @@
 //! A job is started again and again, and never ends.
 
 use super::{Culprit, Facts, Judged, Verdict, finding};
+use crate::diagnosis::cause::answer::Blame;
 use crate::diagnosis::leases::rows::abandoned_jobs;
 use crate::diagnosis::leases::{lost_runs, second_run};
 use crate::diagnosis::rule::remedy::Remedy;
@@ -13,7 +14,7 @@ finding! {
     title: "a job keeps coming back",
     when_over: "no job keeps coming back any more",
     fires_when: "a job has had 10 attempts, two of its runs ended without a result, or it was handed out \
-        again while an earlier run may still go on, or a worker locks its row again and again. \
+        again while an earlier run may still go on, or pgwake sees workers take it again and again. \
         A job that backs off while its type succeeds doesn't count",
     gauge: Gauge::None,
     policy: Policy::Warning,
@@ -49,25 +50,25 @@ fn rows(facts: Facts<'_>, mut row: Summary) -> Vec<Summary> {
 fn judge(facts: Facts<'_>) -> Judged {
     let mut judged = judge_attempts(facts);
     if judged.verdict != Verdict::Bad {
-        judged = judge_second_runs(facts).or_else(|| judge_row_locks(facts)).unwrap_or(judged);
+        judged = judge_second_runs(facts).or_else(|| judge_watched_runs(facts)).unwrap_or(judged);
     }
     // Its worker is there, and gets to no other job.
-    super::as_cause_if(facts.retaken_job().is_some(), judged)
+    super::as_cause_if(facts.causes().first().is_some_and(|cause| cause.blame == Blame::Job), judged)
 }
 
 /// For a worker that counts no attempts.
-fn judge_row_locks(facts: Facts<'_>) -> Option<Judged> {
+fn judge_watched_runs(facts: Facts<'_>) -> Option<Judged> {
     let job = facts.retaken_job()?;
     let kind = if job.job_type.is_empty() { String::new() } else { format!(" ({})", job.job_type) };
     let judged = Judged::bad(counted(1, "job"))
         .pending_until(facts.is_any_late())
         .blaming([Culprit::Type(job.job_type.clone())])
         .about(JobMatch::with_ids(vec![job.id.clone()]));
-    Some(judged.because(format!(
-        "job {}{kind} is locked again and again, and never gets done · {}",
-        job.id,
-        facts.waiting()
-    )))
+    let seen = match job.has_lease {
+        true => format!("was claimed {} times, and probably kills its worker", count(job.times)),
+        false => "is locked again and again, and never gets done".to_owned(),
+    };
+    Some(judged.because(format!("job {}{kind} {seen} · {}", job.id, facts.waiting())))
 }
 
 fn judge_second_runs(facts: Facts<'_>) -> Option<Judged> {

@@ -58,6 +58,10 @@ pub struct Activity {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub named_queues: Vec<crate::model::QueuePace>,
+    /// The job that was seen to get most leases, although none of its runs had a result.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reclaimed: Option<crate::model::RetakenJob>,
     /// `None` if the age of the oldest ready job says it all.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub line: Option<Line>,

@@ -147,6 +147,11 @@ impl Lease {
     /// A job counts as alive for at least this many seconds after a heartbeat.
     pub(crate) const ALIVE_FOR_S: f64 = 120.0;
 
+    /// For two leases of one job.
+    pub(crate) fn is_same_run(&self, other: &Self) -> bool {
+        self.token == other.token && self.holder == other.holder && self.attempts == other.attempts
+    }
+
     /// `None` if the table is judged as one queue.
     pub(crate) fn served_as(&self, served: Served) -> Option<&str> {
         served.name(&self.job_type, self.named_queue.as_deref())

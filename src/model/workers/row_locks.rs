@@ -37,6 +37,9 @@ pub struct RetakenJob {
     pub seen_at: DateTime<Utc>,
     /// When it became due, if the table says.
     pub due: Option<DateTime<Utc>>,
+    /// Whether `times` counts leases in its row, and not row locks.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_lease: bool,
 }
 
 impl RowLocks {

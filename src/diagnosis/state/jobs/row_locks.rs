@@ -70,12 +70,14 @@ impl<'a> Facts<'a> {
             .sum()
     }
 
-    /// The job that a worker locks again and again without getting it done. A few quick retries don't count.
+    /// The job that a worker locks or claims again and again without getting it done. A few quick retries don't count.
     pub(in crate::diagnosis) fn retaken_job(&self) -> Option<&'a RetakenJob> {
-        let job = self.sample.row_locks.as_ref()?.retaken.as_ref()?;
+        let locked = self.sample.row_locks.as_ref().and_then(|locks| locks.retaken.as_ref());
+        let job = locked.or(self.sample.activity.reclaimed.as_ref())?;
         let unseen_s = self.ago_s(job.seen_at);
-        let oldest_s = self.sample.vitals.oldest_ready.current().copied().flatten()?;
-        let still_waits = job.due.is_none_or(|due| self.ago_s(due) <= oldest_s + SAME_AGE_S);
+        let oldest_s = self.sample.vitals.oldest_ready.current().copied().flatten();
+        let still_waits = job.has_lease
+            || oldest_s.is_some_and(|it| job.due.is_none_or(|due| self.ago_s(due) <= it + SAME_AGE_S));
         // A worker may pause between two tries.
         let usual_gap_s = (job.seen_at - job.since).as_seconds_f64() / job.times as f64;
         let goes_on = unseen_s <= (JUST_NOW_S * 2.0).max(usual_gap_s * 4.0);
