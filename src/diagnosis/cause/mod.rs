@@ -4,7 +4,7 @@
 //!
 //! | the culprit | if |
 //! |---|---|
-//! | a session | it locks the table or the due rows |
+//! | a session | it locks the table or the due rows, or it's a relay that hangs (`session`) |
 //! | one job | it's claimed again and again, and never gets done |
 //! | the workers | they're gone |
 //! | a type | it holds most leases of this queue (`in_slots`) |
@@ -23,6 +23,7 @@ pub(in crate::diagnosis) mod backlog;
 mod in_slots;
 mod line;
 pub(in crate::diagnosis) mod passed_over;
+pub(in crate::diagnosis) mod session;
 mod slower;
 pub(in crate::diagnosis) mod stuck;
 
@@ -77,7 +78,7 @@ fn urgency(record: &WorkRecord, ruling: &Ruling) -> f64 {
 
 fn choose(line: &Line<'_>, growth: Option<&Growth>) -> Blame {
     let facts = line.facts;
-    if facts.is_blocked() {
+    if facts.is_blocked() || session::hung_relay(facts).is_some() && facts.retaken_job().is_none() {
         return Blame::Session;
     }
     if facts.retaken_job().is_some_and(|job| line.has_type(&job.job_type)) {

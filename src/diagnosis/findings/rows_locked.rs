@@ -1,6 +1,7 @@
 //! Another transaction has locked the rows that workers would claim next.
 
 use super::{Clues, Culprit, Facts, Judged, Since, Verdict, case_of_all_waiting, finding};
+use crate::diagnosis::cause::session::hung_relay;
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::{Summary, offer_to_end};
@@ -54,6 +55,8 @@ fn judge_rows(facts: Facts<'_>) -> Judged {
     }
     let name = locker.name();
     let others = other_suspects(rows, locker);
+    // A relay that holds only a few of the rows keeps no other worker from the rest.
+    let holds_most = rows.stuck_by().is_some();
     let rows = match rows.seen {
         1 => "the first job".to_owned(),
         seen if seen == locker.rows => format!("the first {seen} jobs"),
@@ -62,6 +65,7 @@ fn judge_rows(facts: Facts<'_>) -> Judged {
     let since = locker.seconds.map_or_else(String::new, |s| format!(" {}", ago(s)));
     let text = format!("{name} locked {rows}{since}{others} · {}", facts.waiting());
     let mut case = case_of_all_waiting(facts);
+    case.is_beyond_broken_for &= holds_most;
     if has_overrun(facts, locker) {
         case.explains.get_or_insert(Harm::VeryLate);
         case.is_young = false;
@@ -109,8 +113,12 @@ fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {
     offer_to_end(facts, row)
 }
 
-fn main_locker<'a>(facts: Facts<'_>, rows: &'a LockedRows) -> Option<&'a RowLocker> {
-    rows.by.iter().find(|locker| has_overrun(facts, locker)).or(rows.stuck_by())
+fn main_locker<'a>(facts: Facts<'a>, rows: &'a LockedRows) -> Option<&'a RowLocker> {
+    rows.by
+        .iter()
+        .find(|locker| has_overrun(facts, locker))
+        .or(rows.stuck_by())
+        .or_else(|| hung_relay(facts))
 }
 
 /// Whether it has held a job for longer than a run may take. pgwake's worker keeps its own time limit.
