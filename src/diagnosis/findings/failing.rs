@@ -14,6 +14,9 @@ use crate::model::constants::STOPPED_AFTER_S;
 
 use crate::text::counted;
 
+/// No failures are over sooner after the last one.
+const OVER_AFTER_S: f64 = 60.0;
+
 finding! {
     name: "failing",
     title: "jobs fail",
@@ -51,7 +54,21 @@ fn judge(facts: Facts<'_>) -> Judged {
     if facts.oldest() > 0.0 {
         judged.detail += &format!(" · {}", facts.waiting());
     }
+    if found.iter().all(|of| are_over(facts, of)) {
+        return Judged { is_over: true, ..judged };
+    }
     super::as_cause_if(is_why_work_has_stopped(facts) || are_late_jobs_failing(facts), judged)
+}
+
+/// Whether one of these jobs has succeeded since the last failure, and the next failure is overdue.
+fn are_over(facts: Facts<'_>, of: &Failures<'_>) -> bool {
+    let records = facts.records();
+    let is_theirs = |it: &&WorkRecord| {
+        it.job_type.as_deref() == of.job_type && it.named_queue.as_deref() == of.named_queue
+    };
+    let Some(record) = records.all().find(is_theirs) else { return false };
+    let quiet_s = OVER_AFTER_S.max(record.failure_gap_s.unwrap_or(0.0) * 3.0);
+    record.last_failure_s.is_some_and(|ago_s| ago_s > quiet_s && record.since_success_s() < ago_s)
 }
 
 /// Failures in another named queue don't explain that.
