@@ -10,8 +10,8 @@ use crate::diagnosis::leases::uncompared::uncompared_runs;
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::state::workers::words::{RESTARTED_SINCE, how_likely_gone};
 use crate::diagnosis::words;
+use crate::model::Lease;
 use crate::model::constants::STOPPED_AFTER_S;
-use crate::model::{Holder, Lease};
 use crate::text::age;
 
 finding! {
@@ -38,6 +38,10 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
+    super::unless_type_holds_slots(facts, judge_leases(facts))
+}
+
+fn judge_leases(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let Some(leases) = s.leases.current() else { return Judged::unread(&s.leases) };
     let mut judge = LeaseJudge::new(facts);
@@ -84,7 +88,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     if let Some(advice) = restart_advice(facts, &stuck).filter(|_| is_ripe) {
         evidence.insert(1, advice);
     }
-    let detail = format!("{} · {}{others}", evidence.join(" · "), name(lease));
+    let detail = format!("{} · {}{others}", evidence.join(" · "), words::describe_job(lease));
     judged = judged.blaming(Culprit::of_lease(lease)).because(detail);
     with_cause(facts, judged, &stuck)
 }
@@ -107,13 +111,6 @@ fn with_cause(facts: Facts<'_>, judged: Judged, long: &[&Lease]) -> Judged {
     super::as_cause_if(stuck::is_held_up_by(facts, causes.first(), long), judged)
 }
 
-/// `job 7 (report) of worker-1`.
-fn name(lease: &Lease) -> String {
-    let by = if Holder::is_name(&lease.holder) { format!(" of {}", lease.holder) } else { String::new() };
-    let kind = if lease.job_type.is_empty() { String::new() } else { format!(" ({})", lease.job_type) };
-    format!("job {}{kind}{by}", lease.id)
-}
-
 /// It's pending until the general limit makes a job stuck.
 fn judge_uncompared(facts: Facts<'_>) -> Option<Judged> {
     let leases = uncompared_runs(facts);
@@ -125,7 +122,7 @@ fn judge_uncompared(facts: Facts<'_>) -> Option<Judged> {
     }
     let bound = if lease.is_start_known() { "" } else { "at least " };
     let time = age(lease.known_run_s(facts.sample.taken_at)?);
-    evidence.extend([format!("held for {bound}{time}, usual time unknown"), name(lease)]);
+    evidence.extend([format!("held for {bound}{time}, usual time unknown"), words::describe_job(lease)]);
     let jobs = facts.sample.quality_of_leases().counted(leases.len() as u64, "job");
     let judged = Judged { title: Some("a job runs long"), ..Judged::bad(jobs) }.pending_until(false);
     Some(judged.blaming(Culprit::of_lease(lease)).because(evidence.join(" · ")))

@@ -4,6 +4,7 @@ use super::{Clues, Culprit, Facts, Judged, Since, finding};
 use crate::diagnosis::cause::stuck;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::words::with_job;
 use crate::model::{Quality, Rescuer, Sample};
 use crate::text::{ago, counted};
 
@@ -47,12 +48,11 @@ fn judge(facts: Facts<'_>) -> Judged {
         return Judged::good(figure);
     }
     let earliest = facts.expired_leases().min_by_key(|lease| lease.expires);
-    let culprits = earliest.into_iter().flat_map(Culprit::of_lease);
     let is_cause =
         stuck::is_owed_for(facts, facts.causes().first(), &Vec::from_iter(facts.expired_leases()));
     if !is_by_claim {
         let detail = format!("{figure}, the first expired {} · {}", first_expiry(s), facts.about_rescue());
-        let judged = Judged::bad(figure).blaming(culprits).because(detail).about_leases(facts);
+        let judged = with_job(Judged::bad(figure).because(detail).about_leases(facts), earliest);
         return super::as_cause_if(is_cause, judged);
     }
     let holders = s.holders.current().into_iter().flatten();
@@ -66,8 +66,8 @@ fn judge(facts: Facts<'_>) -> Judged {
         "{figure}, the first expired {}, and no worker has claimed its job{holder}",
         first_expiry(s)
     );
-    let judged = Judged::bad(figure).blaming(named.into_iter().chain(culprits));
-    super::as_cause_if(is_cause, judged.because(detail).about_leases(facts))
+    let judged = Judged::bad(figure).blaming(named).because(detail).about_leases(facts);
+    super::as_cause_if(is_cause, with_job(judged, earliest))
 }
 
 /// `3d ago`. It's about all leases that are counted, also leftovers and those beyond the list.

@@ -41,6 +41,7 @@ pub(super) mod worker_gone;
 pub(super) mod worker_stuck;
 pub(super) mod workers_throttled;
 
+use crate::diagnosis::cause::answer::{Blame, Cause};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::figures;
 use crate::diagnosis::rule::finding::{Finding, Judged, Scope, Verdict, finding};
@@ -119,6 +120,15 @@ fn case_of_all_waiting(facts: Facts<'_>) -> Case {
 fn as_cause_if(is_cause: bool, mut judged: Judged) -> Judged {
     if is_cause && judged.verdict == Verdict::Bad {
         judged.acts_as = Some(&type_waits::FINDING);
+    }
+    judged
+}
+
+/// Keeps an alert about stuck jobs up while one type holds the slots. Its slow runs end now and then, and may become usual.
+fn unless_type_holds_slots(facts: Facts<'_>, mut judged: Judged) -> Judged {
+    let does_hold = |cause: &Cause| matches!(cause.blame, Blame::InSlots(_));
+    if judged.verdict == Verdict::Good && facts.causes().iter().any(does_hold) {
+        judged.verdict = Verdict::Near;
     }
     judged
 }

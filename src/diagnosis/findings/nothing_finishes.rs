@@ -1,6 +1,6 @@
 //! Workers hold jobs but finish none, while more jobs wait or they keep taking new ones.
 
-use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use super::{Clues, Facts, Judged, Since, finding};
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows;
 use crate::diagnosis::rule::remedy::Remedy;
@@ -33,6 +33,10 @@ finding! {
 }
 
 fn judge(facts: Facts<'_>) -> Judged {
+    super::unless_type_holds_slots(facts, judge_leases(facts))
+}
+
+fn judge_leases(facts: Facts<'_>) -> Judged {
     let s = facts.sample;
     let Some(running) = facts.at_work() else { return Judged::unread(&s.counts.running) };
     let figure = counted(running, "job");
@@ -58,15 +62,12 @@ fn judge(facts: Facts<'_>) -> Judged {
     let is_ripe = facts.is_any_late() || still.seconds > STOPPED_AFTER_S;
     let restart = restart_advice(facts, &Vec::from_iter(leases)).filter(|_| is_ripe);
     let restart = restart.map_or_else(String::new, |advice| format!("{advice} · "));
-    let judged = Judged { title, ..Judged::bad(figure.clone()) }
-        .pending_until(is_ripe)
-        .blaming(longest.into_iter().flat_map(Culprit::of_lease))
-        .because(format!(
-            "{departure}{restart}{figure} running, none finished for {} · {}",
-            age(still.seconds),
-            facts.waiting()
-        ));
-    words::with_cause(facts, judged)
+    let judged = Judged { title, ..Judged::bad(figure.clone()) }.pending_until(is_ripe).because(format!(
+        "{departure}{restart}{figure} running, none finished for {} · {}",
+        age(still.seconds),
+        facts.waiting()
+    ));
+    words::with_cause(facts, words::with_job(judged, longest))
 }
 
 fn began(clues: Clues<'_>) -> Option<Since> {

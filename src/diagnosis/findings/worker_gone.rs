@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{Clues, Culprit, Facts, Judged, Since, finding};
+use super::{Clues, Facts, Judged, Since, finding};
 use crate::diagnosis::cause::stuck;
 use crate::diagnosis::leases::rows as stuck_jobs;
 use crate::diagnosis::state::workers::words::describe_death;
 
 use crate::diagnosis::rule::remedy::Remedy;
+use crate::diagnosis::words::with_job;
 use crate::model::{Death, Lease, RosterEntry};
 use crate::text::counted;
 
@@ -66,9 +67,8 @@ fn judge(facts: Facts<'_>) -> Judged {
     } else {
         format!("its {jobs}")
     };
-    let culprits = leases.iter().take(1).flat_map(|lease| Culprit::of_lease(lease));
     let detail = format!("{} · {whose} can't run {until}{others}", describe_death(*death, name));
-    let judged = Judged::bad(jobs).blaming(culprits).because(detail).about_leases(facts);
+    let judged = with_job(Judged::bad(jobs).because(detail).about_leases(facts), leases.first().copied());
     super::as_cause_if(
         stuck::is_owed_for(
             facts,

@@ -16,8 +16,9 @@ use crate::diagnosis::rule::finding::{Finding, Gap, Gauge, Judged, Level, Needs,
 use crate::diagnosis::rule::range::Range;
 use crate::diagnosis::state::facts::{Facts, quantity};
 use crate::diagnosis::watch::Watch;
+use crate::diagnosis::words::describe_job;
 use crate::diagnosis::{Culprit, Problem};
-use crate::model::{Clients, Quality, Reading, Sample, Trouble};
+use crate::model::{Clients, Lease, Quality, Reading, Sample, Trouble};
 use crate::text::without_secrets;
 
 /// Ranges that replace the defaults. If a figure has several, the last one counts.
@@ -287,17 +288,24 @@ struct SaidCause {
     has_effects: bool,
 }
 
-/// The two worst problems have at least their first fact. Others have only a title once the text is long.
+/// The two worst problems have at least their first fact. Others have only a title once the text is long. A problem about
+/// stuck jobs always names one of them.
 fn describe_problem(sample: &Sample, finding: &Finding, judged: &Judged, said: &mut Said) -> String {
     // About what a pager shows.
     const CHARACTERS: usize = 200;
     let is_cause_new = !said.facts.new_in(finding.headline_for(judged)).is_empty();
     let title = if is_cause_new { finding.headline_for(judged) } else { finding.title_for(judged) };
     let mut text = format!("{}: {title}", sample.queue);
+    let is_blamed = |lease: &&Lease| {
+        judged.culprits.iter().any(|it| matches!(it, Culprit::Lease(id) if *id == lease.id))
+    };
+    let stuck_job = sample.leases.current().into_iter().flatten().find(is_blamed).map(describe_job);
+    let mut is_full = false;
     for (place, fact) in said.facts.new_in(&judged.detail).into_iter().enumerate() {
         let length = said.characters + text.chars().count() + fact.chars().count();
-        if length > CHARACTERS && (place > 0 || said.problems >= 2) {
-            break;
+        is_full |= length > CHARACTERS && (place > 0 || said.problems >= 2);
+        if is_full && stuck_job.as_deref() != Some(fact) {
+            continue;
         }
         text += if place == 0 { ", " } else { " · " };
         text += fact;

@@ -15,7 +15,7 @@ use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Judged, Verdict};
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::SENTENCE_CELLS;
-use crate::model::{JobMatch, JobState, Lease, Quality, Slowed};
+use crate::model::{Holder, JobMatch, JobState, Lease, Quality, Slowed};
 use crate::text::{age, ago, count, counted, width};
 
 /// Of a queue that stands, the types that have waited longest are marked.
@@ -103,6 +103,21 @@ pub(in crate::diagnosis) fn jobs_of(facts: Facts<'_>, cause: &Cause) -> JobMatch
 
 pub(in crate::diagnosis) fn describe_queue(name: &str) -> String {
     if name.is_empty() { "the queue without a name".to_owned() } else { format!("the queue {name}") }
+}
+
+/// `job 7 (report) of worker-1`. A problem about stuck jobs has it as one of its facts.
+pub(in crate::diagnosis) fn describe_job(lease: &Lease) -> String {
+    let by = if Holder::is_name(&lease.holder) { format!(" of {}", lease.holder) } else { String::new() };
+    let kind = if lease.job_type.is_empty() { String::new() } else { format!(" ({})", lease.job_type) };
+    format!("job {}{kind}{by}", lease.id)
+}
+
+/// Adds one of its stuck jobs to the evidence of a finding.
+pub(in crate::diagnosis) fn with_job(mut judged: Judged, lease: Option<&Lease>) -> Judged {
+    if let Some(lease) = lease {
+        judged.detail += &format!(" · {}", describe_job(lease));
+    }
+    judged.blaming(lease.into_iter().flat_map(Culprit::of_lease))
 }
 
 /// `500 jobs wait`, or `137 sync jobs wait` for one type.
