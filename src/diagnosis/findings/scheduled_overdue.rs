@@ -40,7 +40,7 @@ fn judge(facts: Facts<'_>) -> Judged {
     let judged = Judged::bad(format!("{jobs}, {late}"))
         .blaming(facts.mover().map(|w| Culprit::Worker(w.name)))
         .about(overdue_jobs(facts))
-        .because(format!("{jobs} up to {late} late · {}", facts.about_mover()))
+        .because(format!("{} · {jobs} up to {late} late", facts.about_mover()))
         .pending_until(overdue.longest_s > facts.wait_limit(None));
     let does_harm = facts.harms().has(Harm::Stopped) || facts.harms().has(Harm::VeryLate);
     super::as_cause_if(!facts.is_any_late() && does_harm, judged)
