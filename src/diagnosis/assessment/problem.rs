@@ -46,7 +46,7 @@ pub(crate) struct Problem {
     /// Its level while it's open.
     level: Level,
     acts_as: Option<&'static Finding>,
-    is_elsewhere: bool,
+    pub(in crate::diagnosis) is_elsewhere: bool,
     /// Whether its evidence is weaker than its finding's title.
     is_guess: bool,
     /// Says when it will warn, while it's pending.

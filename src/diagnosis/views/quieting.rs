@@ -3,6 +3,7 @@
 use crate::config::ignore::{NEVER, OF_TYPES};
 use crate::config::limits::limits_table;
 use crate::diagnosis::assessment::problem::{Problem, Stage};
+use crate::diagnosis::cause::answer::{Blame, Cause};
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::Level;
 use crate::diagnosis::rule::kind::Kind;
@@ -24,7 +25,13 @@ impl Problem {
         if !matches!(self.stage, Stage::Open | Stage::Pending) || NEVER.contains(&name) {
             return None;
         }
-        let job_type = if OF_TYPES.contains(&name) { self.blamed_type(facts) } else { None };
+        let causes = facts.causes();
+        let waiting = causes.first().filter(|_| self.is_about_waits() && !self.is_elsewhere);
+        let job_type = match waiting {
+            Some(cause) => whose_limit(cause),
+            None if OF_TYPES.contains(&name) => self.blamed_type(facts),
+            None => None,
+        };
         let queue = &facts.sample.queue;
         let table = facts
             .sample
@@ -47,6 +54,10 @@ impl Problem {
     /// A setting that may fit the problem, or one of its consequences.
     pub(crate) fn advice(&self) -> Option<&String> {
         std::iter::once(self).chain(&self.consequences).find_map(|row| row.summary.advice.as_ref())
+    }
+
+    fn is_about_waits(&self) -> bool {
+        matches!(self.finding.kind, Kind::Backlog | Kind::UnservedType | Kind::Standstill)
     }
 
     fn blamed_type<'a>(&'a self, facts: Facts<'a>) -> Option<&'a str> {
@@ -77,6 +88,16 @@ impl Problem {
             Kind::Leftovers | Kind::Unclaimable | Kind::NoWorker | Kind::Failures | Kind::Specific => None,
         }
     }
+}
+
+/// The limit must cover the jobs that wait, and not a type that's in their way. `None` stands for the table.
+fn whose_limit(cause: &Cause) -> Option<&str> {
+    let name = match &cause.blame {
+        Blame::PassedOver { job_type, .. } | Blame::WaitsAlone { job_type } => Some(job_type.as_str()),
+        Blame::Flood { job_type } if cause.waits.len() == 1 => Some(job_type.as_str()),
+        _ => cause.named_queue.as_deref(),
+    };
+    name.filter(|name| !name.is_empty())
 }
 
 /// Twice the time so far, rounded up.
