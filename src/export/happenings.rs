@@ -41,7 +41,10 @@ pub(crate) fn turning_points(reading: &Reading<Rebuilt>) -> Vec<Happening> {
     });
     let has_backlog = past.stretches.first().is_some_and(|now| now.waiting >= Some(BACKLOG));
     let backlog = past.backlog_since_s().filter(|_| has_backlog);
-    failing.chain(backlog.and_then(|since| began(since, "jobs began to pile up".to_owned()))).collect()
+    // Without the finished jobs, older ones may have waited and left.
+    let is_on_record = past.stretches.iter().all(|it| it.done.is_some() || it.waiting <= Some(0));
+    let text = if is_on_record { "jobs began to pile up" } else { "the oldest waiting job became due" };
+    failing.chain(backlog.and_then(|since| began(since, text.to_owned()))).collect()
 }
 
 /// `in the 8m20s before pgwake started: 12,000 in, 11,900 done, 40 failed attempts; older rows weren't read`.

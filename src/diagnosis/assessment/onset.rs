@@ -38,7 +38,7 @@ pub(in crate::diagnosis) fn find(
     let past = watched.past.filter(|past| was_there || past.at().is_some_and(|at| at >= first_seen));
     let evidence = match finding.began {
         Began::WhenFirstSeen => None,
-        Began::By(date) => date(Clues { facts, culprits, past }),
+        Began::By(date) => date(Clues { facts, culprits, past, was_there }),
     };
     let seen = Since { at: first_seen, or_earlier: was_there };
     evidence.filter(|since| since.at <= first_seen).unwrap_or(seen)

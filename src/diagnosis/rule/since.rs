@@ -42,6 +42,8 @@ pub(in crate::diagnosis) struct Clues<'a> {
     pub culprits: &'a [Culprit],
     /// The past as rebuilt from the table, unless the problem began after that was read.
     pub past: Option<&'a Reading<Rebuilt>>,
+    /// Whether the problem was there when pgwake began to watch.
+    pub was_there: bool,
 }
 
 impl Clues<'_> {
@@ -65,11 +67,16 @@ impl Clues<'_> {
         self.quiet_for(Some(self.facts.oldest_free()))
     }
 
-    /// When jobs began to pile up.
+    /// When jobs began to pile up. If work went on, the backlog may be far older than its oldest job.
     pub(in crate::diagnosis) fn backlog_start(&self) -> Option<Since> {
         let rebuilt =
             self.past.and_then(|past| Since::before(past.at()?, past.value()?.backlog_since_s()?));
-        rebuilt.or_else(|| self.ago(self.waited_s()?))
+        if rebuilt.is_some() {
+            return rebuilt;
+        }
+        let waited_s = self.waited_s()?;
+        let did_work_go_on = self.facts.quiet_s().is_some_and(|quiet_s| quiet_s < waited_s / 2.0);
+        Some(Since { or_earlier: self.was_there && did_work_go_on, ..self.ago(waited_s)? })
     }
 
     pub(in crate::diagnosis) fn first_expiry(&self) -> Option<DateTime<Utc>> {

@@ -6,13 +6,15 @@ use std::time::Duration;
 
 use crate::diagnosis::state::jobs::claimed::{ClaimParts, RunningJobs};
 use crate::diagnosis::state::wake_ups::chain::{Chain, ChainWatch};
-use crate::model::{Reading, Rebuilt, Sample, Stretch, TableRates};
+use crate::model::{DoneSource, Reading, Rebuilt, Sample, Stretch};
 
 /// Number of points to keep: an hour at one sample per second, about 750 kB.
 const KEEP: usize = 3600;
 
 /// Rates are averages over this time.
 const RATE_SPAN: Duration = Duration::from_secs(10);
+
+const FIRST_MINUTE: Duration = Duration::from_secs(60);
 
 /// The rebuilt backlog may differ from the first sample by this share, or by this many jobs.
 const JUMP_SHARE: f64 = 0.25;
@@ -129,8 +131,8 @@ pub struct Series {
     points: VecDeque<Point>,
     running: RunningJobs,
     pub(in crate::diagnosis) chain: ChainWatch,
-    /// The rates that the newest sample has from the history. They're averages already.
-    of_table: Option<TableRates>,
+    /// The rates of the newest sample that are averages already, because they come from the table's record.
+    done_rate: Option<f64>,
     failure_rate: Option<f64>,
     /// The time before the first point, and when it was read (monotonic).
     past: Option<(Arc<Reading<Rebuilt>>, Duration)>,
@@ -147,6 +149,25 @@ pub(crate) struct Column {
 impl Series {
     pub(crate) fn set_past(&mut self, past: Reading<Rebuilt>, at: Duration) {
         self.past = Some((Arc::new(past), at));
+        self.doubt_rebuilt_backlog();
+    }
+
+    /// The jobs that still wait show how a backlog grew only if no others have left it. So if jobs got done in the first minute,
+    /// the backlog is unknown for the time whose finished jobs are deleted.
+    fn doubt_rebuilt_backlog(&mut self) {
+        let (Some((past, _)), Some(first)) = (&mut self.past, self.points.front()) else { return };
+        let mut at_first = self.points.iter().take_while(|point| point.at <= first.at + FIRST_MINUTE);
+        let is_guessed = |stretch: &Stretch| stretch.done.is_none() && stretch.waiting.is_some();
+        if !past.value().is_some_and(|past| past.stretches.iter().any(is_guessed))
+            || !at_first.any(|point| point.values[Curve::Done as usize] > Some(0.0))
+        {
+            return;
+        }
+        for stretch in Arc::make_mut(past).current_mut().into_iter().flat_map(|past| &mut past.stretches) {
+            if is_guessed(stretch) {
+                (stretch.waiting, stretch.oldest_s) = (None, None);
+            }
+        }
     }
 
     pub(crate) fn past(&self) -> Option<&Reading<Rebuilt>> {
@@ -257,8 +278,12 @@ impl Series {
             self.points.pop_front();
         }
         self.points.push_back(point);
-        self.of_table = sample.table_rates();
+        let is_recorded = sample.activity.done_source == Some(DoneSource::EndTimes);
+        self.done_rate = sample.flow.done.current().copied().filter(|_| is_recorded);
         self.failure_rate = sample.failure_rate();
+        if self.length(at) <= FIRST_MINUTE {
+            self.doubt_rebuilt_backlog();
+        }
     }
 
     pub(in crate::diagnosis) fn forget_before(&mut self, at: Duration) {
@@ -267,7 +292,7 @@ impl Series {
 
     pub fn forget_after(&mut self, at: Duration) {
         self.points.retain(|p| p.at <= at);
-        self.of_table = None;
+        self.done_rate = None;
         self.failure_rate = None;
     }
 
@@ -308,9 +333,9 @@ impl Series {
     /// Jobs per second as every screen shows them.
     pub fn rate(&self, curve: Curve, now: Duration) -> Option<f64> {
         let counted = self.mean(curve, RATE_SPAN, now)?;
-        Some(match (self.of_table, curve) {
-            (Some(table), Curve::Done) if table.is_whole => table.done,
-            (_, Curve::Failed) => self.failure_rate.unwrap_or(counted),
+        Some(match curve {
+            Curve::Done => self.done_rate.unwrap_or(counted),
+            Curve::Failed => self.failure_rate.unwrap_or(counted),
             _ => counted,
         })
     }
