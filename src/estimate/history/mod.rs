@@ -274,17 +274,13 @@ fn forget_covered(known: &mut EndsOfType, fresh: Option<&EndsOfType>, read: &End
         return;
     }
     known.failed.clear();
-    if read.is_cut {
-        known.logged.retain(|end| time(end) < oldest_at - SAME_TIME_S);
-        return;
-    }
     // A success that the library has pruned still happened. A failure that's gone may have been retried, so it's only kept
     // beside pruned successes, and only for as long as the harm needs it.
     let first_success = fresh.and_then(oldest_success).unwrap_or(f64::INFINITY);
     known.logged.retain(|end| {
         if end.has_failed() {
-            read.record.has_successes
-                && (read.now - STOPPED_AFTER_S * 2.0..oldest_at - SAME_TIME_S).contains(&time(end))
+            let is_needed = read.record.has_successes && time(end) >= read.now - STOPPED_AFTER_S * 2.0;
+            time(end) < oldest_at - SAME_TIME_S && (read.is_cut || is_needed)
         } else {
             time(end) < first_success - SAME_TIME_S
         }
