@@ -34,6 +34,7 @@ pub use older_api::{Tracker, headline, why_job_waits};
 pub(crate) use rule::culprit::{Culprit, fits_pattern};
 pub use rule::figures;
 pub use rule::finding::{Finding, Judged, Level, Verdict};
+pub(crate) use rule::kind::Story;
 pub use rule::range::Range;
 pub(crate) use rule::remedy::Remedy;
 pub use rule::since::Since;

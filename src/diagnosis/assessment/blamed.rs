@@ -59,12 +59,10 @@ impl Blamed {
             ..Self::default()
         };
         for (finding, judged) in ranked {
-            // Behind a cause, such as a locked table, the types that wait are victims.
+            // Behind a cause, such as a locked table, the types that wait or are stuck are victims.
             let is_consequence =
                 rows.iter().flat_map(|row| &row.consequences).any(|it| it.finding == *finding);
-            if !is_consequence || !finding.kind.is_about_backlog() {
-                blamed.add(facts, finding, judged);
-            }
+            blamed.add(facts, finding, judged, is_consequence);
         }
         for of in facts.ready_types() {
             if of.edge > Some(facts.wait_limit(Some(&of.job_type))) {
@@ -84,7 +82,7 @@ impl Blamed {
         blamed
     }
 
-    fn add(&mut self, facts: Facts<'_>, finding: &Finding, judged: &Judged) {
+    fn add(&mut self, facts: Facts<'_>, finding: &Finding, judged: &Judged, is_consequence: bool) {
         let level = finding.level_for(judged);
         if let Rows::By(rows) | Rows::Amended(rows) = finding.rows
             && judged.verdict == Verdict::Bad
@@ -100,7 +98,7 @@ impl Blamed {
         for culprit in judged.culprits.clone() {
             match culprit {
                 Culprit::Worker(name) => raise(&mut self.workers, name, level),
-                Culprit::Type(name) => raise(&mut self.types, name, level),
+                Culprit::Type(name) if !is_consequence => raise(&mut self.types, name, level),
                 Culprit::Failures { job_type, .. } => {
                     self.failing = self.failing.max(Some(level));
                     self.failing_types.extend(job_type);

@@ -3,16 +3,18 @@
 use std::time::Duration;
 
 use super::alerts::{Phase, QueueAlerts};
+use super::known_onsets::tells_of_incident;
 use super::leader::Leader;
 use super::onset::{self, Watched};
 use super::ranking::rank;
 use super::verdicts::Verdicts;
 use crate::diagnosis::rule::culprit::Culprit;
 use crate::diagnosis::rule::finding::{Finding, Verdict};
+use crate::diagnosis::rule::kind::Story;
 use crate::diagnosis::rule::since::Since;
 use crate::diagnosis::state::facts::Facts;
 use crate::diagnosis::state::series::Series;
-use crate::model::constants::JUST_NOW_S;
+use crate::model::constants::{JUST_NOW_S, STOPPED_AFTER_S};
 
 #[derive(Clone, Copy)]
 pub(in crate::diagnosis) struct Grounds<'a> {
@@ -31,18 +33,37 @@ impl Grounds<'_> {
             seconds: self.series.length(self.mono).as_secs_f64() - self.facts.age_s,
             past: self.series.past(),
         };
-        self.alerts.onsets.earliest(finding, culprits, onset::find(self.facts, finding, culprits, watched))
+        let found = onset::find(self.facts, finding, culprits, watched);
+        let own = self.alerts.onsets.earliest(finding, culprits, found);
+        if !tells_of_incident(finding, self.verdicts.of(finding)) {
+            return own;
+        }
+        let known = self.alerts.onsets.of_incident.filter(|known| known.at < own.at);
+        let start = known.unwrap_or(own);
+        // The first samples don't show yet that work goes on, and that the start is only a bound.
+        Since { or_earlier: start.or_earlier || found.or_earlier, ..start }
     }
 
     /// The alerts, with the starts of the problems that hold now, and with the one that leads.
     pub(in crate::diagnosis) fn alerts_with_starts(&self) -> QueueAlerts {
         let mut alerts = self.alerts.clone();
+        let (mut of_incident, mut of_others) = (Vec::new(), Vec::new());
         for (finding, judged) in self.verdicts.all() {
             if judged.verdict == Verdict::Bad && self.alerts.phase_of(finding) != Phase::Ok {
                 let since = self.start_of(finding, &judged.culprits);
                 alerts.onsets.keep(finding, &judged.culprits, since, self.facts.sample.taken_at);
+                if tells_of_incident(finding, judged) {
+                    of_incident.push(since);
+                } else if finding.story() == Story::Flow {
+                    of_others.push(since);
+                }
             }
         }
+        // Jobs that got stuck just before the others began to wait are the start of the same incident.
+        let first = of_incident.iter().map(|since| since.at).min();
+        of_others
+            .retain(|since| first.is_some_and(|at| (at - since.at).as_seconds_f64() <= STOPPED_AFTER_S));
+        alerts.onsets.of_incident = of_incident.into_iter().chain(of_others).min_by_key(|since| since.at);
         // In the first seconds, evidence is still coming in. So a look, which is shorter, has no leader.
         if self.series.length(self.mono).as_secs_f64() >= JUST_NOW_S {
             alerts.leader = Leader::of(&rank(self.verdicts, self.alerts, |_| true));

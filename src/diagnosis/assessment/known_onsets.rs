@@ -3,12 +3,26 @@
 use chrono::{DateTime, TimeDelta, Utc};
 
 use crate::diagnosis::rule::culprit::Culprit;
-use crate::diagnosis::rule::finding::{Finding, Rows};
+use crate::diagnosis::rule::finding::{Finding, Judged, Rows};
+use crate::diagnosis::rule::kind::Kind;
 use crate::diagnosis::rule::since::Since;
 
 /// The earliest start that was found for each lasting problem. The evidence for a start slides out of what is read.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Onsets(Vec<Onset>);
+pub(super) struct Onsets {
+    of_findings: Vec<Onset>,
+    /// For as long as any finding holds that [`tells_of_incident`].
+    pub of_incident: Option<Since>,
+}
+
+/// These findings say in different ways that jobs wait. They take over from each other, and so they share one start.
+pub(super) fn tells_of_incident(finding: &Finding, judged: &Judged) -> bool {
+    match finding.kind {
+        Kind::Backlog | Kind::Standstill | Kind::UnservedType => !judged.is_elsewhere,
+        Kind::LongRun => finding.is_about_waiting_jobs() || judged.acts_as.is_some(),
+        _ => false,
+    }
+}
 
 #[derive(Clone, Debug, PartialEq)]
 struct Onset {
@@ -42,7 +56,7 @@ impl Onsets {
     pub(super) fn earliest(&self, finding: &Finding, culprits: &[Culprit], found: Since) -> Since {
         let Some(of) = Subject::of(finding, culprits) else { return found };
         let mut earliest = found;
-        for known in self.0.iter().filter(|known| known.of.finding == of.finding) {
+        for known in self.of_findings.iter().filter(|known| known.of.finding == of.finding) {
             // The blame may move between the whole queue and one of its types.
             let is_same = known.of == of || known.of.job_type.is_none() || of.job_type.is_none();
             if is_same && known.since.at < earliest.at {
@@ -60,11 +74,11 @@ impl Onsets {
         now: DateTime<Utc>,
     ) {
         let Some(of) = Subject::of(finding, culprits) else { return };
-        self.0.retain(|known| known.of != of && now - known.seen_at < Self::KEPT_FOR);
-        self.0.push(Onset { of, since, seen_at: now });
+        self.of_findings.retain(|known| known.of != of && now - known.seen_at < Self::KEPT_FOR);
+        self.of_findings.push(Onset { of, since, seen_at: now });
     }
 
     pub(super) fn forget(&mut self, finding: &Finding) {
-        self.0.retain(|known| known.of.finding != finding.name);
+        self.of_findings.retain(|known| known.of.finding != finding.name);
     }
 }

@@ -1,7 +1,7 @@
 //! A finding: one reason why work isn't getting done.
 
 use super::culprit::Culprit;
-use super::kind::Kind;
+use super::kind::{Kind, Story};
 pub use super::policy::Level;
 use super::policy::{Case, Policy, Reason};
 use super::remedy::Remedy;
@@ -286,6 +286,17 @@ impl Finding {
 
     pub(crate) fn is_about_waiting_jobs(&self) -> bool {
         self.needs == Needs::WaitingJobs
+    }
+
+    pub(crate) fn story(&self) -> Story {
+        match self.kind {
+            Kind::Failures => Story::Failures,
+            Kind::Leftovers | Kind::Unclaimable => Story::Leftovers,
+            _ if self.explains_waiting() || self.is_about_waiting_jobs() || self.is_about_leases() => {
+                Story::Flow
+            }
+            _ => Story::Own(self.name),
+        }
     }
 
     /// Whether no job starts while this holds.

@@ -20,6 +20,18 @@ pub(crate) enum Kind {
     Specific,
 }
 
+/// The alerts of one story fire and end in the same incident.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Story {
+    /// Jobs wait or are stuck.
+    Flow,
+    /// Jobs fail. This and the next may also last for days, beside other incidents.
+    Failures,
+    Leftovers,
+    /// An alert with this name, which says nothing about the jobs.
+    Own(&'static str),
+}
+
 impl Kind {
     /// What to check if no key helps, because the fault isn't in the database.
     pub(crate) fn outside_check(self) -> Option<&'static str> {
@@ -34,10 +46,5 @@ impl Kind {
             Self::NoWorker | Self::Standstill => "Check that the worker processes run, and read their log.",
             Self::Unclaimable | Self::LongRun | Self::MissingJob | Self::Specific => return None,
         })
-    }
-
-    /// Whether all that it says is that jobs wait.
-    pub(in crate::diagnosis) fn is_about_backlog(self) -> bool {
-        matches!(self, Self::Backlog | Self::UnservedType)
     }
 }

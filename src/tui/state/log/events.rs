@@ -6,7 +6,7 @@ use std::time::Duration;
 use chrono::{DateTime, Utc};
 
 use super::repeats::{AlertLine, count_repeats};
-use crate::diagnosis::{Change, Level, Problem, is_server_wide};
+use crate::diagnosis::{Change, Level, Problem, Story, find, is_server_wide};
 use crate::export::{event_text, found_text};
 use crate::model::{ActionEvent, BudgetState, Event, Link, Listen, Now, ScanReason, Server, WorkerEvent};
 use crate::text::count;
@@ -50,7 +50,7 @@ pub struct Line {
     fold: Option<Fold>,
     /// Whether it's about what pgwake does by itself, and no event of the queue.
     pub(in crate::tui) is_routine: bool,
-    /// Whether an earlier line of the same alert stands for it on the screen.
+    /// Whether another line of the same alert or recovery stands for it on the screen.
     pub(in crate::tui) is_repeat: bool,
     /// The text with the number of times that its alert has fired, if that's more than one.
     with_count: Option<String>,
@@ -95,7 +95,7 @@ impl Log {
     }
 
     /// Newest first, and with one line for an alert that comes and goes.
-    pub(in crate::tui) fn story(&self) -> impl DoubleEndedIterator<Item = &Line> {
+    pub(crate) fn story(&self) -> impl DoubleEndedIterator<Item = &Line> {
         self.newest().filter(|line| !line.is_repeat)
     }
 
@@ -115,6 +115,7 @@ impl Log {
         for line in &self.lines {
             alerts.push(line.alert.map(|name| AlertLine {
                 name,
+                story: find(name).map_or(Story::Own(name), |(_, alert)| alert.story()),
                 queue: line.queue.as_deref(),
                 at: line.at,
                 has_fired: line.tone != Tone::Good,
@@ -142,13 +143,7 @@ impl Log {
     }
 
     /// Logs an alert in the words of its row among `problems`.
-    pub(in crate::tui::state) fn push_alert(
-        &mut self,
-        now: Now,
-        queue: &str,
-        change: &Change,
-        problems: &[Problem],
-    ) {
+    pub(crate) fn push_alert(&mut self, now: Now, queue: &str, change: &Change, problems: &[Problem]) {
         let Change { alert, fired, figure, title, .. } = change;
         let key = (queue.to_owned(), alert.name);
         let (tone, text) = if *fired {

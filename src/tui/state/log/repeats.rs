@@ -1,13 +1,19 @@
-//! An alert that returns within minutes is still the same event.
+//! An alert that returns within minutes is still the same event, and a recovery is one event, however many alerts end with it.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
+use crate::diagnosis::Story;
+
 const RETURNS_WITHIN: Duration = Duration::from_secs(300);
+/// An alert that fires or ends this soon after the end of another belongs to the same step of the story.
+const TOGETHER: Duration = Duration::from_secs(30);
+const LONG_BEFORE: Duration = Duration::from_secs(3_600);
 
 #[derive(Clone, Copy)]
 pub(super) struct AlertLine<'a> {
     pub name: &'static str,
+    pub story: Story,
     pub queue: Option<&'a str>,
     pub at: Duration,
     /// Otherwise it has ended.
@@ -45,7 +51,40 @@ pub(super) fn count_repeats(oldest_first: &[Option<AlertLine<'_>>]) -> Vec<u64> 
             _ => {}
         }
     }
+    hide_early_ends(oldest_first, &mut counts);
     counts
+}
+
+/// The jobs are well again only when the last alert of their incident has ended.
+fn hide_early_ends(oldest_first: &[Option<AlertLine<'_>>], counts: &mut [u64]) {
+    let mut firing: Vec<AlertLine<'_>> = Vec::new();
+    let mut shown_ends: Vec<(usize, AlertLine<'_>)> = Vec::new();
+    for (place, line) in oldest_first.iter().enumerate() {
+        let Some(line) = line else { continue };
+        let start = firing.extract_if(.., |it| it.name == line.name && it.queue == line.queue).last();
+        if start.is_some_and(|start| !line.has_fired && firing.iter().any(|other| outlasts(other, &start)))
+        {
+            counts[place] = 0;
+            continue;
+        }
+        shown_ends.retain(|(_, end)| line.at <= end.at + TOGETHER);
+        for (earlier, end) in &shown_ends {
+            if outlasts(line, end) || !line.has_fired && end.queue == line.queue {
+                counts[*earlier] = 0;
+            }
+        }
+        if line.has_fired { firing.push(*line) } else { shown_ends.push((place, *line)) }
+    }
+}
+
+/// Whether the incident of one alert goes on while another fires. Failures and leftovers from long before are no part of it.
+fn outlasts(firing: &AlertLine<'_>, ended: &AlertLine<'_>) -> bool {
+    let is_same_incident = match (firing.story, ended.story) {
+        (Story::Own(_), _) | (_, Story::Own(_)) => firing.story == ended.story,
+        (Story::Flow, _) => true,
+        _ => firing.story == ended.story || firing.at + LONG_BEFORE >= ended.at,
+    };
+    is_same_incident && firing.queue == ended.queue
 }
 
 #[cfg(test)]
@@ -57,8 +96,31 @@ mod tests {
         let mut lines = Vec::new();
         for (place, minute) in [0, 1, 2, 9, 13, 14, 20].into_iter().enumerate() {
             let at = Duration::from_secs(minute * 60);
-            lines.push(Some(AlertLine { name: "late", queue: None, at, has_fired: place % 2 == 0 }));
+            lines.push(Some(AlertLine {
+                name: "late",
+                story: Story::Flow,
+                queue: None,
+                at,
+                has_fired: place % 2 == 0,
+            }));
         }
         assert_eq!(count_repeats(&lines), [3, 0, 0, 0, 0, 1, 1]);
+    }
+
+    #[test]
+    fn a_recovery_has_one_end_and_an_unrelated_alert_does_not_hide_it() {
+        let line = |second, name, story, has_fired| {
+            Some(AlertLine { name, story, queue: None, at: Duration::from_secs(second), has_fired })
+        };
+        let lines = [
+            line(0, "leftovers", Story::Leftovers, true),
+            line(5_010, "stuck", Story::Flow, true),
+            line(5_070, "stuck", Story::Flow, false),
+            line(5_075, "late", Story::Flow, true),
+            line(5_300, "stopped", Story::Flow, true),
+            line(5_400, "stopped", Story::Flow, false),
+            line(5_500, "late", Story::Flow, false),
+        ];
+        assert_eq!(count_repeats(&lines), [1, 1, 0, 1, 1, 0, 1]);
     }
 }
