@@ -48,6 +48,8 @@ pub(in crate::diagnosis) enum Blame {
         job_type: String,
     },
     Overload,
+    /// Jobs start, but none has finished for as long as a job may wait. Nobody is blamed.
+    OnlyStarts,
     WaitsAlone {
         job_type: String,
     },
@@ -90,6 +92,7 @@ impl Cause {
             | Blame::Workers
             | Blame::Queue { .. }
             | Blame::Overload
+            | Blame::OnlyStarts
             | Blame::Unknown => None,
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! A type *floods* the queue with 1,000 jobs that are four fifths of the backlog, unless they came in a steady overload. That's
 //! when more jobs arrive than get done, but not four times as many. An overload grows in fits and starts, so it's over only once
-//! the backlog has shrunk for 30 s, or is gone.
+//! the backlog has shrunk for 30 s and by ten jobs, or is gone.
 //!
 //! Example: 3 jobs a second arrive, and 1.5 get done. No type is blamed, although most of the waiting jobs are mails.
 
@@ -11,7 +11,7 @@ use super::line::Line;
 use super::slower;
 use crate::diagnosis::state::facts::Facts;
 use crate::model::constants::{
-    GROWTH_JOBS, GROWTH_SHARE, LINGERS_S, MOVES_WITHIN_S, SMALLEST_BACKLOG, WAITS_S,
+    GROWTH_JOBS, GROWTH_SHARE, LINGERS_S, MOVES_WITHIN_S, SKIPPED_TYPE, SMALLEST_BACKLOG, WAITS_S,
 };
 use crate::model::{Attempts, InAndOut, TypeCount};
 
@@ -43,7 +43,8 @@ pub(super) fn growth(line: &Line<'_>) -> Option<Growth> {
     if !shrinks {
         return Some(now);
     }
-    (facts.ago_s(last.at) < LINGERS_S).then_some(Growth { rates, ..last })
+    (facts.ago_s(last.at) < LINGERS_S || now.jobs + SMALLEST_BACKLOG > last.jobs)
+        .then_some(Growth { rates, ..last })
 }
 
 fn rates_of_table(facts: Facts<'_>) -> Option<InAndOut> {
@@ -98,7 +99,8 @@ fn flood<'a>(line: &Line<'a>, growth: Option<&Growth>) -> Option<&'a TypeCount> 
         was_overload || growth.rates.is_some_and(|rates| rates.arrived < rates.done * FLOOD_RATE)
     });
     // A flood that has only just come is no reason why a job is hours late.
-    (!is_overload && is_among_latest(line, largest)).then_some(largest)
+    let is_late = lateness(line.facts, largest) * 2.0 >= line.waited_s() / line.record.wait_limit_s;
+    (!is_overload && is_late).then_some(largest)
 }
 
 /// The type with most jobs of a very large backlog.
@@ -107,16 +109,22 @@ pub(super) fn largest_type<'a>(line: &Line<'a>) -> Option<&'a TypeCount> {
     line.types.iter().copied().find(|of| of.jobs >= FLOOD_JOBS && of.jobs * 2 > all)
 }
 
-/// `None` if several types wait, for one reason.
+/// A type with a backlog, while other types get done and hardly wait.
 pub(super) fn only_waiting_type(line: &Line<'_>) -> Option<String> {
-    match Vec::from_iter(line.types.iter().filter(|of| is_among_latest(line, of)))[..] {
-        [only] => Some(only.job_type.clone()),
-        _ => None,
-    }
+    let facts = line.facts;
+    let latest = line.types.iter().max_by(|a, b| lateness(facts, a).total_cmp(&lateness(facts, b)))?;
+    let is_other = |job_type: &&str| *job_type != latest.job_type && line.has_type(job_type);
+    let hardly_waits = |of: &&TypeCount| lateness(facts, of) * SKIPPED_TYPE < lateness(facts, latest);
+    let gets_done = |job_type: &str| {
+        facts.flow_of(job_type).ran_ago_s.is_some_and(|ago_s| ago_s < line.waited_s() / 2.0)
+    };
+    let waits_alone = latest.jobs >= SMALLEST_BACKLOG
+        && line.types.iter().filter(|of| of.job_type != latest.job_type).all(hardly_waits)
+        && facts.types_that_ran().filter(is_other).any(gets_done);
+    waits_alone.then(|| latest.job_type.clone())
 }
 
-/// Whether the type is at least half as far towards its limit as the latest one.
-fn is_among_latest(line: &Line<'_>, of: &TypeCount) -> bool {
-    let lateness = of.edge.unwrap_or(0.0) / line.facts.wait_limit(Some(&of.job_type));
-    lateness * 2.0 >= line.waited_s() / line.record.wait_limit_s
+/// Above 1, its oldest job is late.
+fn lateness(facts: Facts<'_>, of: &TypeCount) -> f64 {
+    of.edge.unwrap_or(0.0) / facts.wait_limit(Some(&of.job_type))
 }

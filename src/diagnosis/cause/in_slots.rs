@@ -2,7 +2,7 @@
 //!
 //! It does if over half of the living workers' leases are its own, and older than 10 s. It doesn't if newer jobs pass the late ones,
 //! or if its runs take their usual time and a flood explains the backlog. The type stays blamed for 30 s after that, because slow
-//! jobs end now and then, and let others through.
+//! jobs end now and then, and let others through. After that, a third of the leases is enough, or any while no job succeeds.
 //!
 //! Example: reports have run for a minute in five of six slots, and mails are late. The reports are named, and the mails aren't.
 
@@ -17,11 +17,24 @@ use crate::model::{Lease, TypeCount};
 pub(super) fn find(line: &Line<'_>) -> Option<InSlots> {
     let now = find_now(line).filter(|found| !is_only_a_flood(line, found));
     match line.earlier.map(|cause| &cause.blame) {
-        Some(Blame::InSlots(earlier)) if line.facts.ago_s(earlier.seen_at) < LINGERS_S => {
+        Some(Blame::InSlots(earlier)) if stays_blamed(line, earlier) => {
             now.filter(|found| found.job_type == earlier.job_type).or(Some(earlier.clone()))
         }
         _ => now,
     }
+}
+
+fn stays_blamed(line: &Line<'_>, earlier: &InSlots) -> bool {
+    let ago_s = line.facts.ago_s(earlier.seen_at);
+    if ago_s < LINGERS_S {
+        return true;
+    }
+    let Some(waited_s) = longest_late_wait_s(line) else { return false };
+    let live = live_leases(line, waited_s);
+    let is_slow = |lease: &&&Lease| lease.known_run_s(line.facts.sample.taken_at) > Some(JUST_NOW_S);
+    let own = Vec::from_iter(live.iter().copied().filter(|lease| lease.job_type == earlier.job_type));
+    !own.is_empty()
+        && (line.record.since_success_s() > ago_s || own.iter().filter(is_slow).count() * 3 >= live.len())
 }
 
 fn find_now(line: &Line<'_>) -> Option<InSlots> {

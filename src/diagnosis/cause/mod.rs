@@ -10,7 +10,7 @@
 //! | a type | it holds most leases of this queue (`in_slots`) |
 //! | the named queue | all its types stand, while other queues work (`passed_over`) |
 //! | a type | workers pass it over (`passed_over`) |
-//! | unknown | nothing moves |
+//! | unknown | nothing moves, or jobs start and none finishes |
 //! | a type | its runs have become slow (`slower`), or it floods the queue (`backlog`) |
 //! | nobody | more jobs arrive than get done (`backlog`) |
 //! | a type | it waits alone (`backlog`) |
@@ -97,6 +97,10 @@ fn choose(line: &Line<'_>, growth: Option<&Growth>) -> Blame {
     }
     if let Some(PassedOver { job_type, why }) = passed_over {
         return Blame::PassedOver { job_type, why };
+    }
+    let only_starts_since = facts.sample.activity.pace.as_ref().and_then(|pace| pace.only_restarts_since);
+    if only_starts_since.is_some_and(|at| facts.ago_s(at) > line.record.wait_limit_s) {
+        return Blame::OnlyStarts;
     }
     if line.stands_still() {
         return Blame::Unknown;

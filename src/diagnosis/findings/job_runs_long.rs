@@ -1,7 +1,7 @@
 //! A job has been running for far longer than its type usually does, or for longer than the user allows.
 
 use super::{Clues, Culprit, Facts, Judged, Since, finding};
-use crate::diagnosis::cause::answer::{Blame, Cause};
+use crate::diagnosis::cause::answer::Blame;
 use crate::diagnosis::cause::stuck;
 use crate::diagnosis::leases::restart::restart_advice;
 use crate::diagnosis::leases::rows as stuck_jobs;
@@ -102,11 +102,11 @@ fn with_cause(facts: Facts<'_>, judged: Judged, long: &[&Lease]) -> Judged {
             return super::as_cause_if(place == 0, words::with_words_of(facts, cause, judged));
         }
     }
-    // Stuck jobs of several types point to their workers, and so do those of a worker that may be gone.
+    // While jobs wait, a mark reads as their cause. Stuck jobs of several types, or of a worker that may be gone, point to the workers.
     let roster = facts.roster();
     let is_of_type =
         |lease: &&Lease| lease.job_type == long[0].job_type && !roster.of_lease(lease).is_in_doubt();
-    let is_blamed = long.iter().all(is_of_type) && causes.first().and_then(Cause::blamed_type).is_none();
+    let is_blamed = facts.oldest() <= facts.shortest_patience(None) && long.iter().all(is_of_type);
     let judged = judged.blaming(is_blamed.then(|| Culprit::Type(long[0].job_type.clone())));
     super::as_cause_if(stuck::is_held_up_by(facts, causes.first(), long), judged)
 }

@@ -1,7 +1,6 @@
 //! Rows that nobody waits for: late jobs that later work has overtaken, and leases that are older than a week.
 
 use super::{Facts, Judged, finding};
-use crate::diagnosis::cause::answer::Blame;
 use crate::diagnosis::cause::passed_over::{is_passed_over_alone, standing_queue};
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::leases::rows::forgotten;
@@ -66,8 +65,8 @@ fn judge(facts: Facts<'_>) -> Judged {
             first.id,
             age((sample.taken_at - first.due).as_seconds_f64())
         ));
-        // Beside a type that holds the slots, this one is a victim, unless it has no worker.
-        if title.is_some() || !facts.causes().iter().any(|cause| matches!(cause.blame, Blame::InSlots(_))) {
+        // While other jobs are late, too, this type is one of the victims, unless it waits alone.
+        if title.is_some() || !facts.is_any_late() || is_one_type_late(facts) {
             culprits.extend(culprit);
         }
     }
@@ -96,11 +95,13 @@ fn judge(facts: Facts<'_>) -> Judged {
     } else {
         set.ids = Some(jobs.iter().map(|job| job.id.clone()).collect());
     }
-    // Newer jobs of such a type wait, too, until the next job of another overtakes them.
-    let explains_late_jobs = !facts.harms().has(Harm::Stopped)
-        && facts.is_any_late()
-        && facts.ready_types().any(|of| is_passed_over_alone(facts, of));
+    let explains_late_jobs = !facts.harms().has(Harm::Stopped) && is_one_type_late(facts);
     super::as_cause_if(explains_late_jobs, judged.about(set))
+}
+
+/// Newer jobs of such a type wait, too, until the next job of another overtakes them.
+fn is_one_type_late(facts: Facts<'_>) -> bool {
+    facts.is_any_late() && facts.ready_types().any(|of| is_passed_over_alone(facts, of))
 }
 
 fn rows(facts: Facts<'_>, row: Summary) -> Vec<Summary> {

@@ -3,6 +3,7 @@
 use super::{Facts, Judged, finding};
 use crate::diagnosis::rule::remedy::Remedy;
 use crate::diagnosis::rule::summary::Summary;
+use crate::diagnosis::words;
 use crate::model::{JobMatch, JobState};
 use crate::text::age;
 
@@ -50,11 +51,12 @@ fn judge(facts: Facts<'_>) -> Judged {
         evidence.insert(0, refusals);
         title = Some("claims probably fail");
     }
-    Judged { title, ..Judged::bad(age(still.seconds)) }
+    let judged = Judged { title, ..Judged::bad(age(still.seconds)) }
         .pending_until_late(facts)
         .about(JobMatch::in_state(JobState::Ready))
         .because(format!("{}{}", evidence.join(" · "), facts.about_usual_pause()))
-        .advising(facts.on_demand_advice())
+        .advising(facts.on_demand_advice());
+    words::with_cause(facts, judged)
 }
 
 /// A hand-written table never proves that its workers are gone.

@@ -35,7 +35,13 @@ pub(in crate::diagnosis) fn with_backlog(facts: Facts<'_>, judged: Judged, late:
     let shrinks =
         if cause.is_only_backlog { facts.is_backlog_shrinking() } else { cause.worked_off_in_s.is_some() };
     let judged = Judged { is_shrinking: shrinks && is_worked_off, ..judged };
-    with_words_of(facts, cause, judged.about(jobs_of(facts, cause)).because(evidence.join(" · ")))
+    let mut judged =
+        with_words_of(facts, cause, judged.about(jobs_of(facts, cause)).because(evidence.join(" · ")));
+    let is_stopped = matches!(cause.blame, Blame::Session | Blame::Job | Blame::Workers);
+    if cause.growth.is_some() && !is_stopped {
+        judged.title_of_cause.get_or_insert("falling behind");
+    }
+    judged
 }
 
 /// `50,000 ready, mostly letter · the oldest for 40s`, for a queue without a problem.

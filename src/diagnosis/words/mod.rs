@@ -48,10 +48,8 @@ fn title(cause: &Cause) -> Option<&'static str> {
         Blame::Queue { why_unserved: Some(_) } => Some("no worker serves one queue"),
         Blame::Queue { why_unserved: None } => Some("one queue stands still"),
         Blame::PassedOver { .. } => Some("one type of job waits"),
-        Blame::Overload | Blame::Slower { .. } | Blame::Flood { .. } => {
-            cause.growth.map(|_| "falling behind")
-        }
-        Blame::Session | Blame::Job | Blame::Workers | Blame::WaitsAlone { .. } | Blame::Unknown => None,
+        Blame::OnlyStarts => Some("running, but nothing finishes"),
+        _ => None,
     }
 }
 
@@ -72,6 +70,7 @@ fn sentence(facts: Facts<'_>, cause: &Cause) -> Vec<String> {
         | Blame::Workers
         | Blame::Flood { .. }
         | Blame::Overload
+        | Blame::OnlyStarts
         | Blame::WaitsAlone { .. }
         | Blame::Unknown => Vec::new(),
     }
