@@ -8,7 +8,7 @@ use super::outages::Read;
 use super::steadiness::Steadiness;
 use super::struggling::Struggling;
 use super::truth::Audit;
-use super::world::{Job, Setting, Traffic, Workers};
+use super::world::{Job, Setting, Traffic, Workers, World};
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::Level;
 use crate::screens::effort::effort;
@@ -239,22 +239,6 @@ impl Day {
         }
     }
 
-    /// Whether the fault shows the same signs all the time.
-    fn looks_steady(&self, fault: Workers) -> bool {
-        let world = &self.model.world;
-        // The signs change as the runs from before the fault end.
-        if world.traffic.rare_extra_s == LONG_RUN_S {
-            return false;
-        }
-        match fault {
-            // Otherwise the other type's jobs are seen only by chance, and each gap looks like a standstill.
-            Workers::Skip(_) => world.setting.records_ends() || world.setting.run_s >= STEP_S,
-            // Long retries now and then leave no worker for the other type.
-            Workers::Fail(_) => world.traffic.tries == 1 || world.traffic.rare_extra_s < STEP_S,
-            _ => true,
-        }
-    }
-
     fn suffer(&mut self, fault: Workers) -> Outcome {
         let since = self.model.now;
         self.model.workers = fault;
@@ -270,7 +254,7 @@ impl Day {
             let is_overdue = began.is_some_and(|began| self.model.now > began + PAGES_WITHIN_S);
             // A job that crashes its worker is late during its runs, too.
             let is_job_late = self.model.oldest_s() > MINUTE || fault == Workers::Crash;
-            if self.looks_steady(fault)
+            if looks_steady(&self.model, fault)
                 && let Err(what) = steadiness.add(&verdict, is_job_late)
             {
                 return self.fail(&what, &verdict);
@@ -355,6 +339,21 @@ impl Day {
         } else {
             self.fail("it still pages", &verdict)
         }
+    }
+}
+
+/// Whether the fault shows the same signs all the time.
+pub(super) fn looks_steady(world: &World, fault: Workers) -> bool {
+    // The signs change as the runs from before the fault end.
+    if world.traffic.rare_extra_s == LONG_RUN_S {
+        return false;
+    }
+    match fault {
+        // Otherwise the other type's jobs are seen only by chance, and each gap looks like a standstill.
+        Workers::Skip(_) => world.setting.records_ends() || world.setting.run_s >= STEP_S,
+        // Long retries now and then leave no worker for the other type.
+        Workers::Fail(_) => world.traffic.tries == 1 || world.traffic.rare_extra_s < STEP_S,
+        _ => true,
     }
 }
 

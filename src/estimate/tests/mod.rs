@@ -9,6 +9,7 @@ mod pairs;
 mod reads;
 mod shared_table;
 mod steadiness;
+mod story;
 mod struggling;
 mod truth;
 mod weeks;

@@ -10,7 +10,7 @@ use super::world::{Setting, World};
 use crate::config::Thresholds;
 use crate::diagnosis::harm::Harm;
 use crate::diagnosis::views::check::{Ranges, check};
-use crate::diagnosis::{Assessment, Diagnosis};
+use crate::diagnosis::{Assessment, Change, Diagnosis};
 use crate::diagnosis::{Level, Remedy, Watch};
 use crate::estimate::{Counted, Estimator, Followed};
 use crate::model::{JobState, Reading, Sample, Served, Trouble};
@@ -29,6 +29,8 @@ pub(super) struct Watcher {
     pub(super) outages: Outages,
     /// Whether its own worker runs beside the others.
     pub(super) drains: bool,
+    /// The alerts that the last sample fired or ended.
+    pub(super) changes: Vec<Change>,
     ends_read_at: Option<i64>,
     failed_at_last_read: u64,
     estimator: Estimator,
@@ -43,6 +45,7 @@ impl Watcher {
             transcript: None,
             outages: Outages::default(),
             drains: false,
+            changes: Vec::new(),
             ends_read_at: None,
             failed_at_last_read: 0,
             estimator: Estimator::default(),
@@ -86,7 +89,7 @@ impl Watcher {
         followed.ends = self.read_ends(world);
         followed.may_date_successes = world.setting.keeps_done && !world.setting.lacks_end_times;
         self.estimator.follow(&mut sample, followed, &Thresholds::default());
-        self.watch.observe(&sample, None);
+        self.changes = self.watch.observe(&sample, None);
         self.sample = sample;
         let verdict = self.watch.diagnose(&self.sample);
         if let Some(transcript) = &mut self.transcript {
