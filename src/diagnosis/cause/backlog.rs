@@ -109,7 +109,7 @@ pub(super) fn largest_type<'a>(line: &Line<'a>) -> Option<&'a TypeCount> {
     line.types.iter().copied().find(|of| of.jobs >= FLOOD_JOBS && of.jobs * 2 > all)
 }
 
-/// A type with a backlog, while other types get done and hardly wait.
+/// The latest type, if the others get done and hardly wait.
 pub(super) fn only_waiting_type(line: &Line<'_>) -> Option<String> {
     let facts = line.facts;
     let latest = line.types.iter().max_by(|a, b| lateness(facts, a).total_cmp(&lateness(facts, b)))?;
@@ -118,9 +118,11 @@ pub(super) fn only_waiting_type(line: &Line<'_>) -> Option<String> {
     let gets_done = |job_type: &str| {
         facts.flow_of(job_type).ran_ago_s.is_some_and(|ago_s| ago_s < line.waited_s() / 2.0)
     };
-    let waits_alone = latest.jobs >= SMALLEST_BACKLOG
-        && line.types.iter().filter(|of| of.job_type != latest.job_type).all(hardly_waits)
-        && facts.types_that_ran().filter(is_other).any(gets_done);
+    let mut others = line.types.iter().filter(|of| of.job_type != latest.job_type);
+    // Among a few jobs, the order of the types is chance.
+    let is_overtaken = others.clone().any(|of| of.jobs >= SMALLEST_BACKLOG)
+        || latest.jobs >= SMALLEST_BACKLOG && facts.types_that_ran().filter(is_other).any(gets_done);
+    let waits_alone = is_overtaken && others.all(hardly_waits);
     waits_alone.then(|| latest.job_type.clone())
 }
 
