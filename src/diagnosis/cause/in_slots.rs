@@ -2,7 +2,8 @@
 //!
 //! It does if over half of the living workers' leases are its own, and older than 10 s. It doesn't if newer jobs pass the late ones,
 //! or if its runs take their usual time and a flood explains the backlog. The type stays blamed for 30 s after that, because slow
-//! jobs end now and then, and let others through. After that, a third of the leases is enough, or any while no job succeeds.
+//! jobs end now and then, and let others through. After that, a third of the leases is enough, or any while no job succeeds, until
+//! the backlog is being worked off.
 //!
 //! Example: reports have run for a minute in five of six slots, and mails are late. The reports are named, and the mails aren't.
 
@@ -11,7 +12,7 @@ use std::collections::BTreeMap;
 use super::answer::{Blame, InSlots};
 use super::line::Line;
 use super::{backlog, slower};
-use crate::model::constants::{JUST_NOW_S, LINGERS_S, SLOWER, WAITS_S};
+use crate::model::constants::{JUST_NOW_S, LINGERS_S, SLOWER, WAITS_S, WORKED_OFF_WITHIN_S};
 use crate::model::{Lease, TypeCount};
 
 pub(super) fn find(line: &Line<'_>) -> Option<InSlots> {
@@ -28,6 +29,9 @@ fn stays_blamed(line: &Line<'_>, earlier: &InSlots) -> bool {
     let ago_s = line.facts.ago_s(earlier.seen_at);
     if ago_s < LINGERS_S {
         return true;
+    }
+    if line.record.worked_off_in_s.is_some_and(|seconds| seconds <= WORKED_OFF_WITHIN_S) {
+        return false;
     }
     let Some(waited_s) = longest_late_wait_s(line) else { return false };
     let live = live_leases(line, waited_s);
