@@ -1,5 +1,6 @@
-//! The level after failures, missed reads, row locks and recoveries.
+//! The culprit of waiting jobs, and the level after failures, missed reads, row locks and recoveries.
 
+mod culprits;
 mod failure_levels;
 mod missed_reads;
 mod proof;

@@ -137,3 +137,20 @@ async fn a_held_row_that_was_late_is_excused_only_while_jobs_end() {
     until_named(&own, &[&["--table", "outbox"], &options[..]].concat(), "rows-locked").await;
     assert_eq!(exit_code(&options), 2);
 }
+
+#[tokio::test]
+async fn a_relay_that_hangs_on_a_few_rows_is_named_once_jobs_are_late() {
+    let own = Own::new(
+        "create table outbox (id bigserial primary key, topic text default 'order', payload jsonb default '{}',
+                              created_at timestamptz not null, published_at timestamptz);
+         insert into outbox (created_at, published_at)
+         select now() - interval '30 s', case when n <= 60 then now() - interval '30 s' end from generate_series(1, 360) n",
+    )
+    .await;
+    let relay =
+        begin(&own, "select from outbox where published_at is null order by id limit 2 for update").await;
+    let config = own.profile(&crate::program::patient_config("[limits.outbox]\noldest_ready = '3s'"));
+    let queue = until_named(&own, &["--table", "outbox", "--config", &config], "rows-locked").await;
+    let detail = queue["diagnosis"]["detail"].as_str().unwrap();
+    assert!(detail.contains(&format!("pid {} ", relay.pid)), "{detail}");
+}

@@ -1,0 +1,50 @@
+//! Whom the verdict blames for jobs that wait.
+
+use crate::support::levels::{TABLE, add, check, done, running, table, waiting};
+
+#[tokio::test]
+async fn failures_that_are_over_follow_a_queue_that_stands_still() {
+    let history = "insert into jobs (kind, status, attempts, last_error, run_at, locked_at, locked_by, finished_at)
+        select kind, case when bad then 'failed' else 'done' end, 1, case when bad then 'no VAT rate' end, t, t, 'w1', t + '1 s'
+        from generate_series(900, 150, -1) ago,
+             lateral (select now() - ago * interval '1 s' t, (array['invoice', 'mail', 'thumb'])[1 + ago % 3] kind) a,
+             lateral (select kind = 'invoice' and ago between 300 and 700 bad) b;";
+    let own =
+        table(&[history.to_owned(), running("140 s").repeat(6), waiting(300, "thumb", "130 s")]).await;
+    let queue = own.queue(&TABLE);
+    let names =
+        Vec::from_iter(queue["problems"].as_array().unwrap().iter().map(|problem| &problem["name"]));
+    assert!(names.iter().any(|name| *name == "failing"), "{names:?}");
+    assert_ne!(queue["diagnosis"]["name"], "failing", "{names:?}");
+    assert!(
+        queue["diagnosis"]["detail"].as_str().unwrap().starts_with("mail holds 6 of 6 leases"),
+        "{queue}"
+    );
+}
+
+#[tokio::test]
+async fn a_named_queue_whose_types_all_wait_is_named_with_all_its_jobs() {
+    let own = table(&["alter table jobs add queue text not null default 'mailers';".to_owned()]).await;
+    let stands = "update jobs set queue = 'payments' where status = 'pending';";
+    let others = [done("9 min", "1 s"), done("1 s", "1 s")].concat();
+    add(
+        &own,
+        &[&waiting(40, "refund", "8 min"), &waiting(260, "charge", "7 min"), stands, &others].concat(),
+    )
+    .await;
+    let queue = own.queue(&TABLE);
+    let detail = queue["diagnosis"]["detail"].as_str().unwrap();
+    assert!(detail.starts_with("the queue payments stands · 300 jobs wait"), "{detail}");
+    assert_eq!(check(&own, &[]), 2);
+}
+
+#[tokio::test]
+async fn check_names_a_stuck_job_however_long_its_line_is() {
+    let name = "com.example.billing.invoices.".repeat(3) + "Export";
+    let rename = format!("update jobs set kind = '{name}';");
+    let own =
+        table(&[done("1 s", "1 s"), running("2 hours").repeat(3), waiting(30, "mail", "3 min"), rename])
+            .await;
+    let line = own.run(&[&["check", "--timeout", "60s"], &TABLE[..]].concat()).out;
+    assert!((21..=23).any(|id| line.contains(&format!("job {id} ("))), "{line}");
+}
