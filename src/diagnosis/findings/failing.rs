@@ -14,7 +14,7 @@ use crate::model::constants::STOPPED_AFTER_S;
 
 use crate::text::counted;
 
-/// No failures are over sooner after the last one.
+/// Failures count as over only when the last one is at least this old.
 const OVER_AFTER_S: f64 = 60.0;
 
 finding! {

@@ -1,4 +1,18 @@
-//! Whether a lease is stuck: abandoned, which needs proof, or long, which is only a comparison.
+//! Is a lease stuck? It's *abandoned* only with proof: its worker is gone, or its end has passed. Otherwise it's *long* if its job has
+//! run, or has sent no heartbeat, for longer than its limit. That's only a comparison.
+//!
+//! The limit comes from the best source that there is:
+//!
+//! 1. the type's `longest_run` or its longest run, if other workers seem to have replaced the holder;
+//! 2. the user's `longest_run`;
+//! 3. the job's own timeout;
+//! 4. the type's recent runs;
+//! 5. a general limit, which is shorter if other jobs get done. The type's older runs can move it.
+//!
+//! A doubt counts for the job. While its own heartbeats come, only the first three apply. A run without a recorded start is as long
+//! as pgwake has watched it. The row's other times date it only if no backlog could have delayed its start.
+//!
+//! Example: mails take up to 20 s, and one has run for 10 minutes on a living worker. It's long by the fourth source, and not abandoned.
 
 use std::collections::HashMap;
 use std::sync::Arc;
